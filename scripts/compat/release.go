@@ -11,7 +11,7 @@ import (
 )
 
 // untagged are the releases from before there were tags. Every tag is one, too.
-var untagged = []string{"8546b87", "69e4297"}
+var untagged = []string{"8546b87", "69e4297", "c100ae5e"}
 
 // cache keeps what was built of releases. make clean removes it.
 const cache = "bin/compat"
