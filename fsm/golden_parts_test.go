@@ -221,7 +221,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 		c.Envelope.Request = ID{0x18, byte(i)}
 		log = append(log, c)
 	}
-	return log
+	if level == 16 {
+		return log
+	}
+	return append(log, byCluster(&RaiseLevel{17}))
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.
