@@ -164,6 +164,7 @@ func (s *accessService) ListResources(ctx context.Context, req *accessv1.ListRes
 	if err := cmp.Or(err, bothNeedOne(who, req.Permission)); err != nil {
 		return nil, err
 	}
+	who.OnConditions = req.IncludeConditional
 	below, err := index.ParseURI(cmp.Or(req.Below, "/"))
 	if err != nil {
 		return nil, invalidResource(err)

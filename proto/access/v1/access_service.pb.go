@@ -1549,9 +1549,11 @@ type ListResourcesRequest struct {
 	// Ask about somebody who acts for somebody else. Then there is no principal_id.
 	Acting *v1.Acting `protobuf:"bytes,12,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
 	// What roles with conditions are to know, by name, up to 50 values. A number is written as 12.50.
-	Values        map[string]string `protobuf:"bytes,13,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Values map[string]string `protobuf:"bytes,13,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Also where it has the permission on conditions: the roles of the sources say which.
+	IncludeConditional bool `protobuf:"varint,14,opt,name=include_conditional,json=includeConditional,proto3" json:"include_conditional,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ListResourcesRequest) Reset() {
@@ -1673,6 +1675,13 @@ func (x *ListResourcesRequest) GetValues() map[string]string {
 		return x.Values
 	}
 	return nil
+}
+
+func (x *ListResourcesRequest) GetIncludeConditional() bool {
+	if x != nil {
+		return x.IncludeConditional
+	}
+	return false
 }
 
 // ListResourcesResponse is a page of resources.
@@ -4886,7 +4895,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
 	"\asources\x18\x03 \x03(\v2\x11.access.v1.SourceR\asources\x12!\n" +
 	"\fmore_sources\x18\x04 \x01(\bR\vmoreSources\x12\x1a\n" +
-	"\beveryone\x18\x05 \x01(\bR\beveryone\"\x92\x05\n" +
+	"\beveryone\x18\x05 \x01(\bR\beveryone\"\xc3\x05\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -4905,7 +4914,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	" \x01(\bR\beveryone\x126\n" +
 	"\x17accept_closed_resources\x18\v \x01(\bR\x15acceptClosedResources\x123\n" +
 	"\x06acting\x18\f \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x12C\n" +
-	"\x06values\x18\r \x03(\v2+.access.v1.ListResourcesRequest.ValuesEntryR\x06values\x1a9\n" +
+	"\x06values\x18\r \x03(\v2+.access.v1.ListResourcesRequest.ValuesEntryR\x06values\x12/\n" +
+	"\x13include_conditional\x18\x0e \x01(\bR\x12includeConditional\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +

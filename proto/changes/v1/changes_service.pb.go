@@ -903,6 +903,17 @@ type Effect struct {
 	EveryoneGains bool `protobuf:"varint,6,opt,name=everyone_gains,json=everyoneGains,proto3" json:"everyone_gains,omitempty"`
 	// Whether everyone loses something.
 	EveryoneLoses bool `protobuf:"varint,7,opt,name=everyone_loses,json=everyoneLoses,proto3" json:"everyone_loses,omitempty"`
+	// What principals gain and lose on a moved resource, by comparing its old path before with its new path afterwards: mostly inherited
+	// access. They count in the fields above. The three lists of differences share the limit of a page.
+	MovedDifferences []*Difference `protobuf:"bytes,8,rep,name=moved_differences,json=movedDifferences,proto3" json:"moved_differences,omitempty"`
+	// Access that stays for now, and gets another expiry. It counts only in the next two fields.
+	ExpiryDifferences []*Difference `protobuf:"bytes,9,rep,name=expiry_differences,json=expiryDifferences,proto3" json:"expiry_differences,omitempty"`
+	// How many principals have access that expires earlier than before.
+	ExpiringEarlier int64 `protobuf:"varint,10,opt,name=expiring_earlier,json=expiringEarlier,proto3" json:"expiring_earlier,omitempty"`
+	// How many principals have access that expires later than before, or no longer expires.
+	ExpiringLater int64 `protobuf:"varint,11,opt,name=expiring_later,json=expiringLater,proto3" json:"expiring_later,omitempty"`
+	// Whether the preview was cut short by the deadline of the call. Then more is true.
+	TimedOut      bool `protobuf:"varint,12,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -986,6 +997,41 @@ func (x *Effect) GetEveryoneLoses() bool {
 	return false
 }
 
+func (x *Effect) GetMovedDifferences() []*Difference {
+	if x != nil {
+		return x.MovedDifferences
+	}
+	return nil
+}
+
+func (x *Effect) GetExpiryDifferences() []*Difference {
+	if x != nil {
+		return x.ExpiryDifferences
+	}
+	return nil
+}
+
+func (x *Effect) GetExpiringEarlier() int64 {
+	if x != nil {
+		return x.ExpiringEarlier
+	}
+	return 0
+}
+
+func (x *Effect) GetExpiringLater() int64 {
+	if x != nil {
+		return x.ExpiringLater
+	}
+	return 0
+}
+
+func (x *Effect) GetTimedOut() bool {
+	if x != nil {
+		return x.TimedOut
+	}
+	return false
+}
+
 // Difference is a permission that a principal would gain or lose on a resource and below it, as far as it did not have it there
 // before, or keeps it there.
 type Difference struct {
@@ -1007,8 +1053,14 @@ type Difference struct {
 	// What stays, if only the conditions change: those on which the principal had the permission there before, if it gains it, or still
 	// has it, if it loses it.
 	OtherConditions []string `protobuf:"bytes,8,rep,name=other_conditions,json=otherConditions,proto3" json:"other_conditions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// In moved_differences: the path before the move. resource_uri is the new one.
+	PreviousResourceUri *string `protobuf:"bytes,9,opt,name=previous_resource_uri,json=previousResourceUri,proto3,oneof" json:"previous_resource_uri,omitempty"`
+	// In expiry_differences: the new expiry, unless there is none. gained says whether it is later than the previous one.
+	Until *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// In expiry_differences: the previous expiry, unless there was none.
+	PreviousUntil *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=previous_until,json=previousUntil,proto3,oneof" json:"previous_until,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Difference) Reset() {
@@ -1093,6 +1145,27 @@ func (x *Difference) GetConditions() []string {
 func (x *Difference) GetOtherConditions() []string {
 	if x != nil {
 		return x.OtherConditions
+	}
+	return nil
+}
+
+func (x *Difference) GetPreviousResourceUri() string {
+	if x != nil && x.PreviousResourceUri != nil {
+		return *x.PreviousResourceUri
+	}
+	return ""
+}
+
+func (x *Difference) GetUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.Until
+	}
+	return nil
+}
+
+func (x *Difference) GetPreviousUntil() *timestamppb.Timestamp {
+	if x != nil {
+		return x.PreviousUntil
 	}
 	return nil
 }
@@ -3405,7 +3478,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01B\t\n" +
-	"\a_effect\"\xad\x02\n" +
+	"\a_effect\"\xa8\x04\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -3415,8 +3488,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"pagination\x18\x05 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12%\n" +
 	"\x0eeveryone_gains\x18\x06 \x01(\bR\reveryoneGains\x12%\n" +
-	"\x0eeveryone_loses\x18\a \x01(\bR\reveryoneLosesB\r\n" +
-	"\v_pagination\"\x94\x02\n" +
+	"\x0eeveryone_loses\x18\a \x01(\bR\reveryoneLoses\x12C\n" +
+	"\x11moved_differences\x18\b \x03(\v2\x16.changes.v1.DifferenceR\x10movedDifferences\x12E\n" +
+	"\x12expiry_differences\x18\t \x03(\v2\x16.changes.v1.DifferenceR\x11expiryDifferences\x12)\n" +
+	"\x10expiring_earlier\x18\n" +
+	" \x01(\x03R\x0fexpiringEarlier\x12%\n" +
+	"\x0eexpiring_later\x18\v \x01(\x03R\rexpiringLater\x12\x1b\n" +
+	"\ttimed_out\x18\f \x01(\bR\btimedOutB\r\n" +
+	"\v_pagination\"\x83\x04\n" +
 	"\n" +
 	"Difference\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -3430,7 +3509,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\a \x03(\tR\n" +
 	"conditions\x12)\n" +
-	"\x10other_conditions\x18\b \x03(\tR\x0fotherConditions\"\xe3\x0e\n" +
+	"\x10other_conditions\x18\b \x03(\tR\x0fotherConditions\x127\n" +
+	"\x15previous_resource_uri\x18\t \x01(\tH\x00R\x13previousResourceUri\x88\x01\x01\x125\n" +
+	"\x05until\x18\n" +
+	" \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12F\n" +
+	"\x0eprevious_until\x18\v \x01(\v2\x1a.google.protobuf.TimestampH\x02R\rpreviousUntil\x88\x01\x01B\x18\n" +
+	"\x16_previous_resource_uriB\b\n" +
+	"\x06_untilB\x11\n" +
+	"\x0f_previous_until\"\xe3\x0e\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -3700,25 +3786,25 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*v12.StartPrincipalRequest)(nil),                           // 48: access.v1.StartPrincipalRequest
 	(*v13.CreateActorKeyRequest)(nil),                           // 49: organisation.v1.CreateActorKeyRequest
 	(*v1.PaginationResponse)(nil),                               // 50: pagination.v1.PaginationResponse
-	(*v11.CreatePermissionResponse)(nil),                        // 51: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 52: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 53: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 54: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 55: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 56: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 57: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 58: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 59: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 60: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 61: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 62: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 63: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 64: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 65: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 66: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 67: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 68: organisation.v1.CreateActorKeyResponse
-	(*timestamppb.Timestamp)(nil),                               // 69: google.protobuf.Timestamp
+	(*timestamppb.Timestamp)(nil),                               // 51: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 52: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 53: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 54: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 55: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 56: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 57: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 58: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 59: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 60: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 61: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 62: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 63: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 64: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 65: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 66: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 67: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 68: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 69: organisation.v1.CreateActorKeyResponse
 	(*v14.Event)(nil),                                           // 70: history.v1.Event
 	(v13.Consistency)(0),                                        // 71: organisation.v1.Consistency
 }
@@ -3756,72 +3842,76 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	5,  // 30: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
 	6,  // 31: changes.v1.Effect.differences:type_name -> changes.v1.Difference
 	50, // 32: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	51, // 33: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	52, // 34: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	53, // 35: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	54, // 36: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	55, // 37: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	56, // 38: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	57, // 39: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	58, // 40: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	59, // 41: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	60, // 42: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	61, // 43: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	62, // 44: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	63, // 45: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	64, // 46: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,  // 47: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	11, // 48: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	13, // 49: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	22, // 50: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	15, // 51: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	17, // 52: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	65, // 53: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	66, // 54: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	67, // 55: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	68, // 56: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	69, // 57: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	31, // 58: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	70, // 59: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	20, // 60: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,  // 61: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	31, // 62: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	71, // 63: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	30, // 64: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	50, // 65: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	28, // 66: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	30, // 67: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	32, // 68: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	35, // 69: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	40, // 70: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	29, // 71: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	35, // 72: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	69, // 73: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,  // 74: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,  // 75: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10, // 76: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	12, // 77: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	14, // 78: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	16, // 79: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	18, // 80: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	21, // 81: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	23, // 82: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	25, // 83: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	4,  // 84: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,  // 85: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11, // 86: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	13, // 87: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	15, // 88: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	17, // 89: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	19, // 90: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	22, // 91: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	24, // 92: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	26, // 93: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	84, // [84:94] is the sub-list for method output_type
-	74, // [74:84] is the sub-list for method input_type
-	74, // [74:74] is the sub-list for extension type_name
-	74, // [74:74] is the sub-list for extension extendee
-	0,  // [0:74] is the sub-list for field type_name
+	6,  // 33: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	6,  // 34: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	51, // 35: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	51, // 36: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	52, // 37: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	53, // 38: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	54, // 39: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	55, // 40: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	56, // 41: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	57, // 42: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	58, // 43: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	59, // 44: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	60, // 45: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	61, // 46: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	62, // 47: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	63, // 48: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	64, // 49: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	65, // 50: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	9,  // 51: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	11, // 52: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	13, // 53: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	22, // 54: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	15, // 55: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	17, // 56: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	66, // 57: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	67, // 58: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	68, // 59: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	69, // 60: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	51, // 61: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	31, // 62: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	70, // 63: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	20, // 64: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,  // 65: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	31, // 66: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	71, // 67: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	30, // 68: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	50, // 69: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	28, // 70: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	30, // 71: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	32, // 72: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	35, // 73: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	40, // 74: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	29, // 75: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	35, // 76: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	51, // 77: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,  // 78: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,  // 79: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10, // 80: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	12, // 81: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	14, // 82: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	16, // 83: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	18, // 84: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	21, // 85: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	23, // 86: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	25, // 87: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	4,  // 88: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,  // 89: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11, // 90: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	13, // 91: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	15, // 92: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	17, // 93: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	19, // 94: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	22, // 95: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	24, // 96: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	26, // 97: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	88, // [88:98] is the sub-list for method output_type
+	78, // [78:88] is the sub-list for method input_type
+	78, // [78:78] is the sub-list for extension type_name
+	78, // [78:78] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -3864,6 +3954,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
