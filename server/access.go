@@ -169,6 +169,9 @@ func (s *accessService) ListResources(ctx context.Context, req *accessv1.ListRes
 	if err != nil {
 		return nil, invalidResource(err)
 	}
+	if req.Stored {
+		return s.listStored(ctx, v, who.Principal, below, req)
+	}
 	list := v.listing("resources", aboutWhom(who, req.Permission, below))
 	holders, next, token, err := versionPage(ctx, s.versions, c, v, list, req, func(v view) (source[*row], error) {
 		wanted, err := v.permissionOrAny(req.Permission)

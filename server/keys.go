@@ -185,7 +185,7 @@ func (s *organisationService) WhoAmI(ctx context.Context, req *organisationv1.Wh
 	key.Operator = state.IsOperator(c.caller.ID())
 	resp := &organisationv1.WhoAmIResponse{
 		ApiKey: key, Principal: c.caller.Principal(), Organisation: organisationMessage(c.caller.Organisation), ProjectName: c.caller.Project(), Operator: key.Operator,
-		Pagination: next, Token: s.tokenOf(state),
+		Pagination: next, Token: s.tokenOf(state), HistoryMaxBytes: new(state.HistoryLimits().Bytes),
 	}
 	if person := c.caller.Person(); person != nil {
 		provider, _, _ := strings.Cut(person.Principal, "/")

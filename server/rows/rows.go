@@ -15,19 +15,26 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// Exported is a grant, in a row for each time at which something of it ends, or a membership. It can also be a definition.
+// Exported is a grant, in a row for each time at which something of it ends, or a membership. It can also be a definition
+// or a restriction.
 type Exported struct {
 	principal, on string // the resource, or the group; without a principal, the kind and name of a definition
 	Rows          []*changesv1.Row
 	definition
+	Restriction Restriction
 }
 
 // Place names it, for the next page. It sorts memberships behind grants, since no resource begins like a group.
 func (e Exported) Place() string { return e.principal + "\n" + e.on }
 
+// IsEmpty reports whether it only marks a place, so that a page can end in a long run of things that are skipped.
+func (e Exported) IsEmpty() bool {
+	return len(e.Rows) == 0 && e.definition.weigh() == 0 && e.Restriction.Name == ""
+}
+
 // Weigh returns about how many bytes the rows take in an answer.
 func (e Exported) Weigh() (bytes int) {
-	bytes = e.definition.weigh()
+	bytes = e.definition.weigh() + len(e.Restriction.Name)
 	for _, row := range e.Rows {
 		bytes += 32 + len(e.principal) + len(e.on)
 		for _, names := range [...][]string{row.Permissions, row.Roles} {
@@ -78,6 +85,23 @@ func of(p *fsm.Project, below, place string, withMembers bool) iter.Seq[Exported
 				if !yield(Exported{principal: member, on: group, Rows: []*changesv1.Row{row}}) {
 					return
 				}
+			}
+		}
+	}
+}
+
+// Grants yields only the grants on a resource and below it, by resource, starting behind a place. Some of what it yields is empty.
+func Grants(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	return func(yield func(Exported) bool) {
+		var after fsm.Grantee
+		after.Grant.Principal, after.Grant.Pattern, _ = strings.Cut(place, "\n")
+		for g := range p.GranteesNear(below, true, false, nil, after) {
+			e := Exported{principal: g.Principal, on: g.Grant.Pattern}
+			if index.Covers(below, e.on) {
+				e.Rows = rowsOf(p, p.Grant(e.principal, e.on))
+			}
+			if !yield(e) {
+				return
 			}
 		}
 	}

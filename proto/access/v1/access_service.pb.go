@@ -1552,8 +1552,12 @@ type ListResourcesRequest struct {
 	Values map[string]string `protobuf:"bytes,13,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Also where it has the permission on conditions: the roles of the sources say which.
 	IncludeConditional bool `protobuf:"varint,14,opt,name=include_conditional,json=includeConditional,proto3" json:"include_conditional,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// List stored grants instead of effective access: each grant of the principal, its groups and everyone that applies there, also
+	// roles with conditions or without permissions, and also if the principal is stopped or deactivated. The response has them in
+	// holders, and no resource_uris. It cannot be combined with permission, groups, acting or values.
+	Stored        bool `protobuf:"varint,15,opt,name=stored,proto3" json:"stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResourcesRequest) Reset() {
@@ -1684,6 +1688,13 @@ func (x *ListResourcesRequest) GetIncludeConditional() bool {
 	return false
 }
 
+func (x *ListResourcesRequest) GetStored() bool {
+	if x != nil {
+		return x.Stored
+	}
+	return false
+}
+
 // ListResourcesResponse is a page of resources.
 type ListResourcesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1698,8 +1709,10 @@ type ListResourcesResponse struct {
 	Holders []*Holder `protobuf:"bytes,4,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The closed resources that the page leaves out, each once: on one of them and below it, an element counts only if it begins with it.
 	ClosedResources []string `protobuf:"bytes,5,rep,name=closed_resources,json=closedResources,proto3" json:"closed_resources,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// True if the list has stored grants. A node of an earlier release ignores stored, and leaves this unset.
+	Stored        *bool `protobuf:"varint,6,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResourcesResponse) Reset() {
@@ -1765,6 +1778,13 @@ func (x *ListResourcesResponse) GetClosedResources() []string {
 		return x.ClosedResources
 	}
 	return nil
+}
+
+func (x *ListResourcesResponse) GetStored() bool {
+	if x != nil && x.Stored != nil {
+		return *x.Stored
+	}
+	return false
 }
 
 // ListHeldPermissionsRequest asks what a principal may do with a resource.
@@ -4895,7 +4915,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
 	"\asources\x18\x03 \x03(\v2\x11.access.v1.SourceR\asources\x12!\n" +
 	"\fmore_sources\x18\x04 \x01(\bR\vmoreSources\x12\x1a\n" +
-	"\beveryone\x18\x05 \x01(\bR\beveryone\"\xc3\x05\n" +
+	"\beveryone\x18\x05 \x01(\bR\beveryone\"\xdb\x05\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -4915,12 +4935,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x17accept_closed_resources\x18\v \x01(\bR\x15acceptClosedResources\x123\n" +
 	"\x06acting\x18\f \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x12C\n" +
 	"\x06values\x18\r \x03(\v2+.access.v1.ListResourcesRequest.ValuesEntryR\x06values\x12/\n" +
-	"\x13include_conditional\x18\x0e \x01(\bR\x12includeConditional\x1a9\n" +
+	"\x13include_conditional\x18\x0e \x01(\bR\x12includeConditional\x12\x16\n" +
+	"\x06stored\x18\x0f \x01(\bR\x06stored\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_acting\"\x81\x02\n" +
+	"\a_acting\"\xa9\x02\n" +
 	"\x15ListResourcesResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12F\n" +
 	"\n" +
@@ -4928,8 +4949,10 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x12+\n" +
 	"\aholders\x18\x04 \x03(\v2\x11.access.v1.HolderR\aholders\x12)\n" +
-	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResourcesB\r\n" +
-	"\v_pagination\"\xaa\x04\n" +
+	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12\x1b\n" +
+	"\x06stored\x18\x06 \x01(\bH\x01R\x06stored\x88\x01\x01B\r\n" +
+	"\v_paginationB\t\n" +
+	"\a_stored\"\xaa\x04\n" +
 	"\x1aListHeldPermissionsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +

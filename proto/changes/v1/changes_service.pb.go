@@ -2751,6 +2751,12 @@ type ExportRequest struct {
 	Pagination *v1.PaginationRequest `protobuf:"bytes,3,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
 	// Also all permissions, roles and groups of the project, before the rows. Then memberships come with a resource, too.
 	WithDefinitions bool `protobuf:"varint,4,opt,name=with_definitions,json=withDefinitions,proto3" json:"with_definitions,omitempty"`
+	// Accept an export that leaves out restrictions, so that a copy of it would allow more: you read restrictions of the response.
+	// Without it, such an export is an error.
+	AcceptRestrictions bool `protobuf:"varint,5,opt,name=accept_restrictions,json=acceptRestrictions,proto3" json:"accept_restrictions,omitempty"`
+	// Only the stored grants, by resource, without memberships, definitions or restrictions. Use it to compare or revoke, not to copy.
+	// With principal.assignment.get on the resource, it needs no other admin permission than principal.list.
+	GrantsOnly bool `protobuf:"varint,6,opt,name=grants_only,json=grantsOnly,proto3" json:"grants_only,omitempty"`
 	// How fresh the answer must be.
 	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH: the revision token of an earlier answer.
@@ -2817,6 +2823,20 @@ func (x *ExportRequest) GetWithDefinitions() bool {
 	return false
 }
 
+func (x *ExportRequest) GetAcceptRestrictions() bool {
+	if x != nil {
+		return x.AcceptRestrictions
+	}
+	return false
+}
+
+func (x *ExportRequest) GetGrantsOnly() bool {
+	if x != nil {
+		return x.GrantsOnly
+	}
+	return false
+}
+
 func (x *ExportRequest) GetConsistency() v13.Consistency {
 	if x != nil {
 		return x.Consistency
@@ -2840,6 +2860,8 @@ type ExportResponse struct {
 	Pagination *v1.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3" json:"pagination,omitempty"`
 	// The permissions, roles and groups of this page. Missing if you did not ask for them.
 	Definitions *Definitions `protobuf:"bytes,3,opt,name=definitions,proto3,oneof" json:"definitions,omitempty"`
+	// The restrictions of this page. They come before definitions and rows. Missing unless you set accept_restrictions.
+	Restrictions *Restrictions `protobuf:"bytes,4,opt,name=restrictions,proto3,oneof" json:"restrictions,omitempty"`
 	// The revision token of all pages.
 	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2897,11 +2919,91 @@ func (x *ExportResponse) GetDefinitions() *Definitions {
 	return nil
 }
 
+func (x *ExportResponse) GetRestrictions() *Restrictions {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
 func (x *ExportResponse) GetToken() string {
 	if x != nil {
 		return x.Token
 	}
 	return ""
+}
+
+// Restrictions limit what the exported grants allow, and are not part of the rows or definitions. A copy without them allows more.
+type Restrictions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The nearest closed resource above the exported one and, without definitions, those on it and below it.
+	ClosedResources []string `protobuf:"bytes,1,rep,name=closed_resources,json=closedResources,proto3" json:"closed_resources,omitempty"`
+	// Stopped principals that a copy could give access.
+	StoppedPrincipals []string `protobuf:"bytes,2,rep,name=stopped_principals,json=stoppedPrincipals,proto3" json:"stopped_principals,omitempty"`
+	// Users deactivated by their identity provider that a copy could give access, in an organisation where they are not deactivated.
+	DeactivatedPrincipals []string `protobuf:"bytes,3,rep,name=deactivated_principals,json=deactivatedPrincipals,proto3" json:"deactivated_principals,omitempty"`
+	// Without definitions: the roles that have conditions. Rows only name roles, so these alone never make an export an error.
+	ConditionalRoles []string `protobuf:"bytes,4,rep,name=conditional_roles,json=conditionalRoles,proto3" json:"conditional_roles,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *Restrictions) Reset() {
+	*x = Restrictions{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Restrictions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Restrictions) ProtoMessage() {}
+
+func (x *Restrictions) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
+func (*Restrictions) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *Restrictions) GetClosedResources() []string {
+	if x != nil {
+		return x.ClosedResources
+	}
+	return nil
+}
+
+func (x *Restrictions) GetStoppedPrincipals() []string {
+	if x != nil {
+		return x.StoppedPrincipals
+	}
+	return nil
+}
+
+func (x *Restrictions) GetDeactivatedPrincipals() []string {
+	if x != nil {
+		return x.DeactivatedPrincipals
+	}
+	return nil
+}
+
+func (x *Restrictions) GetConditionalRoles() []string {
+	if x != nil {
+		return x.ConditionalRoles
+	}
+	return nil
 }
 
 // ImportRequest has the next rows of an import. The fields before them are for the first one.
@@ -2926,7 +3028,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2938,7 +3040,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2951,7 +3053,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -3013,7 +3115,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3127,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3140,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -3092,7 +3194,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3104,7 +3206,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3117,7 +3219,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -3189,7 +3291,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3201,7 +3303,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3214,7 +3316,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -3265,7 +3367,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3277,7 +3379,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3290,7 +3392,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -3330,7 +3432,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3342,7 +3444,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3355,7 +3457,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -3645,25 +3747,35 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\"(\n" +
 	"\x10UndeleteResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\xac\x02\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\xfe\x02\n" +
 	"\rExportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12E\n" +
 	"\n" +
 	"pagination\x18\x03 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
 	"pagination\x88\x01\x01\x12)\n" +
-	"\x10with_definitions\x18\x04 \x01(\bR\x0fwithDefinitions\x12>\n" +
+	"\x10with_definitions\x18\x04 \x01(\bR\x0fwithDefinitions\x12/\n" +
+	"\x13accept_restrictions\x18\x05 \x01(\bR\x12acceptRestrictions\x12\x1f\n" +
+	"\vgrants_only\x18\x06 \x01(\bR\n" +
+	"grantsOnly\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xde\x01\n" +
+	"\v_pagination\"\xb2\x02\n" +
 	"\x0eExportResponse\x12#\n" +
 	"\x04rows\x18\x01 \x03(\v2\x0f.changes.v1.RowR\x04rows\x12A\n" +
 	"\n" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseR\n" +
 	"pagination\x12>\n" +
-	"\vdefinitions\x18\x03 \x01(\v2\x17.changes.v1.DefinitionsH\x00R\vdefinitions\x88\x01\x01\x12\x14\n" +
+	"\vdefinitions\x18\x03 \x01(\v2\x17.changes.v1.DefinitionsH\x00R\vdefinitions\x88\x01\x01\x12A\n" +
+	"\frestrictions\x18\x04 \x01(\v2\x18.changes.v1.RestrictionsH\x01R\frestrictions\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05tokenB\x0e\n" +
-	"\f_definitions\"\xcc\x01\n" +
+	"\f_definitionsB\x0f\n" +
+	"\r_restrictions\"\xcc\x01\n" +
+	"\fRestrictions\x12)\n" +
+	"\x10closed_resources\x18\x01 \x03(\tR\x0fclosedResources\x12-\n" +
+	"\x12stopped_principals\x18\x02 \x03(\tR\x11stoppedPrincipals\x125\n" +
+	"\x16deactivated_principals\x18\x03 \x03(\tR\x15deactivatedPrincipals\x12+\n" +
+	"\x11conditional_roles\x18\x04 \x03(\tR\x10conditionalRoles\"\xcc\x01\n" +
 	"\rImportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\x12 \n" +
@@ -3733,7 +3845,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                   // 1: changes.v1.Condition
@@ -3760,73 +3872,74 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*UndeleteResponse)(nil),            // 22: changes.v1.UndeleteResponse
 	(*ExportRequest)(nil),               // 23: changes.v1.ExportRequest
 	(*ExportResponse)(nil),              // 24: changes.v1.ExportResponse
-	(*ImportRequest)(nil),               // 25: changes.v1.ImportRequest
-	(*ImportResponse)(nil),              // 26: changes.v1.ImportResponse
-	(*Line)(nil),                        // 27: changes.v1.Line
-	(*Definitions)(nil),                 // 28: changes.v1.Definitions
-	(*ConditionalRole)(nil),             // 29: changes.v1.ConditionalRole
-	(*Row)(nil),                         // 30: changes.v1.Row
-	(*v1.PaginationRequest)(nil),        // 31: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil), // 32: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil), // 33: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil), // 34: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),       // 35: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),       // 36: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),       // 37: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 38: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 39: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 40: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 41: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 42: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 43: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 44: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 45: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 46: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 47: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 48: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 49: organisation.v1.CreateActorKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 50: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 51: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 52: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 53: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 54: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 55: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 56: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 57: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 58: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 59: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 60: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 61: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 62: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 63: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 64: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 65: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 66: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 67: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 68: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 69: organisation.v1.CreateActorKeyResponse
-	(*v14.Event)(nil),                                           // 70: history.v1.Event
-	(v13.Consistency)(0),                                        // 71: organisation.v1.Consistency
+	(*Restrictions)(nil),                // 25: changes.v1.Restrictions
+	(*ImportRequest)(nil),               // 26: changes.v1.ImportRequest
+	(*ImportResponse)(nil),              // 27: changes.v1.ImportResponse
+	(*Line)(nil),                        // 28: changes.v1.Line
+	(*Definitions)(nil),                 // 29: changes.v1.Definitions
+	(*ConditionalRole)(nil),             // 30: changes.v1.ConditionalRole
+	(*Row)(nil),                         // 31: changes.v1.Row
+	(*v1.PaginationRequest)(nil),        // 32: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil), // 33: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil), // 34: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil), // 35: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),       // 36: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),       // 37: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),       // 38: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 39: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 40: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 41: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 42: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 43: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 44: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 45: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 46: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 47: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 48: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 49: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 50: organisation.v1.CreateActorKeyRequest
+	(*v1.PaginationResponse)(nil),                               // 51: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 52: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 53: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 54: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 55: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 56: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 57: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 58: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 59: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 60: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 61: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 62: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 63: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 64: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 65: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 66: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 67: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 68: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 69: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 70: organisation.v1.CreateActorKeyResponse
+	(*v14.Event)(nil),                                           // 71: history.v1.Event
+	(v13.Consistency)(0),                                        // 72: organisation.v1.Consistency
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,  // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	31, // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	32, // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,  // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,  // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	32, // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	33, // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	34, // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	35, // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	36, // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	37, // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	38, // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	39, // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	40, // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	41, // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	42, // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	43, // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	44, // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	45, // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	33, // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	34, // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	35, // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	36, // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	37, // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	38, // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	39, // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	40, // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	41, // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	42, // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	43, // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	44, // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	45, // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	46, // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,  // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	10, // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	12, // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -3834,84 +3947,85 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	1,  // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
 	14, // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	16, // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	46, // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	47, // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	48, // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	49, // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	47, // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	48, // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	49, // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	50, // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
 	7,  // 29: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
 	5,  // 30: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
 	6,  // 31: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	50, // 32: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	51, // 32: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
 	6,  // 33: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
 	6,  // 34: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	51, // 35: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	51, // 36: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	52, // 37: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	53, // 38: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	54, // 39: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	55, // 40: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	56, // 41: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	57, // 42: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	58, // 43: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	59, // 44: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	60, // 45: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	61, // 46: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	62, // 47: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	63, // 48: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	64, // 49: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	65, // 50: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	52, // 35: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	52, // 36: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	53, // 37: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	54, // 38: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	55, // 39: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	56, // 40: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	57, // 41: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	58, // 42: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	59, // 43: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	60, // 44: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	61, // 45: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	62, // 46: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	63, // 47: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	64, // 48: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	65, // 49: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	66, // 50: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
 	9,  // 51: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
 	11, // 52: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
 	13, // 53: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
 	22, // 54: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
 	15, // 55: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
 	17, // 56: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	66, // 57: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	67, // 58: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	68, // 59: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	69, // 60: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	51, // 61: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	31, // 62: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	70, // 63: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	67, // 57: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	68, // 58: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	69, // 59: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	70, // 60: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	52, // 61: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	32, // 62: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	71, // 63: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
 	20, // 64: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
 	5,  // 65: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	31, // 66: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	71, // 67: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	30, // 68: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	50, // 69: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	28, // 70: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	30, // 71: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	32, // 72: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	35, // 73: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	40, // 74: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	29, // 75: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	35, // 76: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	51, // 77: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,  // 78: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,  // 79: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10, // 80: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	12, // 81: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	14, // 82: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	16, // 83: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	18, // 84: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	21, // 85: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	23, // 86: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	25, // 87: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	4,  // 88: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,  // 89: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11, // 90: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	13, // 91: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	15, // 92: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	17, // 93: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	19, // 94: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	22, // 95: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	24, // 96: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	26, // 97: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	88, // [88:98] is the sub-list for method output_type
-	78, // [78:88] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	32, // 66: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	72, // 67: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	31, // 68: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	51, // 69: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	29, // 70: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	25, // 71: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	31, // 72: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	33, // 73: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	36, // 74: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	41, // 75: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	30, // 76: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	36, // 77: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	52, // 78: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,  // 79: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,  // 80: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10, // 81: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	12, // 82: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	14, // 83: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	16, // 84: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	18, // 85: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	21, // 86: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	23, // 87: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	26, // 88: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	4,  // 89: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,  // 90: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11, // 91: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	13, // 92: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	15, // 93: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	17, // 94: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	19, // 95: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	22, // 96: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	24, // 97: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	27, // 98: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	89, // [89:99] is the sub-list for method output_type
+	79, // [79:89] is the sub-list for method input_type
+	79, // [79:79] is the sub-list for extension type_name
+	79, // [79:79] is the sub-list for extension extendee
+	0,  // [0:79] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -3989,15 +4103,15 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[24].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   31,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -3025,9 +3025,11 @@ type WhoAmIResponse struct {
 	Rights []string `protobuf:"bytes,111,rep,name=rights,proto3" json:"rights,omitempty"`
 	// Who calls, if it is somebody who has signed in. Then principal is this person's, and api_key has only a name, and an id that stands
 	// for the person.
-	Person        *Person `protobuf:"bytes,112,opt,name=person,proto3,oneof" json:"person,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Person *Person `protobuf:"bytes,112,opt,name=person,proto3,oneof" json:"person,omitempty"`
+	// The size limit of the cluster's history, in bytes. An operation that takes more than this cannot be undone.
+	HistoryMaxBytes *int64 `protobuf:"varint,113,opt,name=history_max_bytes,json=historyMaxBytes,proto3,oneof" json:"history_max_bytes,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WhoAmIResponse) Reset() {
@@ -3128,6 +3130,13 @@ func (x *WhoAmIResponse) GetPerson() *Person {
 		return x.Person
 	}
 	return nil
+}
+
+func (x *WhoAmIResponse) GetHistoryMaxBytes() int64 {
+	if x != nil && x.HistoryMaxBytes != nil {
+		return *x.HistoryMaxBytes
+	}
+	return 0
 }
 
 // Person is somebody who has signed in.
@@ -3450,7 +3459,7 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"pagination\x88\x01\x01\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xd3\x03\n" +
+	"\v_pagination\"\x9a\x04\n" +
 	"\x0eWhoAmIResponse\x120\n" +
 	"\aapi_key\x18\x01 \x01(\v2\x17.organisation.v1.APIKeyR\x06apiKey\x12\x1c\n" +
 	"\tprincipal\x18\x02 \x01(\tR\tprincipal\x12A\n" +
@@ -3463,8 +3472,10 @@ const file_proto_organisation_v1_organisation_service_proto_rawDesc = "" +
 	"pagination\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05token\x12\x16\n" +
 	"\x06rights\x18o \x03(\tR\x06rights\x124\n" +
-	"\x06person\x18p \x01(\v2\x17.organisation.v1.PersonH\x00R\x06person\x88\x01\x01B\t\n" +
-	"\a_person\"\xa9\x01\n" +
+	"\x06person\x18p \x01(\v2\x17.organisation.v1.PersonH\x00R\x06person\x88\x01\x01\x12/\n" +
+	"\x11history_max_bytes\x18q \x01(\x03H\x01R\x0fhistoryMaxBytes\x88\x01\x01B\t\n" +
+	"\a_personB\x14\n" +
+	"\x12_history_max_bytes\"\xa9\x01\n" +
 	"\x06Person\x12\x1a\n" +
 	"\bprovider\x18\x01 \x01(\tR\bprovider\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +

@@ -162,8 +162,8 @@ var Rules = map[string]Rule{
 		{"permission.create", organisation}, {"permission.get", organisation}, {"role.create", organisation}, {"role.get", organisation}, {grant, allResources},
 	}},
 	"ChangesService/Export": {Reach: InProject, Rights: []Right{
-		{"principal.list", organisation}, {"principal.assignment.list", organisation}, {"permission.list", organisation}, {"role.list", organisation},
-	}},
+		{"principal.list", organisation}, {"principal.assignment.list", exported}, {"permission.list", exported}, {"role.list", exported},
+	}, Note: "with `grants_only`, `principal.assignment.get` on the resource can replace the last three"},
 	"ChangesService/Import": {Runs: InParts, Reach: InProject, Note: "each row needs what it needs alone"},
 	"ChangesService/MoveResource": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}, {grant, newResource}},
 		Note: "also the rights to read the permissions and roles that it moves"},

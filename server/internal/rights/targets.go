@@ -209,6 +209,14 @@ var (
 		return at(c.root())
 	}}
 
+	// exported is the organisation, unless the caller asks only for grants that ListHolders would show it, too.
+	exported = Target{Path: "/organisation/{org}", expand: func(c Call) []path {
+		if r, ok := c.Request.(interface{ GetGrantsOnly() bool }); ok && r.GetGrantsOnly() && c.holds("principal.assignment.get", resource.expand(c)) {
+			return nil
+		}
+		return at(c.root())
+	}}
+
 	allResources = Target{Path: "/organisation/{org}/project/{project}/resource", expand: func(c Call) []path {
 		return at(c.root() + belowProject(c.Request.(interface{ GetProjectName() string }).GetProjectName(), "/"))
 	}}

@@ -1,0 +1,74 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/index"
+)
+
+// StoredGrantsOf yields the grants of a principal, of its groups and of everyone as they are stored, starting after the given one. Unlike
+// GrantsOf and Giving, it ignores stops, conditions and closed resources. Like AllGrants, it skips many grants that do not concern the
+// canonical URI below, and yields empty ones.
+func (p *Project) StoredGrantsOf(principal, below string, after index.Grant) iter.Seq[Source] {
+	return func(yield func(Source) bool) {
+		h := p.storedHolders(principal)
+		for i, holder := range h.all {
+			if after.Principal != "" && holder.name != after.Principal {
+				continue
+			}
+			for g := range p.AllGrants(holder.name, below, after.Pattern) {
+				if !yield(Source{g, h.path(i)}) {
+					return
+				}
+			}
+			after = index.Grant{}
+		}
+	}
+}
+
+// storedHolders returns a principal, its groups, and everyone last. Of several paths to a group it takes the one that expires last, so that
+// SourceEnd is when the principal really leaves it.
+func (p *Project) storedHolders(principal string) *holders {
+	h := &holders{all: []holder{{principal, -1}}}
+	places, ends := map[string]int{principal: 0}, []int64{0}
+	for queue := []int{0}; len(queue) > 0 && p.budget.Spend(membershipSteps); queue = queue[1:] {
+		from := queue[0]
+		member := h.all[from].name
+		for group := range p.GroupsOf(member, "") {
+			if !p.budget.Spend(1) {
+				break
+			}
+			end := earlier(ends[from], p.MembershipEnd(member, group))
+			switch at, isKnown := places[group]; {
+			case !isKnown:
+				places[group], queue = len(h.all), append(queue, len(h.all))
+				h.all, ends = append(h.all, holder{group, from}), append(ends, end)
+			case isLater(end, ends[at]):
+				h.all[at].member, ends[at], queue = from, end, append(queue, at)
+			}
+		}
+	}
+	if !IsGroup(principal) {
+		h.all = append(h.all, holder{Everyone, 0})
+	}
+	return h
+}
+
+// IsProvisioned reports whether a principal is a user or a group of an identity provider.
+func (p *Project) IsProvisioned(principal string) bool { return p.providers.of(principal) != nil }
+
+// Deactivated yields the users that their identity provider has deactivated, in order, starting after the given one.
+func (p *Project) Deactivated(after string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		byPrincipal := func(a, b *Provider) int { return strings.Compare(a.Person(""), b.Person("")) }
+		for _, provider := range slices.SortedFunc(slices.Values(p.providers.all()), byPrincipal) {
+			for principal := range provider.deactivated.from(after) {
+				if principal != after && (!p.budget.Spend(1) || !yield(principal)) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,0 +1,147 @@
+package server
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+// exportAll returns all pages of an export as one.
+func (api *apiClient) exportAll(req *changesv1.ExportRequest, limit int32) *changesv1.ExportResponse {
+	api.t.Helper()
+	req.ProjectName, req.Pagination = project, &paginationv1.PaginationRequest{Limit: &limit}
+	all := &changesv1.ExportResponse{}
+	for {
+		page, err := changesv1.NewChangesServiceClient(api.conn).Export(api.ctx, req)
+		if err != nil {
+			api.t.Fatal(err)
+		}
+		if proto.Merge(all, page); page.Pagination.GetNextCursor() == "" {
+			return all
+		}
+		req.Pagination.Cursor = &page.Pagination.NextCursor
+	}
+}
+
+func (api *apiClient) exportError(req *changesv1.ExportRequest) error {
+	req.ProjectName = project
+	_, err := changesv1.NewChangesServiceClient(api.conn).Export(api.ctx, req)
+	return err
+}
+
+// A caller that does not know restrictions gets no export that leaves one out. Other exports stay as they were.
+func TestExportRejectsDroppedRestrictions(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		small(api)
+		api.grant("agent", "/agents", nil, []string{"reader"})
+		api.apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/project/1"}), changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "agent"}),
+			changeWith(&accessv1.SetRoleConditionsRequest{Role: "editor", Conditions: []string{"amount <= 500"}}))
+		for _, c := range []struct {
+			below           string
+			withDefinitions bool
+			dropped         string
+		}{
+			{"/project", false, "/project/1"}, {"/project/1", false, "/project/1"}, {"/project/1/a", false, "/project/1"}, {"/project/1/a", true, "/project/1"},
+			{"/agents", false, "agent"}, {"", true, "agent"},
+			{"/project", true, ""}, {"/project/1", true, ""}, {"/project/2", false, ""},
+		} {
+			req := &changesv1.ExportRequest{ProjectName: project, ResourceUri: c.below, WithDefinitions: c.withDefinitions}
+			if c.dropped != "" {
+				wantReason(t, api.exportError(req), "RESTRICTIONS_NOT_EXPORTED", c.dropped)
+			} else if got := api.exportAll(req, 1); got.Restrictions != nil {
+				t.Errorf("%v has %v", req, got.Restrictions)
+			}
+		}
+		want := &changesv1.Restrictions{ClosedResources: []string{"/project/1"}, StoppedPrincipals: []string{"agent"}, ConditionalRoles: []string{"editor"}}
+		for _, limit := range []int32{1, 2, 100} {
+			if got := api.exportAll(&changesv1.ExportRequest{AcceptRestrictions: true}, limit); !proto.Equal(got.Restrictions, want) || len(got.Rows) != 5 {
+				t.Errorf("in pages of %d, it has %v", limit, got)
+			}
+		}
+	})
+}
+
+func TestExportLinesRejectDroppedRestrictions(t *testing.T) {
+	api := newNodeForLines(t)
+	api.apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/project/1"}))
+	const path = "/changes-service/v1/export?project_name=" + project
+	if w := api.inLines("GET", path, nil); w.Code == http.StatusOK || !strings.Contains(w.Body.String(), "RESTRICTIONS_NOT_EXPORTED") {
+		t.Errorf("status %d: %s", w.Code, w.Body)
+	}
+	if w := api.inLines("GET", path+"&accept_restrictions=true", nil); w.Code != http.StatusOK || strings.Count(w.Body.String(), "\n") != 5 {
+		t.Errorf("accepted: status %d: %s", w.Code, w.Body)
+	}
+}
+
+// grants_only has the stored grants of a resource, for a key that may read that resource and no other.
+func TestExportGrantsOnly(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		small(api)
+		api.apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/project/1"}), changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "ben"}))
+		team := api.keyHolding(project, api.uri(""), "principal.list")
+		api.give(team, api.uri("/project/"+project+"/resource/project/1"), "principal.assignment.get")
+		for _, limit := range []int32{1, 2, 100} {
+			var got []string
+			for _, row := range api.as(team).exportAll(&changesv1.ExportRequest{ResourceUri: "/project/1", GrantsOnly: true}, limit).Rows {
+				got = append(got, row.PrincipalId+" "+row.ResourceUri)
+			}
+			if want := []string{"anna /project/1", "anna /project/1/a", "ben /project/1/a"}; !slices.Equal(got, want) {
+				t.Errorf("in pages of %d, it has %q", limit, got)
+			}
+		}
+		for _, req := range []*changesv1.ExportRequest{{GrantsOnly: true}, {ResourceUri: "/project", GrantsOnly: true}, {ResourceUri: "/project/1"}} {
+			if err := api.as(team).exportError(req); status.Code(err) != codes.PermissionDenied {
+				t.Errorf("%v: %v", req, err)
+			}
+		}
+		wantReason(t, api.as(team).exportError(&changesv1.ExportRequest{ResourceUri: "/project/1", GrantsOnly: true, WithDefinitions: true}), "FIELDS_EXCLUSIVE")
+	})
+}
+
+// A stored list has each grant that applies once, whatever the size of the pages, and whether or not it allows anything now.
+func TestListStoredResources(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		small(api)
+		api.role("empty")
+		api.apply(changeWith(&accessv1.CreateGroupRequest{Name: "group:team"}), changeWith(&accessv1.AddGroupMembersRequest{Name: "group:team", Members: []string{"anna"}}),
+			grantOf("group:team", "/", "empty"), grantOf("group:team", "/*/1/closed", "editor"), grantOf("anna", "/project/2", "editor"),
+			changeWith(&permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{Everyone: true, ResourceUri: "/*/1/public", Roles: []string{"reader"}}),
+			changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/project/1/closed"}), changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "anna"}))
+		want := []string{"/project/1 by /project/1 []", "/project/1/a by /project/1/a []", "/project/1 by / [group:team]", "/project/1/public by /*/1/public []"}
+		client := accessv1.NewAccessServiceClient(api.conn)
+		req := &accessv1.ListResourcesRequest{ProjectName: project, PrincipalId: "anna", Below: "/project/1", Stored: true}
+		for _, limit := range []int32{1, 3, 100} {
+			var got []string
+			for req.Pagination = (&paginationv1.PaginationRequest{Limit: &limit}); req.Pagination.Cursor == nil || *req.Pagination.Cursor != ""; {
+				page, err := client.ListResources(api.ctx, req)
+				if err != nil {
+					t.Fatal(err)
+				}
+				if !page.GetStored() || len(page.ResourceUris) > 0 {
+					t.Errorf("a page is %v", page)
+				}
+				for _, h := range page.Holders {
+					got = append(got, fmt.Sprint(h.ResourceUri, " by ", h.Sources[0].ResourceUri, " ", h.Sources[0].Groups))
+				}
+				req.Pagination.Cursor = new(page.Pagination.GetNextCursor())
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("in pages of %d, it has %q", limit, got)
+			}
+		}
+		req.Pagination, req.Permission = nil, "document.read"
+		_, err := client.ListResources(api.ctx, req)
+		wantReason(t, err, "FIELDS_EXCLUSIVE")
+	})
+}

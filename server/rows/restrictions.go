@@ -1,0 +1,130 @@
+package rows
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+// A Restriction limits what exported grants allow, and is not part of the rows or definitions. A copy without it allows more.
+type Restriction struct {
+	Kind RestrictionKind
+	Name string // of the resource, principal or role
+}
+
+// A RestrictionKind says what is restricted, as an adjective for messages.
+type RestrictionKind string
+
+// The kinds of restrictions.
+const (
+	Closed      RestrictionKind = "closed"
+	Stopped     RestrictionKind = "stopped"
+	Deactivated RestrictionKind = "deactivated"
+	Conditional RestrictionKind = "conditional"
+)
+
+// AddTo adds it to the restrictions of a response. The zero value adds nothing.
+func (r Restriction) AddTo(all *changesv1.Restrictions) {
+	switch r.Kind {
+	case Closed:
+		all.ClosedResources = append(all.ClosedResources, r.Name)
+	case Stopped:
+		all.StoppedPrincipals = append(all.StoppedPrincipals, r.Name)
+	case Deactivated:
+		all.DeactivatedPrincipals = append(all.DeactivatedPrincipals, r.Name)
+	case Conditional:
+		all.ConditionalRoles = append(all.ConditionalRoles, r.Name)
+	}
+}
+
+// An Exporter yields what a project has on a resource and below it, starting behind a place.
+type Exporter = func(p *fsm.Project, below, place string) iter.Seq[Exported]
+
+// restrictionPlace begins the place of a restriction, before a digit for its section and its name. No kind of definition is "0".
+const restrictionPlace = "0"
+
+// WithRestrictions returns an exporter that first yields the restrictions that the given one leaves out. Some of what it yields is empty.
+func WithRestrictions(rest Exporter, hasDefinitions bool) Exporter {
+	return func(p *fsm.Project, below, place string) iter.Seq[Exported] {
+		from, isAmongThem := strings.CutPrefix(place, "\n"+restrictionPlace)
+		if place != "" && !isAmongThem {
+			return rest(p, below, place)
+		}
+		return func(yield func(Exported) bool) {
+			for i, s := range sections(p, below, hasDefinitions) {
+				digit := string(rune('0' + i))
+				after, isInside := strings.CutPrefix(from, digit)
+				if !isInside && from > digit {
+					continue
+				} else if !isInside {
+					after = ""
+				}
+				for name := range s.names(after) {
+					e := Exported{on: restrictionPlace + digit + name}
+					if s.matters == nil || s.matters(name) {
+						e.Restriction = Restriction{s.kind, name}
+					}
+					if !yield(e) {
+						return
+					}
+				}
+			}
+			rest(p, below, "")(yield)
+		}
+	}
+}
+
+// A section has the restrictions of one kind.
+type section struct {
+	kind    RestrictionKind
+	names   func(after string) iter.Seq[string]
+	matters func(name string) bool // nil if all do
+}
+
+func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
+	closedAbove := func(after string) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			if uri := p.ClosedAbove(below); uri != "" && uri != below && after == "" {
+				yield(uri)
+			}
+		}
+	}
+	gets := getsAccess(p, below, hasDefinitions || below == "/")
+	all := []section{{Closed, closedAbove, nil}, {Stopped, p.Stopped, gets}, {Deactivated, p.Deactivated, gets}}
+	if hasDefinitions {
+		return all
+	}
+	roles := func(after string) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			for role := range p.Roles(after) {
+				if len(role.Conditions()) > 0 && !yield(role.Name) {
+					return
+				}
+			}
+		}
+	}
+	return append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, section{Conditional, roles, nil})
+}
+
+// getsAccess returns a test of whether a copy could give a principal access: through a membership, or through a grant of its own, of one
+// of its groups or of everyone.
+func getsAccess(p *fsm.Project, below string, withMembers bool) func(principal string) bool {
+	return func(principal string) bool {
+		if withMembers {
+			for group := range p.GroupsOf(principal, "") {
+				if !p.IsProvisioned(group) { // whose members are not exported
+					return true
+				}
+			}
+		}
+		for s := range p.StoredGrantsOf(principal, below, index.Grant{}) {
+			if s.HoldsAnything() && index.Covers(below, s.URI) {
+				return true
+			}
+		}
+		return false
+	}
+}

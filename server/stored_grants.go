@@ -1,0 +1,63 @@
+package server
+
+import (
+	"context"
+	"iter"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// listStored is ListResources for callers that copy or revoke: it returns a page of the stored grants that apply to a principal on a
+// resource or below it, whether or not they allow anything now.
+func (s *accessService) listStored(ctx context.Context, v view, principal, below string, req *accessv1.ListResourcesRequest) (*accessv1.ListResourcesResponse, error) {
+	if req.Permission != "" || req.Acting != nil || len(req.Groups)+len(req.Values) > 0 {
+		return nil, fieldsExclusive.With("stored", "permission, groups, acting or values")
+	}
+	type stored struct {
+		fsm.Source
+		message *accessv1.Holder
+	}
+	list := v.listing("stored grants", principal+"\n"+below)
+	taken, next, token, err := versionPage(ctx, s.versions, callOf(ctx), v, list, req, func(v view) (source[*stored], error) {
+		return source[*stored]{
+			behind: func(place string) iter.Seq[*stored] {
+				var after index.Grant
+				after.Principal, after.Pattern, _ = strings.Cut(place, "\n")
+				return func(yield func(*stored) bool) {
+					for by := range v.project.StoredGrantsOf(principal, below, after) {
+						if !yield(&stored{Source: by}) {
+							return
+						}
+					}
+				}
+			},
+			place: func(g *stored) string { return g.Principal + "\n" + g.URI },
+			keep: func(g *stored) bool {
+				if !g.HoldsAnything() || !index.Covers(g.URI, below) && !index.ReachesBelow(g.URI, below) {
+					return false
+				}
+				uri := index.Narrow(g.URI, below)
+				if closed := v.project.ClosedAbove(uri); closed != "" && !index.Covers(closed, g.URI) {
+					return false
+				}
+				g.message = &accessv1.Holder{ResourceUri: uri, Sources: []*accessv1.Source{v.sourceMessage(principal, g.Source, nil)}}
+				g.message.PrincipalId, g.message.Everyone = named(principal)
+				return true
+			},
+			weigh: func(g *stored) int { return proto.Size(g.message) },
+		}, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token, Stored: new(true)}
+	for _, g := range taken {
+		resp.Holders = append(resp.Holders, g.message)
+	}
+	return resp, nil
+}
