@@ -32,7 +32,8 @@ func newCloseCommand(c *api.Connection) *cobra.Command {
 granted above it, or with a wildcard in its place, does not.
 
 First you see who loses access. --keep names those who keep theirs: each gets what they have there as a
-grant on the resource, together with the closing. At a terminal, you can also type their names.
+grant on the resource, together with the closing, with the same conditions and expiry. That includes what
+they have through groups and everyone. At a terminal, you can also type their names.
 
 Programs that do not know closed resources get an error for a list that has to leave one out. So bring
 clients, and the plugin for Backstage, up to date before.`,
@@ -204,16 +205,21 @@ func (cl *closing) nothingToKeep(cmd *cobra.Command, client accessv1.AccessServi
 	return failed
 }
 
-// keepOne returns false if somebody has nothing there.
+// keepOne copies stored grants, not effective access: what allows nothing now may do so later. It returns false if there are none.
 func (cl *closing) keepOne(cmd *cobra.Command, client accessv1.AccessServiceClient, name string) (found bool, err error) {
 	if name == "" {
 		return false, cli.Usagef("who keeps access? A name is empty")
 	}
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		answer, err := client.ListResources(cmd.Context(), &accessv1.ListResourcesRequest{
-			ProjectName: cl.c.Project, PrincipalId: name, Below: cl.uri, IncludeSources: true, AcceptClosedResources: true, Pagination: page,
+			ProjectName: cl.c.Project, PrincipalId: name, Below: cl.uri, Stored: true, Pagination: page,
+			IncludeSources: true, AcceptClosedResources: true, // for a node of an earlier release, which lists effective access
 			Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 		})
+		if err == nil && !answer.GetStored() && cl.looked == "" {
+			cmd.PrintErrln("warning: this node is too old to list stored grants: roles with conditions or without permissions are not kept, " +
+				"nor is anything of a stopped principal")
+		}
 		cl.looked = cmp.Or(cl.looked, answer.GetToken())
 		for _, h := range answer.GetHolders() {
 			if found = true; h.GetMoreSources() {

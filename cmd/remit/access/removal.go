@@ -33,6 +33,8 @@ func NewPrincipalCommand(c *api.Connection) *cobra.Command {
 says in which other projects the principal is. If a deleted role comes back later, the principal does
 not get it again.
 
+Groups of an identity provider are changed there. A warning names the access that remains through them.
+
 remit undo takes it back. remit history --revisions has the number.`,
 		Example: `  remit principal remove anna --dry-run
   remit principal remove anna --reason "left the company" --yes`,
@@ -48,6 +50,7 @@ remit undo takes it back. remit history --revisions has the number.`,
 	remove.RunE = func(cmd *cobra.Command, args []string) error {
 		err := run(cmd, args)
 		if err == nil {
+			noteRemainingAccess(c, cmd, args[0])
 			noteOtherProjects(c, cmd, args[0])
 		}
 		return err
@@ -156,7 +159,9 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, words done, change
 		var tokens []string
 		for more {
 			applied, err := client.Apply(cmd.Context(), request)
-			if err != nil {
+			if err != nil && total > 0 {
+				return &cli.Failure{Message: err.Error(), Cause: err, Hint: words.line(total, cli.Name(args[0])) + ", and more are left: run the same command again"}
+			} else if err != nil {
 				return err
 			}
 			var removed int32
@@ -170,6 +175,10 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, words done, change
 			defer HintAtAlike(c, cmd, args[0])
 		}
 		return c.Print(cmd, answer, func() error {
+			words := words
+			if provider, _ := c.ProviderOf(cmd.Context(), request.Changes[0].GetRemovePrincipal().GetPrincipalId()); provider != "" {
+				words.none = "%s has no grants or memberships that this command can remove"
+			}
 			return cli.WriteLines(cmd, closed.after(words.line(total, cli.Name(args[0])), total))
 		})
 	}))

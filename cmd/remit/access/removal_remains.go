@@ -1,0 +1,119 @@
+package access
+
+import (
+	"context"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+// noteRemainingAccess says on stderr what access a removal does not end, and how to end it. Scripts get the warnings, too.
+func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, principal string) {
+	name := cli.Name(principal)
+	err := api.Dialled(c, func(node grpc.ClientConnInterface) grpc.ClientConnInterface { return node }, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
+		provider, err := c.ProviderOf(cmd.Context(), principal)
+		if err != nil || provider == "" && c.Output == cli.AsJSON {
+			return err
+		}
+		left, err := readRemaining(cmd.Context(), c, accessv1.NewAccessServiceClient(node), principal, provider)
+		if err != nil && provider == "" { // only grants to everyone can remain, which are no news
+			return nil
+		} else if err != nil {
+			return err
+		}
+		for _, group := range left.groups {
+			cmd.PrintErrf("warning: %s stays in %s, whose members the identity provider %s manages, and keeps %s\n", name, cli.Name(group), provider, left.through[group].words(c))
+		}
+		if left.everyone != nil && c.Output != cli.AsJSON {
+			cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", name, what(left.everyone), cli.Name(left.everyone.GetResourceUri()))
+		}
+		if provider == "" {
+			return nil
+		}
+		if len(left.groups) > 0 || c.Output != cli.AsJSON {
+			cmd.PrintErrf("hint: groups of %s, provisioned or named in a token, are changed there: remove or deactivate %s in %s; remit stop denies all access at once\n",
+				provider, name, provider)
+		}
+		if c.Project != api.AdminProject && hasAdminGrants(cmd.Context(), permissionsv1.NewPermissionsServiceClient(node), principal) {
+			cmd.PrintErrf("warning: %s also has admin permissions: to end them, run this command with --project %s\n", name, api.AdminProject)
+		}
+		return nil
+	})(cmd, nil)
+	if err != nil {
+		cmd.PrintErrf("warning: %s may keep access through groups of an identity provider, which could not be read: %v\n", name, err)
+	}
+}
+
+// remaining is what a principal has beside its own grants and the groups of the project.
+type remaining struct {
+	groups   []string // provisioned groups that it is in directly
+	through  map[string]*someGrants
+	everyone *accessv1.Source // the first grant to everyone
+}
+
+// someGrants are the first of several grants, and how many there are.
+type someGrants struct {
+	first *accessv1.Source
+	count int
+}
+
+func (g *someGrants) words(c *api.Connection) string {
+	text := what(g.first) + " on " + cli.Name(shown(c, g.first.GetResourceUri()))
+	if g.count > 1 {
+		text += " and " + cli.Count(g.count-1, "more grant")
+	}
+	return text
+}
+
+// readRemaining reads stored grants, which needs the same admin permission as the removal. Those of everyone come last.
+func readRemaining(ctx context.Context, c *api.Connection, client accessv1.AccessServiceClient, principal, provider string) (left remaining, err error) {
+	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		if page.Cursor == nil {
+			left = remaining{through: map[string]*someGrants{}}
+		}
+		answer, err := client.ListResources(ctx, &accessv1.ListResourcesRequest{
+			ProjectName: c.Project, PrincipalId: principal, Stored: true, Pagination: page, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+			IncludeSources: true, AcceptClosedResources: true, // for a node of an earlier release, which lists effective access
+		})
+		for _, h := range answer.GetHolders() {
+			for _, s := range h.GetSources() {
+				left.add(s, provider)
+			}
+		}
+		if left.everyone != nil && answer.GetStored() {
+			return nil, err
+		}
+		return answer.GetPagination(), err
+	})
+	return left, err
+}
+
+func (r *remaining) add(s *accessv1.Source, provider string) {
+	if s.GetEveryone() && r.everyone == nil {
+		r.everyone = s
+	}
+	if len(s.GetGroups()) == 0 || provider == "" || !strings.HasPrefix(s.Groups[0], GroupName(provider+"/")) {
+		return
+	}
+	group := s.Groups[0]
+	if r.through[group] == nil {
+		r.groups, r.through[group] = append(r.groups, group), &someGrants{first: s}
+	}
+	r.through[group].count++
+}
+
+// hasAdminGrants reports whether a principal has grants in the admin project, as far as the key may see.
+func hasAdminGrants(ctx context.Context, client permissionsv1.PermissionsServiceClient, principal string) bool {
+	ctx, cancel := api.Aside(ctx)
+	defer cancel()
+	held, _ := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{ProjectName: api.AdminProject, PrincipalId: principal})
+	return len(held.GetAssignments()) > 0
+}
