@@ -61,8 +61,8 @@ grants:
 `
 		note = "note: role editor has document.read itself, and by a role that it includes: the file has only the latter\n"
 	)
-	whole := head + "owns: [permissions, roles, groups, /]\n\npermissions:\n  document.read:\n  other:\n" + roles + "  unused:\n    - other\n" + rest +
-		"  /shared:\n    group:engineering: viewer\n" + workspace
+	whole := head + "owns: [permissions, roles, groups, /]\n\npermissions:\n  document.read:\n  other:\n" + roles + "  unused:\n    - other\n" +
+		strings.Replace(rest, "\ngrants:", "\nclosed: []\n\ngrants:", 1) + "  /shared:\n    group:engineering: viewer\n" + workspace
 	part := head + "owns: [/workspace]\n\npermissions:\n  document.read:\n" + roles + rest + workspace
 	backup := saved(t, "backup", "")
 	stage(t, "snapshot save "+backup+" --replace")
@@ -71,7 +71,7 @@ grants:
 		expect(t, outcome{cli.ExitOK, part, note}, append(from, "--on", "/workspace")...)
 	}
 	stage(t, "project create staging")
-	prints(t, head+"owns: [permissions, roles, groups, /]\n", "export", "--format", "yaml", "--project", "staging")
+	prints(t, head+"owns: [permissions, roles, groups, /]\n\nclosed: []\n", "export", "--format", "yaml", "--project", "staging")
 	fails(t, "remit: a file cannot define the project remit\nhint: --format csv writes what is granted in it\n", "export", "--format", "yaml", "--project", "remit")
 }
 

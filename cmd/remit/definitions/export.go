@@ -26,6 +26,7 @@ func NewExport(below string) *Export {
 	isWhole := below == "/"
 	return &Export{members: map[string][]member{}, file: file{
 		ownsPermissions: isWhole, ownsRoles: isWhole, ownsGroups: isWhole, ownsResources: []string{below},
+		hasClosed: isWhole, // an empty list lets diff see what is closed later
 	}}
 }
 

@@ -31,7 +31,7 @@ func (f *file) write(to io.Writer) error {
 	for _, g := range f.groups {
 		w.group(g)
 	}
-	if len(f.closed) > 0 {
+	if f.hasClosed || len(f.closed) > 0 {
 		w.list(0, "\nclosed:", written(f.closed))
 	}
 	isPublic := func(g grant) bool { return g.principal.text == fsm.Everyone }

@@ -24,6 +24,7 @@ type entry struct {
 	toGroup                                      bool      // whether the principal comes from the column of the groups
 	revoked                                      bool      // whether it is to end: at once, or at the time until
 	until                                        time.Time // zero if it does not end
+	stored                                       time.Time // the expiry that the grant has now, as far as that is known
 }
 
 // A reader turns rows into entries.
@@ -33,11 +34,27 @@ type reader struct {
 	now    time.Time
 	names  *names
 	ends   map[string]end
+	// replaces says that the file is the whole truth, so that a row with any past expiry is a grant that has expired.
+	replaces bool
 }
 
 type end struct {
 	time time.Time
 	err  error
+}
+
+// errPassed is the error of an expiry in the past.
+var errPassed = errors.New("has passed")
+
+// hasExpired reports whether a row has expired since the file was written, and is left out. In a file that only adds, that holds for a
+// timestamp as exports write it. A past day there is more likely a typing mistake, and rejected.
+func (r *reader) hasExpired(row table.Row) bool {
+	place, ok := r.places[until]
+	if !ok || row.Problem != "" || row.Cells[place] == "" || !errors.Is(r.checkEnd(row.Cells[place])(&entry{}), errPassed) {
+		return false
+	}
+	_, err := time.Parse(time.RFC3339Nano, row.Cells[place])
+	return r.replaces || err == nil
 }
 
 // Errors of a spreadsheet stand where a formula failed, and a column that is too narrow shows ####. Excel shortens long numbers.
@@ -220,7 +237,7 @@ func (r *reader) end(text string) (time.Time, error) {
 	at, err := moment.ParseEnd(day, r.now, time.Local)
 	switch {
 	case errors.Is(err, moment.ErrPassed):
-		return time.Time{}, fmt.Errorf("the end %s has passed", cli.Name(text))
+		return time.Time{}, fmt.Errorf("the end %s %w", cli.Name(text), errPassed)
 	case err != nil:
 		return time.Time{}, fmt.Errorf("the end %s %w: write a day such as 2027-01-05, or nothing if there is no end", cli.Name(text), err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -57,6 +58,9 @@ go on with the file in Git, or make the project again elsewhere.
 With --backup, it reads a file of remit snapshot save, and needs no node. So you can bring one project, or
 a part of it, back from last night's backup while the others go on.
 
+No format has stopped principals or deactivated users, and tables have no closed resources or conditions.
+A copy without them allows more, so a note on standard error names what the file leaves out.
+
 In CSV, texts that a spreadsheet would take for a formula have an apostrophe in front. remit import takes
 it off.`,
 		Example: `  remit export > rights.csv
@@ -70,10 +74,12 @@ it off.`,
 			return err
 		}
 		below := cmp.Or(string(on), "/")
-		if format != asYAML {
-			defer noteClosed(cmd, exported(cmd, client, &changesv1.ExportRequest{ProjectName: c.Project, ResourceUri: below, WithDefinitions: true}))
+		if canonical, err := index.ParseURI(below); err == nil { // otherwise, the node says what is wrong
+			below = canonical
 		}
-		return write(cmd, format, below, exported(cmd, client, &changesv1.ExportRequest{ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML}))
+		return write(cmd, format, below, exported(cmd, client, &changesv1.ExportRequest{
+			ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML, AcceptRestrictions: true,
+		}))
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -93,9 +99,6 @@ it off.`,
 			if below, err = index.ParseURI(string(on)); err != nil {
 				return cli.Usagef("--on %s: %v", cli.ShellWord(string(on)), err)
 			}
-		}
-		if format != asYAML {
-			defer noteClosed(cmd, saved(p, below, true))
 		}
 		return write(cmd, format, below, saved(p, below, format == asYAML))
 	}
@@ -143,37 +146,63 @@ func saved(p *fsm.Project, below string, withDefinitions bool) pages {
 		all = rows.WithDefinitions
 	}
 	return func(yield func(*changesv1.ExportResponse, error) bool) {
-		for e := range all(p, below, "") {
-			page := &changesv1.ExportResponse{Rows: e.Rows, Definitions: &changesv1.Definitions{}}
+		newPage := func() *changesv1.ExportResponse {
+			return &changesv1.ExportResponse{Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}}
+		}
+		page := newPage()
+		for e := range rows.WithRestrictions(all, withDefinitions)(p, below, "") {
+			e.Restriction.AddTo(page.Restrictions)
 			e.AddTo(page.Definitions)
-			if !yield(page, nil) {
-				return
+			if page.Rows = append(page.Rows, e.Rows...); len(page.Rows) >= exportPage {
+				if !yield(page, nil) {
+					return
+				}
+				page = newPage()
 			}
 		}
+		yield(page, nil)
 	}
 }
 
-// write writes what is exported in a format.
-func write(cmd *cobra.Command, format, below string, all pages) error {
-	if format != asYAML {
-		out := bufio.NewWriter(cmd.OutOrStdout())
-		if err := writeRows(out, format, all); err != nil {
-			return err
-		}
-		return out.Flush()
+// write writes what is exported in a format, and notes which restrictions that leaves out.
+func write(cmd *cobra.Command, format, below string, all pages) (err error) {
+	var left dropped
+	var notes []string
+	out := bufio.NewWriter(cmd.OutOrStdout())
+	if format == asYAML {
+		notes, err = writePolicy(out, below, all, &left)
+	} else {
+		err = writeRows(out, format, left.of(all))
 	}
+	if err != nil {
+		return err
+	}
+	for _, note := range append(notes, left.notes(below, maxPlaces)...) {
+		cmd.PrintErrln("note: " + note)
+	}
+	return out.Flush()
+}
+
+// writePolicy writes a policy file. What it leaves out is in comments, for whoever applies it later.
+func writePolicy(out io.Writer, below string, all pages, left *dropped) (notes []string, err error) {
 	file := definitions.NewExport(below)
-	for page, err := range all {
+	for page, err := range left.of(all) {
 		if err != nil {
-			return err
+			return nil, err
 		}
 		file.Add(page)
 	}
-	notes, err := file.Write(cmd.OutOrStdout())
-	for _, note := range notes {
-		cmd.PrintErrln("note: " + note)
+	if notes, err = file.Write(out); err != nil || left.restrictions == nil {
+		return notes, err
 	}
-	return err
+	separator := "\n"
+	for _, note := range left.notes(below, math.MaxInt) {
+		if _, err := fmt.Fprintf(out, "%s# %s\n", separator, cli.Printable(note)); err != nil {
+			return nil, err
+		}
+		separator = ""
+	}
+	return notes, nil
 }
 
 // projectIn returns a project of a backup.
@@ -267,16 +296,4 @@ func writeRows(w io.Writer, format string, all pages) error {
 	}
 	asTable.Flush()
 	return asTable.Error()
-}
-
-// noteClosed says if a table lacks closed resources. They stand in an export before all rows.
-func noteClosed(cmd *cobra.Command, all pages) {
-	for page, err := range all {
-		if closed := page.GetDefinitions().GetClosedResources(); len(closed) > 0 {
-			cmd.PrintErrf("note: %s is closed, which a table cannot say: --format yaml has closed resources\n", cli.Name(closed[0]))
-		}
-		if err != nil || len(page.GetDefinitions().GetClosedResources())+len(page.GetRows()) > 0 {
-			return
-		}
-	}
 }

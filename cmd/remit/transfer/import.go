@@ -83,7 +83,9 @@ Everything is checked before anything changes. If some rows are wrong, all of th
 changes. Who has a grant already keeps it. If an import stops on the way, the same command goes on.
 
 With --replace-below, the file is the whole truth on a resource and below it: grants that it lacks are
-revoked there. Memberships and grants elsewhere are only added.
+revoked there. Memberships and grants elsewhere are only added. Rows that have expired are left out.
+
+If the import is too large to undo, there is a warning before anything changes.
 
 FILE can also be a store of OpenFGA or SpiceDB, or its tuples, with --model. Then permissions, roles and
 groups are made, too. What remit cannot have is named, with the reason. With --out, you get a file to look
@@ -123,7 +125,7 @@ FILE can be -, for standard input.`,
 	cmd.Flags().BoolVar(&o.skipBad, "skip-bad", false, "go on without the rows that are wrong")
 	cmd.Flags().Var(&o.below, "replace-below", "revoke what the file lacks on this resource and below it")
 	cmd.Flags().BoolVar(&o.dryRun, "dry-run", false, "change nothing, and show who would gain and lose what")
-	cmd.Flags().BoolVar(&o.exitCode, "exit-code", false, "with --dry-run: exit with 1 if anybody would gain or lose something, or keep it until another time")
+	cmd.Flags().BoolVar(&o.exitCode, "exit-code", false, "with --dry-run: exit with 1 if anybody would gain or lose something, or if the grants under --replace-below differ from the file")
 	o.confirm.AddFlag(cmd)
 	cli.MarkFiles(cmd.Flags(), "rejected", "model", "out")
 	return cmd
@@ -179,21 +181,31 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		end()
 	}
 	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], bar: &bar{cmd: cmd}}
-	var moved []entry
-	if o.below != "" {
-		if entries, moved, err = o.replace(c, cmd, client, entries); err != nil {
+	var replacement plan
+	if o.below == "" { // grants and memberships each take calls of their own, which are quicker
+		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
+	} else {
+		if replacement, err = o.replace(c, cmd, client, entries); err != nil {
 			return err
 		}
+		entries = append(replacement.missing, replacement.revoked...) // first what is given, so that nobody is without access between two calls
+	}
+	canUndo, err := o.checkUndoSize(c, cmd, client, source.definitions, entries)
+	if err != nil {
+		return err
 	}
 	if !cmd.Flags().Changed("timeout") { // for thousands of changes at once
 		c.Timeout = max(c.Timeout, time.Minute)
 	}
 	if o.dryRun {
 		differs, err := w.try(cmd, source.definitions, entries)
-		if err == nil && len(moved) > 0 && c.Output != cli.AsJSON {
-			err = cli.WriteLines(cmd, movedLines(moved))
+		stored := replacement.lines()
+		if err == nil && c.Output != cli.AsJSON {
+			err = cli.WriteLines(cmd, stored)
+		} else if err == nil && !differs && len(stored) > 0 { // the JSON has only the effect
+			cmd.PrintErrln(strings.Join(stored, "\n"))
 		}
-		if err == nil && (differs || len(moved) > 0) && o.exitCode {
+		if err == nil && (differs || len(stored) > 0) && o.exitCode {
 			return cli.ErrDenied
 		}
 		return err
@@ -202,8 +214,6 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		return err
 	}
 	if o.below == "" { // otherwise, what is done is not among them
-		// Grants and memberships each take calls of their own, which are quicker.
-		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
 		left, operation := resume(cmd.Context(), c, client.history, operations, entries)
 		if len(left) < len(entries) {
 			cmd.PrintErrf("going on where an earlier run stopped: %d of %d %ss are left\n", len(left), len(entries), source.noun)
@@ -213,7 +223,9 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if err := w.write(cmd, entries); err != nil {
 		return err
 	}
-	defer api.HintAtUndo(c, cmd, w.tokens...)
+	if canUndo {
+		defer api.HintAtUndo(c, cmd, w.tokens...)
+	}
 	return o.report(c, cmd, w, source)
 }
 
@@ -223,6 +235,7 @@ type source struct {
 	definitions [][]*changesv1.Change // of what the entries need, by call
 	model       string                // of a store, as far as it matters for the entries
 	rows, bad   int
+	expired     int    // rows that are left out since their expiry has passed
 	noun, place string // what a row is called, and what says where it is
 }
 
@@ -233,11 +246,14 @@ func (o *options) readTable(c *api.Connection, cmd *cobra.Command, client client
 	if err != nil {
 		return explain(err)
 	}
-	entries, bad, err := o.entries(c, cmd, client, t)
+	entries, bad, expired, err := o.entries(c, cmd, client, t)
 	if err != nil {
 		return err
 	}
-	s.entries, s.rows, s.bad, s.place = entries, len(t.Rows), len(bad), t.Place()
+	if len(expired) > 0 {
+		cmd.PrintErrf("note: left out %s: %s\n", cli.Count(len(expired), "expired row"), places(t.Place(), expired))
+	}
+	s.entries, s.rows, s.bad, s.expired, s.place = entries, len(t.Rows), len(bad), len(expired), t.Place()
 	return o.tell(cmd, path, t, bad)
 }
 
@@ -276,11 +292,11 @@ func explain(err error) error {
 // maxEntries bounds the memory that rows with several roles take.
 const maxEntries = 4_000_000
 
-// entries turns the rows into what they mean.
-func (o *options) entries(c *api.Connection, cmd *cobra.Command, client clients, t *table.Table) (entries []entry, bad []rejected, err error) {
+// entries turns the rows into what they mean. It also returns the lines of the rows that have expired.
+func (o *options) entries(c *api.Connection, cmd *cobra.Command, client clients, t *table.Table) (entries []entry, bad []rejected, expired []int, err error) {
 	places, unused, err := o.columns.choose(t.Columns)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
 	if len(unused) > 0 && c.Output != cli.AsJSON {
 		more := ""
@@ -291,21 +307,23 @@ func (o *options) entries(c *api.Connection, cmd *cobra.Command, client clients,
 	}
 	known, err := readNames(cmd.Context(), c, client, places)
 	if err != nil {
-		return nil, nil, err
+		return nil, nil, nil, err
 	}
-	r := &reader{places: places, dates: o.dates, now: time.Now(), names: known, ends: map[string]end{}}
+	r := &reader{places: places, dates: o.dates, now: time.Now(), names: known, ends: map[string]end{}, replaces: o.below != ""}
 	entries = make([]entry, 0, len(t.Rows))
 	for _, row := range t.Rows {
-		if all, causes := r.readAll(row); len(causes) > 0 {
+		if r.hasExpired(row) {
+			expired = append(expired, row.Line)
+		} else if all, causes := r.readAll(row); len(causes) > 0 {
 			bad = append(bad, rejected{row, causes})
 		} else {
 			entries = append(entries, all...)
 		}
 		if len(entries) > maxEntries {
-			return nil, nil, fmt.Errorf("the table has more than %d grants and memberships: split it into several files", maxEntries)
+			return nil, nil, nil, fmt.Errorf("the table has more than %d grants and memberships: split it into several files", maxEntries)
 		}
 	}
-	return entries, bad, nil
+	return entries, bad, expired, nil
 }
 
 // tell names the rows that are wrong, and keeps them. Without --skip-bad, that is an error.
@@ -356,15 +374,16 @@ func rowsAre(n int) string {
 	return fmt.Sprintf("%d rows are", n)
 }
 
-// replace returns what makes the entries the whole truth below a resource, and which of it only moves an end.
-func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients, entries []entry) (all, moved []entry, err error) {
-	existing, err := readHoldings(cmd.Context(), c, client, string(o.below))
+// replace returns what makes the entries the whole truth below a resource. It asks before it revokes.
+func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients, entries []entry) (plan, error) {
+	existing, err := readHoldings(cmd, c, client, string(o.below))
 	if err != nil {
-		return nil, nil, api.ExplainLook(err, "--replace-below compares the file with all grants there")
+		return plan{}, api.ExplainLook(err, "--replace-below compares the file with all grants there; unless the node is of an earlier release, "+
+			"principal.list and principal.assignment.get on the resource are enough for that")
 	}
 	p := replaceBelow(string(o.below), entries, existing)
 	deed := ""
-	switch lost := p.lost(); {
+	switch lost := len(p.removed); {
 	case o.dryRun || lost == 0:
 	case p.wanted == 0:
 		deed = fmt.Sprintf("revokes all grants on %s and below it, %d: the file has none", cli.Name(string(o.below)), lost)
@@ -373,10 +392,10 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 	}
 	if deed != "" {
 		if err := o.confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
-			return nil, nil, err
+			return plan{}, err
 		}
 	}
-	return append(p.missing, p.revoked...), p.moved, nil // first what is given, so that nobody is without access between two calls
+	return p, nil
 }
 
 // operationOf names the import, so that its history is one, and one undo takes it back. A run that goes on where another one stopped has

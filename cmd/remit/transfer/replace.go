@@ -2,19 +2,20 @@ package transfer
 
 import (
 	"cmp"
-	"context"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // held is one role or permission that a principal was granted on a resource.
@@ -25,59 +26,28 @@ type held struct {
 // holdings are all grants on a resource and below it, with their ends.
 type holdings map[held]time.Time
 
-// readHoldings reads all grants on a resource and below it.
-func readHoldings(ctx context.Context, c *api.Connection, client clients, parent string) (holdings, error) {
-	all, unfinished := holdings{}, map[string]bool{}
-	err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		answer, err := client.ListHolders(ctx, &accessv1.ListHoldersRequest{
-			ProjectName: c.Project, ResourceUri: parent, IncludeBelow: true, AcceptClosedResources: true, Pagination: page, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+// readHoldings reads all stored grants on a resource and below it, as of one revision: also those that allow nothing now.
+func readHoldings(cmd *cobra.Command, c *api.Connection, client clients, parent string) (holdings, error) {
+	all := holdings{}
+	_, err := (&api.Paging{Limit: math.MaxInt32}).EachKept(func() { clear(all) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+		page.Limit = new(int32(exportPage))
+		answer, err := client.changes.Export(cmd.Context(), &changesv1.ExportRequest{
+			ProjectName: c.Project, ResourceUri: parent, GrantsOnly: true, Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		})
-		for _, holder := range answer.GetHolders() {
-			if holder.GetMoreSources() {
-				unfinished[cli.HolderOf(holder)] = true
-			}
-			for _, source := range holder.GetSources() {
-				if len(source.GetGroups()) > 0 || !api.IsBelow(source.GetResourceUri(), parent) {
-					continue
-				}
-				for _, r := range source.GetRoles() {
-					all[held{principal: cli.HolderOf(holder), role: r.GetName(), resource: source.GetResourceUri()}] = asTime(r.GetUntil())
-				}
-				for _, p := range source.GetPermissions() {
-					all[held{principal: cli.HolderOf(holder), permission: p.GetName(), resource: source.GetResourceUri()}] = asTime(p.GetUntil())
-				}
-			}
-		}
-		return answer.GetPagination(), err
-	})
-	for principal := range unfinished {
-		if err == nil {
-			err = all.readAllOf(ctx, c, client, principal, parent)
-		}
-	}
-	return all, err
-}
-
-// readAllOf reads the grants of a principal that has more than a list of holders names.
-func (h holdings) readAllOf(ctx context.Context, c *api.Connection, client clients, principal, parent string) error {
-	who := cli.Holder(principal)
-	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		answer, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-			ProjectName: c.Project, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: parent, Pagination: page, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-		})
-		for _, a := range answer.GetAssignments() {
-			if !api.IsBelow(a.GetResourceUri(), parent) {
+		for _, row := range answer.GetRows() {
+			if row.Group != "" { // a node of an earlier release ignores grants_only
 				continue
 			}
-			for _, r := range a.GetRoles() {
-				h[held{principal: principal, role: r.GetName(), resource: a.GetResourceUri()}] = asTime(r.GetUntil())
+			for _, role := range row.Roles {
+				all[held{principal: cli.HolderOf(row), role: role, resource: row.ResourceUri}] = asTime(row.Until)
 			}
-			for _, p := range a.GetPermissions() {
-				h[held{principal: principal, permission: p.GetName(), resource: a.GetResourceUri()}] = asTime(p.GetUntil())
+			for _, permission := range row.Permissions {
+				all[held{principal: cli.HolderOf(row), permission: permission, resource: row.ResourceUri}] = asTime(row.Until)
 			}
 		}
-		return answer.GetPagination(), err
+		return 0, answer.GetPagination(), err
 	})
+	return all, err
 }
 
 // asTime is when a grant ends: the zero time if it does not.
@@ -92,16 +62,9 @@ func asTime(t *timestamppb.Timestamp) time.Time {
 type plan struct {
 	missing []entry // what is to be given
 	revoked []entry
-	wanted  int     // grants of the file below the resource
-	moved   []entry // those of the others that only get another end
-}
-
-// lost is how many grants end at once.
-func (p *plan) lost() (n int) {
-	for _, e := range p.revoked {
-		n += one(e.until.IsZero())
-	}
-	return n
+	wanted  int // grants of the file below the resource
+	// How the stored grants below the resource differ from the file, one role or permission each.
+	added, removed, moved []entry
 }
 
 // replaceBelow compares the entries with what there is. What is right already stays.
@@ -113,18 +76,24 @@ func replaceBelow(parent string, entries []entry, existing holdings) (p plan) {
 			continue
 		}
 		p.wanted++
+		e.until = e.until.Truncate(time.Millisecond) // as it is stored
 		isMissing := false
 		for _, h := range []held{{principal: e.principal, role: e.role, resource: e.resource}, {principal: e.principal, permission: e.permission, resource: e.resource}} {
 			if h.role+h.permission == "" {
 				continue
 			}
-			if before, twice := wanted[h]; !twice || lasts(e.until, before) {
+			before, twice := wanted[h]
+			if !twice || lasts(e.until, before) {
 				wanted[h] = e.until
 			}
-			now, has := existing[h]
-			isMissing = isMissing || !has || lasts(e.until, now)
-			if has && lasts(e.until, now) {
-				p.moved = append(p.moved, entry{principal: h.principal, role: h.role, permission: h.permission, resource: h.resource, until: e.until})
+			switch now, has := existing[h]; {
+			case !has:
+				if isMissing = true; !twice {
+					p.added = append(p.added, h.entry(e.until))
+				}
+			case lasts(e.until, now):
+				isMissing, e.stored = true, now
+				p.moved = append(p.moved, h.entry(e.until))
 			}
 		}
 		if isMissing {
@@ -136,14 +105,20 @@ func replaceBelow(parent string, entries []entry, existing holdings) (p plan) {
 	}
 	for _, h := range slices.SortedFunc(maps.Keys(existing), byResource) {
 		if end, keeps := wanted[h]; !keeps || lasts(existing[h], end) {
-			e := entry{principal: h.principal, role: h.role, permission: h.permission, resource: h.resource, until: end, revoked: true}
-			p.revoked = append(p.revoked, e)
-			if keeps {
+			e := h.entry(end)
+			e.revoked, e.stored = true, existing[h]
+			if p.revoked = append(p.revoked, e); keeps {
 				p.moved = append(p.moved, e)
+			} else {
+				p.removed = append(p.removed, e)
 			}
 		}
 	}
 	return p
+}
+
+func (h held) entry(until time.Time) entry {
+	return entry{principal: h.principal, role: h.role, permission: h.permission, resource: h.resource, until: until}
 }
 
 // lasts reports whether one end comes after another. None is the latest.

@@ -18,6 +18,7 @@ import (
 type result struct {
 	Rows      int    `json:"rows"`
 	Rejected  int    `json:"rejected"`
+	Expired   int    `json:"expired,omitempty"`
 	Changed   int    `json:"changed"`
 	Operation string `json:"operation"`
 	Token     string `json:"token"`
@@ -25,24 +26,26 @@ type result struct {
 
 // report says what an import has changed.
 func (o *options) report(c *api.Connection, cmd *cobra.Command, w *writer, s *source) error {
-	r := result{Rows: s.rows, Rejected: s.bad, Changed: w.changed, Operation: w.operation}
+	r := result{Rows: s.rows, Rejected: s.bad, Expired: s.expired, Changed: w.changed, Operation: w.operation}
 	if len(w.tokens) > 0 {
 		r.Token = w.tokens[len(w.tokens)-1]
 	}
 	if c.Output == cli.AsJSON {
 		return cli.WriteIndented(cmd.OutOrStdout(), r)
 	}
-	line := fmt.Sprintf("imported %s: ", cli.Count(s.rows-s.bad, s.noun))
+	line := fmt.Sprintf("imported %s: ", cli.Count(s.rows-s.bad-s.expired, s.noun))
 	switch {
 	case s.rows == 0 && s.noun == "row" && w.changed == 0:
 		line = "the table has no rows: nothing changed"
+	case w.changed == 0 && s.expired > 0 && len(s.entries) == 0:
+		line += "nothing changed"
 	case w.changed == 0:
 		line += "all of it was there already"
 	default:
 		line += cli.Count(w.changed, "change")
 	}
-	if s.bad > 0 {
-		line += fmt.Sprintf("; left out %d", s.bad)
+	if s.bad+s.expired > 0 {
+		line += fmt.Sprintf("; left out %d", s.bad+s.expired)
 	}
 	return cli.WriteLines(cmd, []string{line})
 }
@@ -91,21 +94,31 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	})
 }
 
-// movedLines names grants that would only get another end.
-func movedLines(moved []entry) []string {
-	lines := []string{cli.Count(len(moved), "grant") + " would end at another time"}
-	for _, e := range moved[:min(len(moved), maxPlaces)] {
+// lines names the stored grants that differ from the file. The effect leaves out those that change nobody's access now, such as the grants
+// of a stopped principal.
+func (p *plan) lines() []string {
+	return slices.Concat(grantLines(p.moved, "would end at another time", " without an end"), grantLines(p.added, "would be added", ""),
+		grantLines(p.removed, "would be revoked", ""))
+}
+
+// grantLines says what would happen to grants, and names the first ones.
+func grantLines(grants []entry, fate, withoutExpiry string) []string {
+	if len(grants) == 0 {
+		return nil
+	}
+	lines := []string{cli.Count(len(grants), "grant") + " " + fate}
+	for _, e := range grants[:min(len(grants), maxPlaces)] {
 		what := "permission " + cli.Name(e.permission)
 		if e.role != "" {
 			what = "role " + cli.Name(e.role)
 		}
-		end := " without an end"
+		end := withoutExpiry
 		if !e.until.IsZero() {
 			end = cli.AndUntil(timestamppb.New(e.until))
 		}
-		lines = append(lines, fmt.Sprintf("  %s: %s on %s%s", cli.Name(e.principal), what, cli.Name(e.resource), end))
+		lines = append(lines, fmt.Sprintf("  %s: %s on %s%s", cli.Holder(e.principal), what, cli.Name(e.resource), end))
 	}
-	if more := len(moved) - maxPlaces; more > 0 {
+	if more := len(grants) - maxPlaces; more > 0 {
 		lines = append(lines, fmt.Sprintf("  … and %d more", more))
 	}
 	return lines

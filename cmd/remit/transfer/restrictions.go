@@ -1,0 +1,79 @@
+package transfer
+
+import (
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/index"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+// dropped collects the restrictions that an exported file leaves out.
+type dropped struct {
+	restrictions *changesv1.Restrictions // nil if the node is too old to report them
+	granted      map[string]bool         // for each role with conditions, whether a row has it
+}
+
+// of yields the same pages, and collects what they say.
+func (d *dropped) of(all pages) pages {
+	return func(yield func(*changesv1.ExportResponse, error) bool) {
+		for page, err := range all {
+			d.add(page)
+			if !yield(page, err) {
+				return
+			}
+		}
+	}
+}
+
+func (d *dropped) add(page *changesv1.ExportResponse) {
+	if page.GetRestrictions() == nil {
+		return
+	}
+	if d.restrictions == nil {
+		d.restrictions, d.granted = &changesv1.Restrictions{}, map[string]bool{}
+	}
+	proto.Merge(d.restrictions, page.Restrictions)
+	for _, role := range page.Restrictions.ConditionalRoles {
+		d.granted[role] = false
+	}
+	for _, row := range page.Rows {
+		for _, role := range row.Roles {
+			if _, isConditional := d.granted[role]; isConditional {
+				d.granted[role] = true
+			}
+		}
+	}
+}
+
+// notes has a line for each restriction, up to so many of each kind.
+func (d *dropped) notes(below string, most int) (notes []string) {
+	r := d.restrictions
+	if r == nil {
+		return []string{"this node is too old to report the closed resources, stopped principals and deactivated users that the file may leave out"}
+	}
+	each := func(names []string, format, kind string) {
+		for _, name := range names[:min(len(names), most)] {
+			notes = append(notes, fmt.Sprintf(format, cli.Name(name)))
+		}
+		if more := len(names) - most; more > 0 {
+			notes = append(notes, fmt.Sprintf("… and %s: --format yaml names them all", cli.Count(more, "more "+kind)))
+		}
+	}
+	closed := r.ClosedResources
+	if len(closed) > 0 && !index.Covers(below, closed[0]) {
+		notes = append(notes, fmt.Sprintf("%s is inside the closed resource %s, which the file leaves out: where that is open, grants above it apply, too",
+			cli.Name(below), cli.Name(closed[0])))
+		closed = closed[1:]
+	}
+	each(closed, "%s is closed, which a table cannot say: --format yaml has closed resources", "closed resource")
+	each(slices.DeleteFunc(slices.Clone(r.ConditionalRoles), func(role string) bool { return !d.granted[role] }),
+		"role %s has conditions, which a table leaves out: --format yaml has roles", "conditional role")
+	each(r.StoppedPrincipals, "%s is stopped, which the file leaves out: stop it in the copy, too, or it has access there", "stopped principal")
+	each(r.DeactivatedPrincipals, "%s is deactivated by the identity provider, which the file leaves out: it has access wherever it is not", "deactivated user")
+	return notes
+}

@@ -1,0 +1,131 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+)
+
+const (
+	// callBytes is more than the history keeps of a call beside its changes: key, peer, reason and operation.
+	callBytes = 1 << 10
+	// chunkBytes is how much of older changes can share a chunk with the first call. The history drops whole chunks.
+	chunkBytes = 64 << 10
+	// maxSortedRights is up to how many different roles and permissions a node sorts the grants of a call, which compresses them better.
+	maxSortedRights = 256
+)
+
+// checkUndoSize warns if the import may not fit into the history, which undo reads, and asks at a terminal. It reports whether it fits.
+func (o *options) checkUndoSize(c *api.Connection, cmd *cobra.Command, client clients, definitions [][]*changesv1.Change, entries []entry) (fits bool, err error) {
+	size := historyBytes(c.Project, entries) + chunkBytes
+	for _, changes := range definitions {
+		size += int64(callBytes + 4*proto.Size(&changesv1.ApplyRequest{Changes: changes})) // the history has ids beside the names
+	}
+	if size <= fsm.MinHistoryBytes {
+		return true, nil
+	}
+	limit, isKnown, err := historyLimit(cmd.Context(), client)
+	if err != nil || size <= limit {
+		return err == nil, err
+	}
+	keeps := "keeps " + cli.ByteSize(uint64(limit))
+	if !isKnown {
+		keeps += " by default (this node is too old to report its limit)"
+	}
+	raised := fmt.Sprintf("%dMiB", (size+size/4)>>20+1) // with room for what others change meanwhile
+	cmd.PrintErrf("warning: this import is too large to undo: its changes take up to %s of history, and the cluster %s; it also pushes older changes out\n",
+		cli.ByteSize(uint64(size)), keeps)
+	cmd.PrintErrln("hint: to be able to undo it, raise the limit first, with a cluster key: remit history limits --max-size=" + raised)
+	if o.dryRun || !cli.IsTerminal(cmd.InOrStdin()) {
+		return false, nil
+	}
+	confirm := cli.Confirmation{Yes: o.confirm.Yes, Verb: "import"}
+	return false, confirm.Agree(cmd, "Import it anyway?", "this import is too large to undo")
+}
+
+// historyLimit returns the size limit of the cluster's history. A node of an earlier release tells only cluster keys.
+func historyLimit(ctx context.Context, client clients) (bytes int64, isKnown bool, err error) {
+	me, err := organisationv1.NewOrganisationServiceClient(client.node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{
+		Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+	})
+	if err != nil || me.HistoryMaxBytes != nil {
+		return me.GetHistoryMaxBytes(), true, err
+	}
+	if me.GetOperator() {
+		limits, err := clusterv1.NewClusterServiceClient(client.node).GetHistoryLimits(ctx, &clusterv1.GetHistoryLimitsRequest{})
+		return limits.GetLimits().GetMaxBytes(), true, err
+	}
+	return fsm.DefaultHistoryBytes, false, nil
+}
+
+// historyBytes estimates how much history the entries take if each of them changes something. It encodes them as a node does, call by call.
+func historyBytes(project string, entries []entry) (bytes int64) {
+	var changes []fsm.Change
+	for len(entries) > 0 {
+		call := slices.Clone(entries[:alike(entries[:min(len(entries), maxChanges)])])
+		entries, changes = entries[len(call):], changes[:0]
+		sortAsRecorded(call)
+		for _, e := range call {
+			changes = append(changes, e.asRecorded(project))
+		}
+		bytes += int64(callBytes + fsm.HistoryBytesOf(changes))
+	}
+	return bytes + bytes/32 // a call that is too large is split, and its parts compress a little worse
+}
+
+// sortAsRecorded puts the entries of one call in the order in which the history has them.
+func sortAsRecorded(call []entry) {
+	if call[0].group != "" {
+		slices.SortStableFunc(call, func(a, b entry) int { return cmp.Or(cmp.Compare(a.group, b.group), a.until.Compare(b.until)) })
+		return
+	}
+	rights := map[entry]bool{}
+	for _, e := range call {
+		rights[entry{role: e.role, permission: e.permission, revoked: e.revoked}] = true
+	}
+	if len(rights) <= maxSortedRights {
+		slices.SortFunc(call, func(a, b entry) int {
+			return cmp.Or(cmp.Compare(a.principal, b.principal), cmp.Compare(a.resource, b.resource))
+		})
+	}
+}
+
+// asRecorded returns a change that takes as many bytes in the history as that of the entry.
+func (e entry) asRecorded(project string) fsm.Change {
+	c := fsm.Change{
+		Action: fsm.Granted, Type: fsm.TypeGrant, Scope: fsm.Scope{Project: fsm.ID{1}}, ProjectName: project,
+		Grant: fsm.Grant{Principal: e.principal, URI: e.resource}, Content: fsm.Content{Name: e.group, Until: inMilliseconds(e.until)},
+	}
+	if e.revoked && e.until.IsZero() {
+		c.Action, c.Until = fsm.Revoked, inMilliseconds(e.stored)
+	} else {
+		c.Before.Until = inMilliseconds(e.stored)
+	}
+	if e.role != "" {
+		c.Grant.Roles = []*fsm.Role{{Name: e.role}}
+	}
+	if e.permission != "" {
+		c.Grant.Permissions = []*fsm.Permission{{Name: e.permission}}
+	}
+	return c
+}
+
+func inMilliseconds(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixMilli()
+}
