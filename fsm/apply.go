@@ -48,6 +48,7 @@ type batch struct {
 	// checkpoint says that the current command was a Checkpoint: publish this state and keep it.
 	checkpoint bool
 	changes    []Change // of the current command
+	causes     []Cause  // of these changes
 	unchanged  []Since  // since when nothing may have changed that matters to them
 	kept       int      // the bytes of deleted groups in them
 	entry      []byte   // the last entry of the history; its memory is used again
@@ -85,6 +86,9 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 		return r
 	}
 	r := b.execute(c)
+	if u := c.Envelope.Undo; u != nil && u.Hold != 0 && r.Err == nil {
+		b.holdHistory(u.Hold)
+	}
 	b.record(c, r.Changes)
 	b.remember(&c.Envelope, &r)
 	return r
@@ -92,13 +96,18 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 
 // execute authorizes the command and carries it out.
 func (b *batch) execute(c *Command) Result {
-	b.changes, b.unchanged, b.kept, b.failsInLog = nil, nil, 0, false
+	b.changes, b.causes, b.unchanged, b.kept, b.failsInLog = nil, nil, nil, 0, false
 	if err := b.authorize(c); err != nil {
+		return failed(err)
+	}
+	if err := b.requireNoRace(c); err != nil {
 		return failed(err)
 	}
 	r := c.Body.apply(b)
 	if r.Err == nil {
 		r.Changes = b.changes
+	} else {
+		b.causes = nil
 	}
 	return r
 }

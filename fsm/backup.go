@@ -282,7 +282,7 @@ func (b *batch) endRestore(why *Error) Result {
 func (b *batch) replace(backup *State, epoch Epoch) {
 	state := *backup
 	state.Cluster, state.Level, state.Epoch = b.state.Cluster, b.state.Level, epoch
-	state.requests, state.upload, state.sum = b.state.requests, nil, 0
+	state.requests, state.upload, state.sum, state.retention = b.state.requests, nil, 0, retention{}
 	state.history, state.historyLimits, state.rateLimits = b.state.history.Behind(backup.history), b.state.historyLimits, b.state.rateLimits
 	b.state = state
 	if state.Level >= levelOfHistory {

@@ -90,6 +90,8 @@ type Envelope struct {
 	Operation string `msgpack:"operation,omitempty"`
 	// Person is who sent the command, if somebody was signed in. Key stands for this person then. From level 16 on.
 	Person *Person `msgpack:"person,omitempty"`
+	// Undo says which entries of the history the command undoes, if it does. From level 17 on.
+	Undo *Undo `msgpack:"undo,omitempty"`
 }
 
 // A Requirement is a management permission on several URIs: Prefix with each of Suffixes.

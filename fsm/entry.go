@@ -25,7 +25,11 @@ type Entry struct {
 	KeyOrganisation ID
 	Operation       string // what the caller calls all entries that belong together
 	Person          string // the principal of who was signed in, for whom Key and KeyName stand then
-	Changes         []Change
+	// Changes are empty only if a principal was removed who had nothing.
+	Changes []Change
+	Causes  []Cause // in the order of their changes
+	// Undoes are the revisions of the entries that this one undoes, and UndoesPartly those of them that it does not undo completely.
+	Undoes, UndoesPartly []uint64
 }
 
 // Entries are stored in the wire format of protocol buffers: it is short, and a field that is not
@@ -43,6 +47,20 @@ const (
 	entryOperation
 	entryTable // of all changes, if there are several
 	entryPerson
+	entryCause
+	entryUndoes // one revision, like the next
+	entryUndoesPartly
+)
+
+// The numbers of the fields of a cause.
+const (
+	causeKind protowire.Number = iota + 1
+	causeProject
+	causeFrom
+	causeTo
+	causeMore
+	causeFirst
+	causeCount
 )
 
 // The numbers of the fields of a change.
@@ -145,6 +163,15 @@ func (e *Entry) appendTo(b []byte, level uint32) []byte {
 	w.id(entryKeyOrganisation, e.KeyOrganisation)
 	w.text(entryOperation, e.Operation)
 	w.text(entryPerson, e.Person)
+	for i := range e.Causes {
+		w.nested(entryCause, func() { e.Causes[i].write(w) })
+	}
+	for _, revision := range e.Undoes {
+		w.number(entryUndoes, int64(revision))
+	}
+	for _, revision := range e.UndoesPartly {
+		w.number(entryUndoesPartly, int64(revision))
+	}
 	if level >= levelOfManyGrants && len(e.Changes) > 1 {
 		w.nested(entryTable, func() { w.writeTable(e.Changes) })
 		return b
@@ -153,6 +180,16 @@ func (e *Entry) appendTo(b []byte, level uint32) []byte {
 		w.nested(entryChange, func() { e.Changes[i].write(w, true) })
 	}
 	return b
+}
+
+func (c *Cause) write(w *fieldWriter) {
+	w.number(causeKind, int64(c.Kind))
+	w.id(causeProject, c.Project)
+	w.text(causeFrom, c.From)
+	w.text(causeTo, c.To)
+	w.flag(causeMore, c.More)
+	w.number(causeFirst, int64(c.First))
+	w.number(causeCount, int64(c.Count))
 }
 
 // write appends what a change says, with or without its principal and URI.
@@ -272,10 +309,30 @@ func (r *fieldReader) named(text []byte) (ID, string) {
 
 // parseEntry reads what appendTo wrote.
 func parseEntry(record history.Record) (*Entry, error) {
+	e, err := parseFields(record, true)
+	if err != nil {
+		return nil, err
+	}
+	end := 0
+	for _, c := range e.Causes {
+		if c.First < end || c.Count < 0 || c.First > len(e.Changes)-c.Count {
+			return nil, fmt.Errorf("a cause has %d changes from %d on, and the entry has %d", c.Count, c.First, len(e.Changes))
+		}
+		end = c.First + c.Count
+	}
+	e.inferCause()
+	return e, nil
+}
+
+func parseFields(record history.Record, withChanges bool) (*Entry, error) {
 	e := &Entry{Epoch: record.Epoch, Revision: record.Revision}
 	r := fieldReader{rest: record.Data}
 	for {
-		switch n, value, text := r.next(); n {
+		n, value, text := r.next()
+		if !withChanges && (n == entryChange || n == entryTable) { // they come last
+			return e, nil
+		}
+		switch n {
 		case 0:
 			return e, r.err
 		case entryOrganisation:
@@ -298,6 +355,12 @@ func parseEntry(record history.Record) (*Entry, error) {
 			e.Operation = string(text)
 		case entryPerson:
 			e.Person = string(text)
+		case entryCause:
+			e.Causes = append(e.Causes, r.cause(text))
+		case entryUndoes:
+			e.Undoes = append(e.Undoes, uint64(value))
+		case entryUndoesPartly:
+			e.UndoesPartly = append(e.UndoesPartly, uint64(value))
 		case entryChange:
 			c, err := parseChange(text, e.Organisation)
 			if err != nil {
@@ -312,6 +375,37 @@ func parseEntry(record history.Record) (*Entry, error) {
 			e.Changes = changes
 		default:
 			r.fail("an entry has no field %d", n)
+		}
+	}
+}
+
+func (r *fieldReader) cause(data []byte) (c Cause) {
+	in := fieldReader{rest: data}
+	for {
+		switch n, value, text := in.next(); n {
+		case 0:
+			if in.err != nil {
+				r.fail("%w", in.err)
+			}
+			return c
+		case causeKind:
+			if c.Kind = CauseKind(value); value < int64(ResourceMoved) || value > int64(PrincipalRemoved) {
+				in.fail("a cause has no kind %d", value)
+			}
+		case causeProject:
+			c.Project = in.id(text)
+		case causeFrom:
+			c.From = string(text)
+		case causeTo:
+			c.To = string(text)
+		case causeMore:
+			c.More = protowire.DecodeBool(uint64(value))
+		case causeFirst:
+			c.First = int(value)
+		case causeCount:
+			c.Count = int(value)
+		default:
+			in.fail("a cause has no field %d", n)
 		}
 	}
 }

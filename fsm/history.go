@@ -39,7 +39,7 @@ func (c *SetHistoryLimits) apply(b *batch) Result {
 		b.changed(Change{Action: Updated, Type: TypeCluster, ID: b.state.Cluster, Content: Content{History: c.Limits}, Before: Content{History: b.state.historyLimits},
 			Escalation: c.Limits.areLower(b.state.historyLimits)})
 	}
-	b.state.historyLimits = c.Limits
+	b.state.historyLimits, b.state.retention.HeldUntil = c.Limits, 0
 	b.trimHistory(math.MaxInt)
 	return Result{}
 }
@@ -81,20 +81,10 @@ func (b *batch) beginHistory(after uint64) {
 	b.state.history = b.state.history.Begin(history.Position{Epoch: b.state.Epoch, Revision: after})
 }
 
-// trimHistory drops the oldest chunks, at most so many, while the history is larger or older than
-// allowed.
-func (b *batch) trimHistory(most int) {
-	limits, after := b.state.HistoryLimits(), int64(math.MinInt64)
-	if limits.Age != 0 {
-		after = b.time - limits.Age
-	}
-	b.state.history = b.state.history.Trim(limits.Bytes, after, most)
-}
-
-// record adds the last command to the history, if it changed anything. What a deletion swept later is
+// record adds the last command to the history, if it changed anything or has a cause. What a deletion swept later is
 // left out, since the deletion says it, and so are the parts of a backup that arrive.
 func (b *batch) record(c *Command, changes []Change) {
-	if b.state.Level < levelOfHistory || len(changes) == 0 {
+	if b.state.Level < levelOfHistory || len(changes)+len(b.causes) == 0 {
 		return
 	}
 	switch c.Body.(type) {
@@ -104,7 +94,15 @@ func (b *batch) record(c *Command, changes []Change) {
 	e := &Entry{
 		Time: c.Envelope.Time, Call: c.Body.kind(), Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
-		Organisation: changes[len(changes)-1].Organisation, Changes: changes,
+		Changes: changes, Causes: b.causes,
+	}
+	if len(changes) > 0 {
+		e.Organisation = changes[len(changes)-1].Organisation
+	} else {
+		e.Organisation = organisationOf(c.Body)
+	}
+	if u := c.Envelope.Undo; u != nil {
+		e.Undoes, e.UndoesPartly = u.Revisions, u.Partial
 	}
 	if b.caller != nil {
 		if e.KeyName = b.caller.Name; b.person != nil {
@@ -124,7 +122,7 @@ func (b *batch) record(c *Command, changes []Change) {
 // entryBytes is how many bytes the changes of the current command take in the history, if they are no table.
 func (b *batch) entryBytes() int {
 	b.nameProjects(b.changes)
-	b.entry = (&Entry{Changes: b.changes}).appendTo(b.entry[:0], 0)
+	b.entry = (&Entry{Changes: b.changes, Causes: b.causes}).appendTo(b.entry[:0], 0)
 	return len(b.entry)
 }
 
@@ -195,6 +193,15 @@ func (e StoredEntry) Operation() (key ID, name string) {
 	}
 }
 
+// Header returns what the entry says apart from its changes, which can be thousands.
+func (e StoredEntry) Header() *Entry {
+	entry, err := parseFields(e.record, false)
+	if err != nil {
+		panic(err) // as in Read
+	}
+	return entry
+}
+
 // Bytes returns the size of the entry.
 func (e StoredEntry) Bytes() int { return len(e.record.Data) }
 
@@ -242,6 +249,8 @@ type historyRecord struct {
 	Limits   HistoryLimits `msgpack:"limits"`
 	Epoch    ID            `msgpack:"epoch"` // the history is complete from this position on
 	Revision uint64        `msgpack:"revision"`
+	// Retention is there from level 17 on, if it says anything.
+	Retention *retention `msgpack:"retention,omitempty"`
 }
 
 // entriesRecord is a chunk of the history.
@@ -258,7 +267,11 @@ func (w *snapshotWriter) history(s *State) {
 		return
 	}
 	start := s.history.Start()
-	w.record(recordHistory, &historyRecord{s.historyLimits, start.Epoch, start.Revision})
+	record := &historyRecord{Limits: s.historyLimits, Epoch: start.Epoch, Revision: start.Revision}
+	if r := s.retention; r.HeldFrom != 0 || len(r.Truncated) > 0 {
+		record.Retention = &r
+	}
+	w.record(recordHistory, record)
 	for c := range s.history.Chunks() {
 		w.record(recordEntries, &entriesRecord{c.Epoch, c.Revision, c.First, c.Last, c.Records})
 	}
@@ -274,6 +287,9 @@ func (b *snapshotLoader) addHistory(r *historyRecord) error {
 		return err
 	}
 	b.history, b.state.historyLimits = r, r.Limits
+	if r.Retention != nil {
+		b.state.retention = *r.Retention
+	}
 	return nil
 }
 

@@ -126,18 +126,24 @@ func (c *Push) change(b *batch, o *organisationDraft, provider *Provider) Result
 	if err := o.mayMerge(former, principal); err != nil && old.Becoming == nil && !isFree {
 		return failed(err)
 	}
+	first, rename := len(b.changes), Cause{Kind: PrincipalRenamed, From: former, To: principal}
 	if former != "" && !e.IsGroup {
 		b.copyStops(o, former, principal)
 	}
 	if holding != nil {
 		// Members go by a command of their own: one entry of the history has no room for both.
 		if more := b.vacate(o, only(former), principal); more || len(c.Join)+len(c.Leave) > 0 {
+			rename.More = true
+			b.caused(first, rename)
 			b.meanwhile(o, provider, old, e.Deactivated, new(e.PushedFields))
 			return Result{More: true}
 		}
 		next.moveMemberships(former, principal)
 	}
 	b.pushedChanged(o, provider, old, e)
+	if former != "" {
+		b.caused(first, rename)
+	}
 	b.membersChanged(o, principal, joined, left)
 	o.replaceProvider(provider, &next)
 	return Result{Pushed: e}

@@ -61,6 +61,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 			return failed(err)
 		}
 	}
+	first := len(b.changes)
 	b.remove(o, p, found)
 	if len(groups) > 0 {
 		memberships := p.groups.memberships.Build()
@@ -68,6 +69,11 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 			b.removeMember(c.Scope, p, memberships, c.Principal, group)
 		}
 		p.editGroups().memberships = memberships.Index()
+	}
+	// Also if there was nothing to remove, no undo may give a leaver an earlier grant back. Callers who cannot revoke must not be able
+	// to fill the history with that.
+	if len(b.changes) > first || b.state.Level >= levelOfCauses && b.requireOn("principal.assignment.delete", o, p, "/") == nil {
+		b.addCause(Cause{Kind: PrincipalRemoved, Project: p.ID, From: c.Principal, More: more, First: first, Count: len(b.changes) - first})
 	}
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
 }
@@ -128,7 +134,9 @@ func (c *RemoveResource) apply(b *batch) Result {
 		return failed(err)
 	}
 	found, _, more := p.atOnce(maxRemovedAtOnce, p.within(uri))
+	first := len(b.changes)
 	b.remove(o, p, found)
+	b.caused(first, Cause{Kind: ResourceRemoved, Project: p.ID, From: uri, More: more})
 	return Result{Removed: len(found), More: more, isRemoval: true}
 }
 
@@ -151,12 +159,14 @@ func (c *MoveResource) apply(b *batch) Result {
 	if err := b.mayMove(o, p, found, from, to); err != nil {
 		return failed(err)
 	}
+	first := len(b.changes)
 	if err := b.moveClosed(o, p, from, to, more); err != nil {
 		return failed(err)
 	}
 	for _, g := range found {
 		b.move(o, p, g, g.Principal, to+strings.TrimPrefix(g.Pattern, from))
 	}
+	b.caused(first, Cause{Kind: ResourceMoved, Project: p.ID, From: from, To: to, More: more})
 	return Result{Removed: len(found), More: more, isRemoval: true}
 }
 

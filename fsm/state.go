@@ -42,6 +42,7 @@ type State struct {
 	sum       uint64
 
 	historyLimits HistoryLimits // 0 where the default applies
+	retention     retention     // from level 17 on
 	rateLimits    RateLimits    // of keys without others
 }
 

@@ -55,6 +55,7 @@ type call struct {
 	part        *part                     // that the call writes of a larger change; nil if it writes alone
 	tried       *fsm.Trial                // of what it writes; nil if that was not tried yet
 	undoes      bool                      // it is a part that takes back an earlier change
+	undo        *fsm.Undo                 // what it undoes, if it is an undo
 	until       int64                     // when what it gives ends by itself, in Unix milliseconds; 0 if it does not
 	now         time.Time                 // by which the ends of its changes are read, if they have any
 	idle        bool                      // it is a write that found nothing to do, and so the log has not judged it

@@ -11,6 +11,7 @@ import (
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/events"
+	"github.com/remit-io/remit/server/internal/undo"
 )
 
 // undoing collects the opposites of changes.
@@ -28,8 +29,8 @@ type undoing struct {
 	groups     map[*changesv1.Change]bool                  // those of the changes that bring a deleted group back
 }
 
-func (u *undoing) conflict(revision uint64, message string) {
-	u.conflicts = append(u.conflicts, &changesv1.Conflict{Revision: revision, Message: message})
+func (u *undoing) conflict(revision uint64, reason, message string) {
+	u.conflicts = append(u.conflicts, &changesv1.Conflict{Revision: revision, Reason: reason, Message: message})
 }
 
 // skip leaves out a change that failed, if a conflict is the reason, and notes that.
@@ -37,10 +38,13 @@ func (u *undoing) skip(place int, err error) bool {
 	if !isConflict(err) {
 		return false
 	}
-	u.conflict(u.of[place], messageOf(statusOf(err)))
+	u.conflict(u.of[place], undo.ChangedSince, messageOf(statusOf(err)))
 	u.of[place] = 0
 	return true
 }
+
+// noInverse stands for the conflict of a change that can never be undone.
+const noInverse = "no inverse"
 
 // add adds the opposite of a change, if it still does anything.
 func (u *undoing) add(revision uint64, change *historyv1.Change) {
@@ -48,8 +52,14 @@ func (u *undoing) add(revision uint64, change *historyv1.Change) {
 		return // it is back
 	}
 	opposite, conflict := u.opposite(change)
-	if conflict != "" {
-		u.conflict(revision, conflict)
+	if conflict == noInverse {
+		message := "what was done to " + change.Record.GetName() + " cannot be undone"
+		if events.IsOfProvider(change.Type) {
+			message += " here, since it is about an identity provider"
+		}
+		u.conflict(revision, undo.NotUndoable, message)
+	} else if conflict != "" {
+		u.conflict(revision, undo.ChangedSince, conflict)
 	} else if opposite != nil {
 		if update := opposite.GetUpdateRole(); update != nil && u.includesAny(update, change.RemovedPermissions) {
 			// What an included role has becomes the role's own only before the role includes it.
@@ -105,7 +115,7 @@ func (u *undoing) opposite(change *historyv1.Change) (opposite *changesv1.Change
 	created := change.Action == historyv1.Action_CREATED
 	switch {
 	case events.IsOfProvider(change.Type):
-		return nil, "what was done to " + change.Record.GetName() + " cannot be undone here, since it is about an identity provider"
+		return nil, noInverse
 	case change.Type == historyv1.RecordType_GRANT:
 		return u.oppositeGrant(change), ""
 	case change.Type == historyv1.RecordType_MEMBERSHIP:
@@ -141,7 +151,7 @@ func (u *undoing) opposite(change *historyv1.Change) (opposite *changesv1.Change
 	case change.Action == historyv1.Action_UPDATED:
 		return u.oppositeUpdate(change)
 	}
-	return nil, "what was done to " + change.Record.GetName() + " cannot be undone"
+	return nil, noInverse
 }
 
 // recreateGroup brings a deleted group back. What it had comes next.
@@ -287,7 +297,7 @@ func (u *undoing) oppositeUpdate(change *historyv1.Change) (opposite *changesv1.
 		}
 		return u.oppositeRole(change)
 	}
-	return nil, "what was done to " + left.GetName() + " cannot be undone"
+	return nil, noInverse
 }
 
 // oppositeConditions gives a role the conditions that it had. They count together, so it is all or none.

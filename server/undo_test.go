@@ -18,6 +18,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/undo"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -392,7 +393,7 @@ func TestUndoneAtOnce(t *testing.T) {
 		"grants": {grant, maxChanges}, "large grants": {large, maxChangeNames / 1000}, "roles": {&historyv1.Change{Type: historyv1.RecordType_ROLE}, maxUndoneRoles},
 	} {
 		f := toBeUndone{}
-		for f.add(step{1, c.change}) {
+		for f.add(undo.Step{Revision: 1, Change: c.change}) {
 		}
 		if len(f.steps) != c.want {
 			t.Errorf("%s: %d are undone at once, want %d", name, len(f.steps), c.want)
@@ -412,7 +413,7 @@ func TestPartsOfAnUndo(t *testing.T) {
 	} {
 		f := toBeUndone{inParts: test.inParts}
 		for _, change := range slices.Concat(slices.Repeat([]*historyv1.Change{grant}, test.grants), slices.Repeat([]*historyv1.Change{membership}, test.memberships)) {
-			if !f.add(step{change: change}) {
+			if !f.add(undo.Step{Change: change}) {
 				break
 			}
 		}

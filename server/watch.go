@@ -315,7 +315,12 @@ func (s *historyService) next(ctx context.Context, after string) (all []*history
 	}
 	for {
 		all, err := s.advanceNewest(ctx, &at, func(*fsm.State) (func(fsm.StoredEntry) (*historyv1.Event, error), error) {
-			return func(e fsm.StoredEntry) (*historyv1.Event, error) { return events.Message(e.Read()), nil }, nil
+			return func(stored fsm.StoredEntry) (*historyv1.Event, error) {
+				if e := stored.Read(); len(e.Changes) > 0 {
+					return events.Message(e), nil
+				}
+				return nil, nil
+			}, nil
 		})
 		if err != nil || len(all) > 0 {
 			return all, at.token(s.store.State().Cluster), err

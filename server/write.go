@@ -72,7 +72,7 @@ func (cs *changes) replicate(ctx context.Context, c *call, command *fsm.Command)
 func (c *call) command(body fsm.Body) *fsm.Command {
 	command := &fsm.Command{
 		Envelope: fsm.Envelope{
-			Request: c.origin.request, Peer: c.origin.peer, Time: time.Now().UnixMilli(), Requires: c.requires, Until: c.until,
+			Request: c.origin.request, Peer: c.origin.peer, Time: time.Now().UnixMilli(), Requires: c.requires, Until: c.until, Undo: c.undo,
 		},
 		Body: body,
 	}

@@ -118,13 +118,35 @@ func (l Log) Start() Position { return l.start }
 // Trim drops the oldest chunks, at most so many: while the log takes more bytes than allowed, and
 // while a chunk has no record of this time or later. The last chunk stays.
 func (l Log) Trim(bytes, after int64, most int) Log {
+	return l.TrimBefore(Position{}, bytes, after, most)
+}
+
+// TrimBefore is Trim, but keeps the records from a position on.
+func (l Log) TrimBefore(keep Position, bytes, after int64, most int) Log {
 	for ; most > 0 && len(l.full) > 0 && (l.Bytes() > bytes || l.full[0].Last < after); most-- {
 		oldest := l.full[0]
+		if keep != (Position{}) && oldest.Epoch == keep.Epoch && oldest.newest >= keep.Revision {
+			break
+		}
 		l.full = l.full[1:]
 		l.bytes -= int64(len(oldest.Records))
 		l.start = Position{oldest.Epoch, oldest.newest}
 	}
 	return l
+}
+
+// DroppedIn yields the records that a trimmed copy of the log no longer has, the oldest first.
+func (l Log) DroppedIn(trimmed Log) iter.Seq[Record] {
+	dropped := l.full[:len(l.full)-len(trimmed.full)]
+	return func(yield func(Record) bool) {
+		for _, c := range dropped {
+			for r := range c.all() {
+				if !yield(r) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // Behind returns the log with the records of another one before its own. If it has records of the

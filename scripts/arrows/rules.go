@@ -86,7 +86,7 @@ var rooms = []room{
 	{
 		folder: "server",
 		rooms: []string{
-			"fsm", "index", "proto", "server/comparison", "server/events", "server/internal/rights", "server/internal/tokens", "server/internal/turns", "server/kept", "server/relay",
+			"fsm", "index", "proto", "server/comparison", "server/events", "server/internal/rights", "server/internal/tokens", "server/internal/turns", "server/internal/undo", "server/kept", "server/relay",
 			"server/lookalike", "server/moment", "server/ratelimit", "server/rows", "server/seed", "server/signin", "server/usage",
 		},
 		modules: []string{grpc, protobuf, rpcTypes, uuid, xsync, "github.com/agnivade/levenshtein"},
@@ -96,6 +96,7 @@ var rooms = []room{
 	{folder: "server/internal/rights", rooms: []string{"fsm", "index", "proto"}, modules: []string{grpc}},
 	{folder: "server/internal/tokens", rooms: []string{"fsm"}},
 	{folder: "server/internal/turns", rooms: []string{"fsm", "proto"}, modules: []string{grpc}},
+	{folder: "server/internal/undo", rooms: []string{"fsm", "proto"}, modules: []string{protobuf, "github.com/tidwall/btree"}},
 	{folder: "server/seed", rooms: []string{"fsm"}},
 	{folder: "server/events", rooms: []string{"fsm", "index", "proto"}, modules: []string{protobuf}},
 	{folder: "server/auditlog", rooms: []string{"proto"}, testRooms: []string{"cluster/clustertest"}, modules: []string{protobuf, xsys}},

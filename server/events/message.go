@@ -100,14 +100,16 @@ func Message(e *fsm.Entry) *historyv1.Event {
 	event := eventOf(e)
 	addCaller(event, e)
 	for i := range e.Changes {
-		event.Changes = append(event.Changes, changeMessage(&e.Changes[i]))
+		change := changeMessage(&e.Changes[i])
+		change.Cause = causeMessage(e.CauseOf(i))
+		event.Changes = append(event.Changes, change)
 	}
 	return event
 }
 
 // eventOf returns what everybody may know of an entry.
 func eventOf(e *fsm.Entry) *historyv1.Event {
-	return &historyv1.Event{Revision: e.Revision, Time: timestamppb.New(time.UnixMilli(e.Time)), OrganisationId: text(e.Organisation)}
+	return &historyv1.Event{Revision: e.Revision, Time: timestamppb.New(time.UnixMilli(e.Time)), OrganisationId: text(e.Organisation), Undoes: e.Undoes}
 }
 
 // addCaller adds who made the call, and why.
@@ -129,6 +131,18 @@ func changeMessage(c *fsm.Change) *historyv1.Change {
 		m.PrincipalId, m.Everyone = "", true
 	}
 	return m
+}
+
+var causeTypes = map[fsm.CauseKind]historyv1.CauseType{
+	fsm.ResourceMoved: historyv1.CauseType_RESOURCE_MOVED, fsm.ResourceRemoved: historyv1.CauseType_RESOURCE_REMOVED,
+	fsm.PrincipalRenamed: historyv1.CauseType_PRINCIPAL_RENAMED, fsm.PrincipalRemoved: historyv1.CauseType_PRINCIPAL_REMOVED,
+}
+
+func causeMessage(c *fsm.Cause) *historyv1.Cause {
+	if c == nil {
+		return nil
+	}
+	return &historyv1.Cause{Type: causeTypes[c.Kind], From: c.From, To: c.To}
 }
 
 func recordMessage(c fsm.Content) *historyv1.Record {

@@ -36,7 +36,9 @@ func (v *Viewer) Event(e *fsm.Entry, f *Filter) *historyv1.Event {
 		}
 		all := v.audits(c)
 		if all && seesCaller || (all || v.mayRead(c)) && !f.tellsCaller(c) {
-			event.Changes = append(event.Changes, v.change(e, c))
+			change := v.change(e, c)
+			change.Cause = v.cause(e.CauseOf(i), c, all)
+			event.Changes = append(event.Changes, change)
 			audits = audits && all
 		}
 	}
@@ -57,6 +59,21 @@ func (v *Viewer) change(e *fsm.Entry, c *fsm.Change) *historyv1.Change {
 	m := changeMessage(c)
 	if p, ok := v.Organisation.Project(c.ProjectName); ok && c.Action == fsm.Deleted && p.ID == c.Project {
 		m.ComesBack = m.ComesBack || p.Keeps(c.ID, e.Epoch, e.Revision)
+	}
+	return m
+}
+
+// cause leaves out the paths that the viewer may not read: one end of a move can be outside its folder.
+func (v *Viewer) cause(cause *fsm.Cause, c *fsm.Change, audits bool) *historyv1.Cause {
+	m := causeMessage(cause)
+	if m == nil || audits || cause.Kind != fsm.ResourceMoved && cause.Kind != fsm.ResourceRemoved {
+		return m
+	}
+	for _, path := range []*string{&m.From, &m.To} {
+		there := *c
+		if there.Grant.URI = *path; !v.mayRead(&there) {
+			*path = ""
+		}
 	}
 	return m
 }

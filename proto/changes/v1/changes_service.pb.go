@@ -2365,7 +2365,10 @@ type UndoRequest struct {
 	Cursor string `protobuf:"bytes,11,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// A name for changes that belong together, if one call cannot make them all: up to 256 bytes, the same in each call, and new for each
 	// operation, such as a UUID. The history has it, and undoing one of the changes undoes all.
-	Operation     string `protobuf:"bytes,12,opt,name=operation,proto3" json:"operation,omitempty"`
+	Operation string `protobuf:"bytes,12,opt,name=operation,proto3" json:"operation,omitempty"`
+	// With dry_run: leave out effect, which can take long. With a cursor, too, only conflicts with later changes are looked for. So you can
+	// find those of all parts before you undo the first.
+	SkipEffect    bool `protobuf:"varint,13,opt,name=skip_effect,json=skipEffect,proto3" json:"skip_effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2484,6 +2487,13 @@ func (x *UndoRequest) GetOperation() string {
 	return ""
 }
 
+func (x *UndoRequest) GetSkipEffect() bool {
+	if x != nil {
+		return x.SkipEffect
+	}
+	return false
+}
+
 // UndoResponse says what was undone.
 type UndoResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2496,7 +2506,11 @@ type UndoResponse struct {
 	// The revision token of this change.
 	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
 	// With in_parts: there is more to undo. Call again with this cursor.
-	NextCursor    string `protobuf:"bytes,5,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	NextCursor string `protobuf:"bytes,5,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
+	// With next_cursor: the revision of the latest event that is not completely undone yet.
+	NextRevision uint64 `protobuf:"varint,6,opt,name=next_revision,json=nextRevision,proto3" json:"next_revision,omitempty"`
+	// Other projects that the same events changed. Undo them there, too.
+	OtherProjects []string `protobuf:"bytes,7,rep,name=other_projects,json=otherProjects,proto3" json:"other_projects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2566,13 +2580,32 @@ func (x *UndoResponse) GetNextCursor() string {
 	return ""
 }
 
+func (x *UndoResponse) GetNextRevision() uint64 {
+	if x != nil {
+		return x.NextRevision
+	}
+	return 0
+}
+
+func (x *UndoResponse) GetOtherProjects() []string {
+	if x != nil {
+		return x.OtherProjects
+	}
+	return nil
+}
+
 // Conflict is something that cannot be undone, or that later changes contradict.
 type Conflict struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision of the event.
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Why, for people.
-	Message       string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	// Why, for programs: CHANGED_SINCE, REMOVED_SINCE, MOVED_SINCE, IN_USE, NOT_VISIBLE, NOT_UNDOABLE, or HISTORY_INCOMPLETE if the history
+	// no longer has all the changes that you named. Then the undo is incomplete, also with skip_conflicts.
+	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The revision of the later change that it conflicts with, if there is one.
+	LaterRevision uint64 `protobuf:"varint,4,opt,name=later_revision,json=laterRevision,proto3" json:"later_revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2619,6 +2652,20 @@ func (x *Conflict) GetMessage() string {
 		return x.Message
 	}
 	return ""
+}
+
+func (x *Conflict) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *Conflict) GetLaterRevision() uint64 {
+	if x != nil {
+		return x.LaterRevision
+	}
+	return 0
 }
 
 // UndeleteRequest names what was deleted.
@@ -3711,7 +3758,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
 	"\n" +
-	"\b_changed\"\xb3\x03\n" +
+	"\b_changed\"\xd4\x03\n" +
 	"\vUndoRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1c\n" +
 	"\trevisions\x18\x02 \x03(\x04R\trevisions\x12\x10\n" +
@@ -3728,18 +3775,24 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\bin_parts\x18\n" +
 	" \x01(\bR\ainParts\x12\x16\n" +
 	"\x06cursor\x18\v \x01(\tR\x06cursor\x12\x1c\n" +
-	"\toperation\x18\f \x01(\tR\toperationB\r\n" +
-	"\v_pagination\"\xd0\x01\n" +
+	"\toperation\x18\f \x01(\tR\toperation\x12\x1f\n" +
+	"\vskip_effect\x18\r \x01(\bR\n" +
+	"skipEffectB\r\n" +
+	"\v_pagination\"\x9c\x02\n" +
 	"\fUndoResponse\x12)\n" +
 	"\x06undone\x18\x01 \x03(\v2\x11.history.v1.EventR\x06undone\x122\n" +
 	"\tconflicts\x18\x02 \x03(\v2\x14.changes.v1.ConflictR\tconflicts\x12*\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectR\x06effect\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\tR\x05token\x12\x1f\n" +
 	"\vnext_cursor\x18\x05 \x01(\tR\n" +
-	"nextCursor\"@\n" +
+	"nextCursor\x12#\n" +
+	"\rnext_revision\x18\x06 \x01(\x04R\fnextRevision\x12%\n" +
+	"\x0eother_projects\x18\a \x03(\tR\rotherProjects\"\x7f\n" +
 	"\bConflict\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x18\n" +
-	"\amessage\x18\x02 \x01(\tR\amessage\"~\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12%\n" +
+	"\x0elater_revision\x18\x04 \x01(\x04R\rlaterRevision\"~\n" +
 	"\x0fUndeleteRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +

@@ -230,6 +230,67 @@ func (RecordType) EnumDescriptor() ([]byte, []int) {
 	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{1}
 }
 
+// CauseType is the kind of a Cause.
+type CauseType int32
+
+const (
+	// Not set.
+	CauseType_CAUSE_TYPE_UNSPECIFIED CauseType = 0
+	// A resource was moved.
+	CauseType_RESOURCE_MOVED CauseType = 1
+	// A resource was removed.
+	CauseType_RESOURCE_REMOVED CauseType = 2
+	// An identity provider renamed a user or group.
+	CauseType_PRINCIPAL_RENAMED CauseType = 3
+	// A principal was removed.
+	CauseType_PRINCIPAL_REMOVED CauseType = 4
+)
+
+// Enum value maps for CauseType.
+var (
+	CauseType_name = map[int32]string{
+		0: "CAUSE_TYPE_UNSPECIFIED",
+		1: "RESOURCE_MOVED",
+		2: "RESOURCE_REMOVED",
+		3: "PRINCIPAL_RENAMED",
+		4: "PRINCIPAL_REMOVED",
+	}
+	CauseType_value = map[string]int32{
+		"CAUSE_TYPE_UNSPECIFIED": 0,
+		"RESOURCE_MOVED":         1,
+		"RESOURCE_REMOVED":       2,
+		"PRINCIPAL_RENAMED":      3,
+		"PRINCIPAL_REMOVED":      4,
+	}
+)
+
+func (x CauseType) Enum() *CauseType {
+	p := new(CauseType)
+	*p = x
+	return p
+}
+
+func (x CauseType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (CauseType) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_history_v1_history_service_proto_enumTypes[2].Descriptor()
+}
+
+func (CauseType) Type() protoreflect.EnumType {
+	return &file_proto_history_v1_history_service_proto_enumTypes[2]
+}
+
+func (x CauseType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use CauseType.Descriptor instead.
+func (CauseType) EnumDescriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{2}
+}
+
 // Event is one call that changed something.
 type Event struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -261,7 +322,9 @@ type Event struct {
 	Operation string `protobuf:"bytes,12,opt,name=operation,proto3" json:"operation,omitempty"`
 	// The principal of the person who made the call, if somebody was signed in. Then key_name says how people know this person, and key_id
 	// stands for the person.
-	Person        string `protobuf:"bytes,13,opt,name=person,proto3" json:"person,omitempty"`
+	Person string `protobuf:"bytes,13,opt,name=person,proto3" json:"person,omitempty"`
+	// The revisions of the events that this one undoes, wholly or in part, if it is an undo. From level 17 on.
+	Undoes        []uint64 `protobuf:"varint,14,rep,packed,name=undoes,proto3" json:"undoes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -387,6 +450,13 @@ func (x *Event) GetPerson() string {
 	return ""
 }
 
+func (x *Event) GetUndoes() []uint64 {
+	if x != nil {
+		return x.Undoes
+	}
+	return nil
+}
+
 // Change is what happened to one record.
 type Change struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -420,7 +490,9 @@ type Change struct {
 	// Whether undoing a deletion brings the permission, role or group back with all that it had.
 	ComesBack bool `protobuf:"varint,14,opt,name=comes_back,json=comesBack,proto3" json:"comes_back,omitempty"`
 	// Whether it was granted to everyone, or revoked. Then there is no principal_id.
-	Everyone      bool `protobuf:"varint,15,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,15,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The move, rename or removal that this change is a part of, if any.
+	Cause         *Cause `protobuf:"bytes,16,opt,name=cause,proto3" json:"cause,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -560,6 +632,78 @@ func (x *Change) GetEveryone() bool {
 	return false
 }
 
+func (x *Change) GetCause() *Cause {
+	if x != nil {
+		return x.Cause
+	}
+	return nil
+}
+
+// Cause is a request that changes many grants, memberships and closed resources at once.
+type Cause struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What was requested.
+	Type CauseType `protobuf:"varint,1,opt,name=type,proto3,enum=history.v1.CauseType" json:"type,omitempty"`
+	// The resource or principal that was moved, renamed or removed. Like the next field, it is empty if you may not see it, and can be
+	// empty for changes from before level 17.
+	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	// Its new path or name.
+	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Cause) Reset() {
+	*x = Cause{}
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Cause) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Cause) ProtoMessage() {}
+
+func (x *Cause) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Cause.ProtoReflect.Descriptor instead.
+func (*Cause) Descriptor() ([]byte, []int) {
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Cause) GetType() CauseType {
+	if x != nil {
+		return x.Type
+	}
+	return CauseType_CAUSE_TYPE_UNSPECIFIED
+}
+
+func (x *Cause) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *Cause) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
 // Record is what a record says.
 type Record struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -589,7 +733,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[2]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +745,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[2]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +758,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{2}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Record) GetName() string {
@@ -702,7 +846,7 @@ type Review struct {
 
 func (x *Review) Reset() {
 	*x = Review{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[3]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -714,7 +858,7 @@ func (x *Review) String() string {
 func (*Review) ProtoMessage() {}
 
 func (x *Review) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[3]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -727,7 +871,7 @@ func (x *Review) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Review.ProtoReflect.Descriptor instead.
 func (*Review) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{3}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Review) GetReportSha256() string {
@@ -768,7 +912,7 @@ type NamedRecord struct {
 
 func (x *NamedRecord) Reset() {
 	*x = NamedRecord{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[4]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +924,7 @@ func (x *NamedRecord) String() string {
 func (*NamedRecord) ProtoMessage() {}
 
 func (x *NamedRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[4]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +937,7 @@ func (x *NamedRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedRecord.ProtoReflect.Descriptor instead.
 func (*NamedRecord) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{4}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *NamedRecord) GetId() string {
@@ -863,7 +1007,7 @@ type ListEventsRequest struct {
 
 func (x *ListEventsRequest) Reset() {
 	*x = ListEventsRequest{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[5]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +1019,7 @@ func (x *ListEventsRequest) String() string {
 func (*ListEventsRequest) ProtoMessage() {}
 
 func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[5]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +1032,7 @@ func (x *ListEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsRequest.ProtoReflect.Descriptor instead.
 func (*ListEventsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{5}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ListEventsRequest) GetProjectName() string {
@@ -1006,7 +1150,7 @@ type ListEventsResponse struct {
 
 func (x *ListEventsResponse) Reset() {
 	*x = ListEventsResponse{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[6]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1018,7 +1162,7 @@ func (x *ListEventsResponse) String() string {
 func (*ListEventsResponse) ProtoMessage() {}
 
 func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[6]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1031,7 +1175,7 @@ func (x *ListEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEventsResponse.ProtoReflect.Descriptor instead.
 func (*ListEventsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ListEventsResponse) GetEvents() []*Event {
@@ -1096,7 +1240,7 @@ type WatchEventsRequest struct {
 
 func (x *WatchEventsRequest) Reset() {
 	*x = WatchEventsRequest{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[7]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1252,7 @@ func (x *WatchEventsRequest) String() string {
 func (*WatchEventsRequest) ProtoMessage() {}
 
 func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[7]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1265,7 @@ func (x *WatchEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsRequest.ProtoReflect.Descriptor instead.
 func (*WatchEventsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *WatchEventsRequest) GetProjectName() string {
@@ -1214,7 +1358,7 @@ type WatchEventsResponse struct {
 
 func (x *WatchEventsResponse) Reset() {
 	*x = WatchEventsResponse{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[8]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1226,7 +1370,7 @@ func (x *WatchEventsResponse) String() string {
 func (*WatchEventsResponse) ProtoMessage() {}
 
 func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[8]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1239,7 +1383,7 @@ func (x *WatchEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchEventsResponse.ProtoReflect.Descriptor instead.
 func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *WatchEventsResponse) GetEvents() []*Event {
@@ -1290,7 +1434,7 @@ type PollEventsRequest struct {
 
 func (x *PollEventsRequest) Reset() {
 	*x = PollEventsRequest{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[9]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1302,7 +1446,7 @@ func (x *PollEventsRequest) String() string {
 func (*PollEventsRequest) ProtoMessage() {}
 
 func (x *PollEventsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[9]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1315,7 +1459,7 @@ func (x *PollEventsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollEventsRequest.ProtoReflect.Descriptor instead.
 func (*PollEventsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *PollEventsRequest) GetProjectName() string {
@@ -1408,7 +1552,7 @@ type PollEventsResponse struct {
 
 func (x *PollEventsResponse) Reset() {
 	*x = PollEventsResponse{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[10]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1420,7 +1564,7 @@ func (x *PollEventsResponse) String() string {
 func (*PollEventsResponse) ProtoMessage() {}
 
 func (x *PollEventsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[10]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1433,7 +1577,7 @@ func (x *PollEventsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PollEventsResponse.ProtoReflect.Descriptor instead.
 func (*PollEventsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PollEventsResponse) GetEvents() []*Event {
@@ -1465,7 +1609,7 @@ type AwaitChangeRequest struct {
 
 func (x *AwaitChangeRequest) Reset() {
 	*x = AwaitChangeRequest{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[11]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1477,7 +1621,7 @@ func (x *AwaitChangeRequest) String() string {
 func (*AwaitChangeRequest) ProtoMessage() {}
 
 func (x *AwaitChangeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[11]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1490,7 +1634,7 @@ func (x *AwaitChangeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitChangeRequest.ProtoReflect.Descriptor instead.
 func (*AwaitChangeRequest) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *AwaitChangeRequest) GetProjectName() string {
@@ -1527,7 +1671,7 @@ type AwaitChangeResponse struct {
 
 func (x *AwaitChangeResponse) Reset() {
 	*x = AwaitChangeResponse{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[12]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1539,7 +1683,7 @@ func (x *AwaitChangeResponse) String() string {
 func (*AwaitChangeResponse) ProtoMessage() {}
 
 func (x *AwaitChangeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[12]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1552,7 +1696,7 @@ func (x *AwaitChangeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AwaitChangeResponse.ProtoReflect.Descriptor instead.
 func (*AwaitChangeResponse) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *AwaitChangeResponse) GetChanged() bool {
@@ -1596,7 +1740,7 @@ type Refusal struct {
 
 func (x *Refusal) Reset() {
 	*x = Refusal{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[13]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1608,7 +1752,7 @@ func (x *Refusal) String() string {
 func (*Refusal) ProtoMessage() {}
 
 func (x *Refusal) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[13]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1621,7 +1765,7 @@ func (x *Refusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refusal.ProtoReflect.Descriptor instead.
 func (*Refusal) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Refusal) GetFirstTime() *timestamppb.Timestamp {
@@ -1699,7 +1843,7 @@ type ListRefusalsRequest struct {
 
 func (x *ListRefusalsRequest) Reset() {
 	*x = ListRefusalsRequest{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[14]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1711,7 +1855,7 @@ func (x *ListRefusalsRequest) String() string {
 func (*ListRefusalsRequest) ProtoMessage() {}
 
 func (x *ListRefusalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[14]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1724,7 +1868,7 @@ func (x *ListRefusalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRefusalsRequest.ProtoReflect.Descriptor instead.
 func (*ListRefusalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListRefusalsRequest) GetProjectName() string {
@@ -1745,7 +1889,7 @@ type ListRefusalsResponse struct {
 
 func (x *ListRefusalsResponse) Reset() {
 	*x = ListRefusalsResponse{}
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[15]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1757,7 +1901,7 @@ func (x *ListRefusalsResponse) String() string {
 func (*ListRefusalsResponse) ProtoMessage() {}
 
 func (x *ListRefusalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_history_v1_history_service_proto_msgTypes[15]
+	mi := &file_proto_history_v1_history_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1770,7 +1914,7 @@ func (x *ListRefusalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRefusalsResponse.ProtoReflect.Descriptor instead.
 func (*ListRefusalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_history_v1_history_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListRefusalsResponse) GetRefusals() []*Refusal {
@@ -1785,7 +1929,7 @@ var File_proto_history_v1_history_service_proto protoreflect.FileDescriptor
 const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/history/v1/history_service.proto\x12\n" +
-	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\x90\x03\n" +
+	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\xa8\x03\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12.\n" +
@@ -1801,7 +1945,8 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\v \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
 	"\toperation\x18\f \x01(\tR\toperation\x12\x16\n" +
-	"\x06person\x18\r \x01(\tR\x06person\"\xfe\x04\n" +
+	"\x06person\x18\r \x01(\tR\x06person\x12\x16\n" +
+	"\x06undoes\x18\x0e \x03(\x04R\x06undoes\"\xa7\x05\n" +
 	"\x06Change\x12*\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x12.history.v1.ActionR\x06action\x12*\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x16.history.v1.RecordTypeR\x04type\x12!\n" +
@@ -1821,7 +1966,12 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"escalation\x12\x1d\n" +
 	"\n" +
 	"comes_back\x18\x0e \x01(\bR\tcomesBack\x12\x1a\n" +
-	"\beveryone\x18\x0f \x01(\bR\beveryone\"\xb5\x03\n" +
+	"\beveryone\x18\x0f \x01(\bR\beveryone\x12'\n" +
+	"\x05cause\x18\x10 \x01(\v2\x11.history.v1.CauseR\x05cause\"V\n" +
+	"\x05Cause\x12)\n" +
+	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xb5\x03\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -1984,7 +2134,13 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\bPROVIDER\x10\x0e\x12\x11\n" +
 	"\rPROVIDER_USER\x10\x0f\x12\x12\n" +
 	"\x0ePROVIDER_GROUP\x10\x10\x12\x17\n" +
-	"\x13PROVIDER_MEMBERSHIP\x10\x112\x9f\x03\n" +
+	"\x13PROVIDER_MEMBERSHIP\x10\x11*\x7f\n" +
+	"\tCauseType\x12\x1a\n" +
+	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
+	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +
+	"\x10RESOURCE_REMOVED\x10\x02\x12\x15\n" +
+	"\x11PRINCIPAL_RENAMED\x10\x03\x12\x15\n" +
+	"\x11PRINCIPAL_REMOVED\x10\x042\x9f\x03\n" +
 	"\x0eHistoryService\x12K\n" +
 	"\n" +
 	"ListEvents\x12\x1d.history.v1.ListEventsRequest\x1a\x1e.history.v1.ListEventsResponse\x12P\n" +
@@ -2007,81 +2163,85 @@ func file_proto_history_v1_history_service_proto_rawDescGZIP() []byte {
 	return file_proto_history_v1_history_service_proto_rawDescData
 }
 
-var file_proto_history_v1_history_service_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_proto_history_v1_history_service_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_proto_history_v1_history_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_proto_history_v1_history_service_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_proto_history_v1_history_service_proto_goTypes = []any{
 	(Action)(0),                    // 0: history.v1.Action
 	(RecordType)(0),                // 1: history.v1.RecordType
-	(*Event)(nil),                  // 2: history.v1.Event
-	(*Change)(nil),                 // 3: history.v1.Change
-	(*Record)(nil),                 // 4: history.v1.Record
-	(*Review)(nil),                 // 5: history.v1.Review
-	(*NamedRecord)(nil),            // 6: history.v1.NamedRecord
-	(*ListEventsRequest)(nil),      // 7: history.v1.ListEventsRequest
-	(*ListEventsResponse)(nil),     // 8: history.v1.ListEventsResponse
-	(*WatchEventsRequest)(nil),     // 9: history.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),    // 10: history.v1.WatchEventsResponse
-	(*PollEventsRequest)(nil),      // 11: history.v1.PollEventsRequest
-	(*PollEventsResponse)(nil),     // 12: history.v1.PollEventsResponse
-	(*AwaitChangeRequest)(nil),     // 13: history.v1.AwaitChangeRequest
-	(*AwaitChangeResponse)(nil),    // 14: history.v1.AwaitChangeResponse
-	(*Refusal)(nil),                // 15: history.v1.Refusal
-	(*ListRefusalsRequest)(nil),    // 16: history.v1.ListRefusalsRequest
-	(*ListRefusalsResponse)(nil),   // 17: history.v1.ListRefusalsResponse
-	nil,                            // 18: history.v1.Refusal.ErrorMetadataEntry
-	(*timestamppb.Timestamp)(nil),  // 19: google.protobuf.Timestamp
-	(*v1.Quotas)(nil),              // 20: organisation.v1.Quotas
-	(*v11.HistoryLimits)(nil),      // 21: cluster.v1.HistoryLimits
-	(*v1.RateLimits)(nil),          // 22: organisation.v1.RateLimits
-	(*v12.PaginationRequest)(nil),  // 23: pagination.v1.PaginationRequest
-	(v1.Consistency)(0),            // 24: organisation.v1.Consistency
-	(*v12.PaginationResponse)(nil), // 25: pagination.v1.PaginationResponse
+	(CauseType)(0),                 // 2: history.v1.CauseType
+	(*Event)(nil),                  // 3: history.v1.Event
+	(*Change)(nil),                 // 4: history.v1.Change
+	(*Cause)(nil),                  // 5: history.v1.Cause
+	(*Record)(nil),                 // 6: history.v1.Record
+	(*Review)(nil),                 // 7: history.v1.Review
+	(*NamedRecord)(nil),            // 8: history.v1.NamedRecord
+	(*ListEventsRequest)(nil),      // 9: history.v1.ListEventsRequest
+	(*ListEventsResponse)(nil),     // 10: history.v1.ListEventsResponse
+	(*WatchEventsRequest)(nil),     // 11: history.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),    // 12: history.v1.WatchEventsResponse
+	(*PollEventsRequest)(nil),      // 13: history.v1.PollEventsRequest
+	(*PollEventsResponse)(nil),     // 14: history.v1.PollEventsResponse
+	(*AwaitChangeRequest)(nil),     // 15: history.v1.AwaitChangeRequest
+	(*AwaitChangeResponse)(nil),    // 16: history.v1.AwaitChangeResponse
+	(*Refusal)(nil),                // 17: history.v1.Refusal
+	(*ListRefusalsRequest)(nil),    // 18: history.v1.ListRefusalsRequest
+	(*ListRefusalsResponse)(nil),   // 19: history.v1.ListRefusalsResponse
+	nil,                            // 20: history.v1.Refusal.ErrorMetadataEntry
+	(*timestamppb.Timestamp)(nil),  // 21: google.protobuf.Timestamp
+	(*v1.Quotas)(nil),              // 22: organisation.v1.Quotas
+	(*v11.HistoryLimits)(nil),      // 23: cluster.v1.HistoryLimits
+	(*v1.RateLimits)(nil),          // 24: organisation.v1.RateLimits
+	(*v12.PaginationRequest)(nil),  // 25: pagination.v1.PaginationRequest
+	(v1.Consistency)(0),            // 26: organisation.v1.Consistency
+	(*v12.PaginationResponse)(nil), // 27: pagination.v1.PaginationResponse
 }
 var file_proto_history_v1_history_service_proto_depIdxs = []int32{
-	19, // 0: history.v1.Event.time:type_name -> google.protobuf.Timestamp
-	3,  // 1: history.v1.Event.changes:type_name -> history.v1.Change
+	21, // 0: history.v1.Event.time:type_name -> google.protobuf.Timestamp
+	4,  // 1: history.v1.Event.changes:type_name -> history.v1.Change
 	0,  // 2: history.v1.Change.action:type_name -> history.v1.Action
 	1,  // 3: history.v1.Change.type:type_name -> history.v1.RecordType
-	4,  // 4: history.v1.Change.record:type_name -> history.v1.Record
-	4,  // 5: history.v1.Change.before:type_name -> history.v1.Record
-	6,  // 6: history.v1.Change.permissions:type_name -> history.v1.NamedRecord
-	6,  // 7: history.v1.Change.roles:type_name -> history.v1.NamedRecord
-	6,  // 8: history.v1.Change.removed_permissions:type_name -> history.v1.NamedRecord
-	6,  // 9: history.v1.Change.removed_roles:type_name -> history.v1.NamedRecord
-	20, // 10: history.v1.Record.quotas:type_name -> organisation.v1.Quotas
-	21, // 11: history.v1.Record.history_limits:type_name -> cluster.v1.HistoryLimits
-	22, // 12: history.v1.Record.rate_limits:type_name -> organisation.v1.RateLimits
-	5,  // 13: history.v1.Record.review:type_name -> history.v1.Review
-	19, // 14: history.v1.Record.until:type_name -> google.protobuf.Timestamp
-	19, // 15: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
-	23, // 16: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	19, // 17: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
-	19, // 18: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
-	24, // 19: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
-	2,  // 20: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
-	25, // 21: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	19, // 22: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
-	2,  // 23: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
-	2,  // 24: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
-	19, // 25: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
-	19, // 26: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
-	18, // 27: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
-	15, // 28: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
-	7,  // 29: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
-	9,  // 30: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
-	11, // 31: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
-	13, // 32: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
-	16, // 33: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
-	8,  // 34: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
-	10, // 35: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
-	12, // 36: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
-	14, // 37: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
-	17, // 38: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
-	34, // [34:39] is the sub-list for method output_type
-	29, // [29:34] is the sub-list for method input_type
-	29, // [29:29] is the sub-list for extension type_name
-	29, // [29:29] is the sub-list for extension extendee
-	0,  // [0:29] is the sub-list for field type_name
+	6,  // 4: history.v1.Change.record:type_name -> history.v1.Record
+	6,  // 5: history.v1.Change.before:type_name -> history.v1.Record
+	8,  // 6: history.v1.Change.permissions:type_name -> history.v1.NamedRecord
+	8,  // 7: history.v1.Change.roles:type_name -> history.v1.NamedRecord
+	8,  // 8: history.v1.Change.removed_permissions:type_name -> history.v1.NamedRecord
+	8,  // 9: history.v1.Change.removed_roles:type_name -> history.v1.NamedRecord
+	5,  // 10: history.v1.Change.cause:type_name -> history.v1.Cause
+	2,  // 11: history.v1.Cause.type:type_name -> history.v1.CauseType
+	22, // 12: history.v1.Record.quotas:type_name -> organisation.v1.Quotas
+	23, // 13: history.v1.Record.history_limits:type_name -> cluster.v1.HistoryLimits
+	24, // 14: history.v1.Record.rate_limits:type_name -> organisation.v1.RateLimits
+	7,  // 15: history.v1.Record.review:type_name -> history.v1.Review
+	21, // 16: history.v1.Record.until:type_name -> google.protobuf.Timestamp
+	21, // 17: history.v1.NamedRecord.until:type_name -> google.protobuf.Timestamp
+	25, // 18: history.v1.ListEventsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	21, // 19: history.v1.ListEventsRequest.since:type_name -> google.protobuf.Timestamp
+	21, // 20: history.v1.ListEventsRequest.until:type_name -> google.protobuf.Timestamp
+	26, // 21: history.v1.ListEventsRequest.consistency:type_name -> organisation.v1.Consistency
+	3,  // 22: history.v1.ListEventsResponse.events:type_name -> history.v1.Event
+	27, // 23: history.v1.ListEventsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	21, // 24: history.v1.ListEventsResponse.begins:type_name -> google.protobuf.Timestamp
+	3,  // 25: history.v1.WatchEventsResponse.events:type_name -> history.v1.Event
+	3,  // 26: history.v1.PollEventsResponse.events:type_name -> history.v1.Event
+	21, // 27: history.v1.Refusal.first_time:type_name -> google.protobuf.Timestamp
+	21, // 28: history.v1.Refusal.last_time:type_name -> google.protobuf.Timestamp
+	20, // 29: history.v1.Refusal.error_metadata:type_name -> history.v1.Refusal.ErrorMetadataEntry
+	17, // 30: history.v1.ListRefusalsResponse.refusals:type_name -> history.v1.Refusal
+	9,  // 31: history.v1.HistoryService.ListEvents:input_type -> history.v1.ListEventsRequest
+	11, // 32: history.v1.HistoryService.WatchEvents:input_type -> history.v1.WatchEventsRequest
+	13, // 33: history.v1.HistoryService.PollEvents:input_type -> history.v1.PollEventsRequest
+	15, // 34: history.v1.HistoryService.AwaitChange:input_type -> history.v1.AwaitChangeRequest
+	18, // 35: history.v1.HistoryService.ListRefusals:input_type -> history.v1.ListRefusalsRequest
+	10, // 36: history.v1.HistoryService.ListEvents:output_type -> history.v1.ListEventsResponse
+	12, // 37: history.v1.HistoryService.WatchEvents:output_type -> history.v1.WatchEventsResponse
+	14, // 38: history.v1.HistoryService.PollEvents:output_type -> history.v1.PollEventsResponse
+	16, // 39: history.v1.HistoryService.AwaitChange:output_type -> history.v1.AwaitChangeResponse
+	19, // 40: history.v1.HistoryService.ListRefusals:output_type -> history.v1.ListRefusalsResponse
+	36, // [36:41] is the sub-list for method output_type
+	31, // [31:36] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_proto_history_v1_history_service_proto_init() }
@@ -2089,16 +2249,16 @@ func file_proto_history_v1_history_service_proto_init() {
 	if File_proto_history_v1_history_service_proto != nil {
 		return
 	}
-	file_proto_history_v1_history_service_proto_msgTypes[2].OneofWrappers = []any{}
-	file_proto_history_v1_history_service_proto_msgTypes[4].OneofWrappers = []any{}
+	file_proto_history_v1_history_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[5].OneofWrappers = []any{}
+	file_proto_history_v1_history_service_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_history_v1_history_service_proto_rawDesc), len(file_proto_history_v1_history_service_proto_rawDesc)),
-			NumEnums:      2,
-			NumMessages:   17,
+			NumEnums:      3,
+			NumMessages:   18,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -1,0 +1,75 @@
+package fsm
+
+import "slices"
+
+// levelOfCauses is the level from which on the history records moves, renames, removals and undos as such.
+const levelOfCauses = 17
+
+// A Cause is a request that changes many grants at once. Its changes alone would not tell what was asked for, which undo has to know:
+// a revoke and a grant may or may not be a move, and a principal can be removed who has nothing left.
+type Cause struct {
+	Kind CauseKind
+	// Project is zero for a cause that holds in all projects of the organisation.
+	Project ID
+	// From is the resource or principal, and To its new path or name. Entries from below level 17 may lack them.
+	From, To string
+	// More says that a later command continues it.
+	More bool
+	// First and Count select its changes among those of the entry.
+	First, Count int
+}
+
+// A CauseKind says what was requested. The history stores kinds, so only append to them.
+type CauseKind byte
+
+// These are the kinds of causes.
+const (
+	ResourceMoved CauseKind = iota + 1
+	ResourceRemoved
+	PrincipalRenamed
+	PrincipalRemoved
+)
+
+// caused records the cause of the current command's changes, from the one at index first on.
+func (b *batch) caused(first int, c Cause) {
+	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 {
+		b.addCause(c)
+	}
+}
+
+func (b *batch) addCause(c Cause) {
+	if b.state.Level >= levelOfCauses {
+		b.causes = append(b.causes, c)
+	}
+}
+
+// CauseOf returns the cause of the change at an index, or nil.
+func (e *Entry) CauseOf(change int) *Cause {
+	i, _ := slices.BinarySearchFunc(e.Causes, change+1, func(c Cause, end int) int { return c.First + c.Count - end })
+	if i < len(e.Causes) && e.Causes[i].First <= change {
+		return &e.Causes[i]
+	}
+	return nil
+}
+
+// inferCause gives an entry from below level 17 the cause that its call implies.
+func (e *Entry) inferCause() {
+	if len(e.Causes) > 0 || len(e.Changes) == 0 {
+		return
+	}
+	first := &e.Changes[0]
+	c := Cause{Project: first.Project, Count: len(e.Changes)}
+	switch {
+	case e.Call == KindMoveResource:
+		c.Kind = ResourceMoved
+	case e.Call == KindRemoveResource:
+		c.Kind = ResourceRemoved
+	case e.Call == KindRemovePrincipal:
+		c.Kind, c.From = PrincipalRemoved, first.Grant.Principal
+	case e.Call == KindPush && !first.Type.IsOfProvider():
+		c.Kind, c.Project = PrincipalRenamed, ID{}
+	default:
+		return
+	}
+	e.Causes = []Cause{c}
+}

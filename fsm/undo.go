@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+)
+
+// Undo marks a command as the inverse of earlier entries of the history. The leader works the inverse out; apply records what it undoes.
+type Undo struct {
+	// Revisions are those of the entries, in ascending order.
+	Revisions []uint64 `msgpack:"revisions"`
+	// Partial are those of them that are not undone completely, also in order.
+	Partial []uint64 `msgpack:"partial,omitempty"`
+	// Hold is the oldest revision that later parts of the undo need, if there are any. The history keeps it for them.
+	Hold uint64 `msgpack:"hold,omitempty"`
+	// Checked is the revision up to which the leader has looked for conflicts.
+	Checked uint64 `msgpack:"checked"`
+}
+
+// CanRecordUndo reports whether the cluster's level is high enough for envelopes to have Undo.
+func (s *State) CanRecordUndo() bool { return s.Level >= levelOfCauses }
+
+// requireNoRace fails if an entry has come into the log, since the leader looked for conflicts, that could be one. The error is not
+// remembered, so the leader looks again. Unlike footprintOf, it ignores other grants of the same principals: in a busy project, a large
+// undo would never get through.
+func (b *batch) requireNoRace(c *Command) *Error {
+	undo := c.Envelope.Undo
+	if undo == nil {
+		return nil
+	}
+	if err := b.requireLevel(levelOfCauses); err != nil {
+		return err
+	}
+	entries, complete := b.state.HistoryAfter(b.state.Epoch, undo.Checked)
+	if !complete {
+		return changedMeanwhile.with()
+	}
+	changed, steps := map[target]bool{}, 0
+	for stored := range entries {
+		if stored.Organisation() != organisationOf(c.Body) {
+			continue
+		}
+		if steps += entrySteps + stored.Bytes()/entryStepBytes; steps > lateSteps {
+			return changedMeanwhile.with()
+		}
+		stored.Read().addTargets(changed)
+	}
+	if len(changed) > 0 && concerns(c.Body, changed) {
+		return changedMeanwhile.with()
+	}
+	return nil
+}
+
+// organisationOf returns whose data a command changes.
+func organisationOf(body Body) ID {
+	switch c := body.(type) {
+	case *Transaction:
+		return c.organisation()
+	case interface{ within() Scope }:
+		return c.within().Organisation
+	}
+	return ID{}
+}
+
+// A target is what a principal has on a resource or in a group. Without on, it is all that the principal has. Without a principal, it is
+// all on the resource and below it.
+type target struct{ principal, on string }
+
+func (t target) isIn(changed map[target]bool) bool {
+	if changed[t] || changed[target{principal: t.principal}] {
+		return true
+	}
+	for on := t.on; strings.HasPrefix(on, "/"); on = on[:strings.LastIndexByte(on, '/')] {
+		if changed[target{on: on}] {
+			return true
+		}
+	}
+	return false
+}
+
+// addTargets adds what an entry has changed, moved or removed.
+func (e *Entry) addTargets(to map[target]bool) {
+	for _, c := range e.Causes {
+		if c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved {
+			to[target{principal: c.From}] = true
+		} else {
+			to[target{on: c.From}] = true
+		}
+	}
+	for i := range e.Changes {
+		switch c := &e.Changes[i]; {
+		case c.Type == TypeGrant || c.Type == TypeResource || c.Type == TypePrincipal:
+			to[target{c.Grant.Principal, c.Grant.URI}] = true
+		case c.Type == TypeMembership:
+			to[target{c.Grant.Principal, c.Name}] = true
+		case c.Action == Deleted && (c.Type == TypeGroup || c.Type == TypePushedUser || c.Type == TypePushedGroup):
+			to[target{principal: c.Name}] = true
+		}
+	}
+}
+
+// concerns reports whether a command is about one of the targets, also where it would change nothing.
+func concerns(body Body, targets map[target]bool) bool {
+	anyMember := func(group string, members []string) bool {
+		return slices.ContainsFunc(members, func(member string) bool { return target{member, group}.isIn(targets) })
+	}
+	switch c := body.(type) {
+	case *PutGrant:
+		return target{c.Principal, c.URI}.isIn(targets)
+	case *Revoke:
+		return target{c.Principal, c.URI}.isIn(targets)
+	case *AddMembers:
+		return anyMember(c.Group, c.Members)
+	case *RemoveMembers:
+		return anyMember(c.Group, c.Members)
+	case *CloseResource:
+		return target{on: c.URI}.isIn(targets)
+	case *Stop:
+		return target{principal: c.Principal}.isIn(targets)
+	case *ChangeGrants:
+		return slices.ContainsFunc(c.Grants, func(g GrantChange) bool { return target{g.Principal, g.URI}.isIn(targets) })
+	case *Transaction:
+		return slices.ContainsFunc(c.Parts, func(part *Command) bool { return concerns(part.Body, targets) })
+	}
+	return false
+}

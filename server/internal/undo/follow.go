@@ -1,0 +1,177 @@
+package undo
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// follow takes the trackers through a later entry. One that is undone neither moves nor removes anything, but its changes count until
+// its undo pops them.
+func (ts *trackers) follow(r *Request, e *fsm.Entry, undone bool) {
+	next := 0
+	for _, cause := range e.Causes {
+		if undone || !r.concerns(&cause) {
+			continue
+		}
+		ts.note(r, e, e.Changes[next:cause.First], undone)
+		next = cause.First
+		switch cause.Kind {
+		case fsm.ResourceMoved, fsm.PrincipalRenamed:
+			ts.relocate(r, e, withNames(e, cause))
+			next += cause.Count
+		case fsm.ResourceRemoved:
+			ts.remove(r, selection{on: cause.From}, e.Revision)
+		case fsm.PrincipalRemoved:
+			ts.remove(r, selection{principal: cause.From}, e.Revision)
+		}
+	}
+	ts.note(r, e, e.Changes[next:], undone)
+}
+
+func (r *Request) concerns(c *fsm.Cause) bool {
+	return c.Project == r.Project.ID || c.Project == fsm.ID{}
+}
+
+// note pushes changes onto the stacks of their items, and marks the items of deleted groups and provisioned users as removed.
+func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone bool) {
+	for c := range r.changesOf(changes) {
+		before, after := transition(c)
+		for it := range itemsOf(c) {
+			for _, t := range ts.of(it, e.Revision) {
+				if !r.Budget.Spend(1) {
+					return
+				}
+				t.note(e, laterChange{e.Revision, after, after.exists && before.outlasts(after)})
+			}
+		}
+	}
+	for i := range changes {
+		switch c := &changes[i]; {
+		case c.Action != fsm.Deleted || undone:
+		case c.Type == fsm.TypeGroup && c.Project == r.Project.ID:
+			ts.remove(r, selection{principal: c.Name}, e.Revision)
+			ts.remove(r, selection{on: c.Name}, e.Revision)
+		case c.Type == fsm.TypePushedUser || c.Type == fsm.TypePushedGroup:
+			ts.remove(r, selection{principal: c.Name}, e.Revision)
+		case c.Type == fsm.TypeProvider:
+			ts.remove(r, selection{principal: c.Name + "/", isPrefix: true}, e.Revision)
+			ts.remove(r, selection{principal: fsm.GroupPrefix + c.Name + "/", isPrefix: true}, e.Revision)
+		}
+	}
+}
+
+func (t *tracker) note(e *fsm.Entry, change laterChange) {
+	top := len(t.later) - 1
+	switch {
+	case e.Call == fsm.KindEndAccess: // an expiry is nobody's decision
+		if top >= 0 {
+			t.later[top].value = change.value
+		}
+	case top >= 0 && undoes(e, t.later[top].revision):
+		t.later = t.later[:top]
+	default:
+		t.later = append(t.later, change)
+	}
+}
+
+func undoes(e *fsm.Entry, revision uint64) bool {
+	_, found := slices.BinarySearch(e.Undoes, revision)
+	return found
+}
+
+func (ts *trackers) remove(r *Request, s selection, revision uint64) {
+	for _, t := range ts.selected(r, s, revision) {
+		t.removed = revision
+	}
+}
+
+// relocate takes trackers along with a move or a rename.
+func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
+	changes, source := e.Changes[cause.First:][:cause.Count], selection{on: cause.From}
+	target := func(it item) item { return item{it.principal, cause.To + it.on[len(cause.From):], it.granted} }
+	if cause.Kind == fsm.PrincipalRenamed {
+		source, target = selection{principal: cause.From}, func(it item) item { return item{cause.To, it.on, it.granted} }
+	}
+	candidates := ts.selected(r, source, e.Revision)
+	if len(candidates) == 0 {
+		ts.note(r, e, changes, false)
+		return
+	}
+	changed := map[item]*fsm.Change{}
+	for c := range r.changesOf(changes) {
+		for it := range itemsOf(c) {
+			changed[it] = c
+		}
+	}
+	items := map[item]bool{}
+	for _, t := range candidates {
+		items[t.item] = true
+	}
+	var moved []*tracker
+	for from := range items {
+		to := target(from)
+		left, arrival := changed[from] != nil, changed[to]
+		if cause.More && !left && arrival == nil {
+			continue // a later part moves it
+		}
+		same := ts.detach(from, e.Revision)
+		for _, t := range same {
+			switch t.item = to; {
+			case arrival != nil && arrival.Action == fsm.Updated: // it extended one that was there
+				t.later = append(t.later, laterChange{revision: e.Revision, value: value{true, arrival.Until}})
+			case arrival == nil && (left || !same[0].before.exists && len(t.later) == 0):
+				t.suspend()
+				ts.hasSuspended = ts.hasSuspended || !left
+			}
+		}
+		moved = append(moved, same...)
+	}
+	ts.note(r, e, changes, false) // for what was tracked at the target before
+	for _, t := range moved {
+		ts.add(t)
+	}
+}
+
+// resume ends the suspension of items that an earlier part of this undo has given back.
+func (ts *trackers) resume(r *Request, e *fsm.Entry) {
+	for c := range r.changesOf(e.Changes) {
+		if before, _ := transition(c); before.exists {
+			continue
+		}
+		for it := range itemsOf(c) {
+			for _, t := range ts.of(it, e.Revision) {
+				if r.Budget.Spend(1) && len(t.later) == 1 && t.later[0].revision == 0 {
+					t.later = nil
+				}
+			}
+		}
+	}
+}
+
+// withNames completes a move or a rename from below level 17, by a grant that it gave and took. The paths may be above the true ones.
+// So the cause is marked as incomplete, and only takes along what it has changed.
+func withNames(e *fsm.Entry, cause fsm.Cause) fsm.Cause {
+	for i := 1; i < len(e.Changes) && cause.From == ""; i++ {
+		given, taken := &e.Changes[i-1], &e.Changes[i]
+		if given.Action != fsm.Granted || taken.Action != fsm.Revoked {
+			continue
+		}
+		cause.From, cause.To, cause.More = taken.Grant.Principal, given.Grant.Principal, true
+		if cause.Kind == fsm.ResourceMoved {
+			cause.From, cause.To = withoutCommonEnd(taken.Grant.URI, given.Grant.URI)
+		}
+	}
+	return cause
+}
+
+func withoutCommonEnd(a, b string) (string, string) {
+	for {
+		i, j := strings.LastIndexByte(a, '/'), strings.LastIndexByte(b, '/')
+		if i <= 0 || j <= 0 || a[i:] != b[j:] {
+			return a, b
+		}
+		a, b = a[:i], b[:j]
+	}
+}

@@ -1,0 +1,94 @@
+package undo
+
+import (
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+// resolve returns what remains of a step after the later history. It adds the items that the undo takes away to taken.
+func (ts *trackers) resolve(r *Request, i int, step Step, taken map[item]bool) (res result) {
+	var places []item // where its items are now: nearly always in one place
+	rebased, kept := map[item][]fsm.ID{}, 0
+	for _, t := range ts.ofStep[i] {
+		applies, conflict := t.resolve(r, step)
+		if conflict != nil && len(res.conflicts) == 0 {
+			res.conflicts = append(res.conflicts, conflict)
+		}
+		if !applies {
+			continue
+		}
+		taken[t.item] = !t.before.exists
+		place := item{principal: t.principal, on: t.on}
+		if rebased[place] == nil {
+			places = append(places, place)
+		}
+		rebased[place] = append(rebased[place], t.granted)
+		if !t.hasMoved(step.Change) {
+			kept++
+		}
+	}
+	if kept == len(ts.ofStep[i]) {
+		res.steps = []Step{step}
+		return res
+	}
+	for _, place := range places {
+		c := proto.CloneOf(step.Change)
+		if !c.Everyone {
+			c.PrincipalId = place.principal
+		}
+		if c.ResourceUri != "" {
+			c.ResourceUri = place.on
+		}
+		isElsewhere := func(n *historyv1.NamedRecord) bool { return !slices.Contains(rebased[place], idOf(n.Id)) }
+		c.Permissions, c.Roles = slices.DeleteFunc(c.Permissions, isElsewhere), slices.DeleteFunc(c.Roles, isElsewhere)
+		res.steps = append(res.steps, Step{step.Revision, c})
+	}
+	return res
+}
+
+func (t *tracker) hasMoved(c *historyv1.Change) bool {
+	return c.ResourceUri != "" && t.on != c.ResourceUri || !c.Everyone && t.principal != c.PrincipalId
+}
+
+// resolve reports whether the inverse of the step is still to be applied to the item, or else if that is a conflict.
+func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Conflict) {
+	wanted := t.before
+	if wanted.until != 0 && wanted.until <= r.Now {
+		wanted = value{} // it would have expired by now
+	}
+	takes, top := t.after.outlasts(wanted), len(t.later)-1
+	switch {
+	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
+		return false, nil
+	case t.removed != 0 && !takes && t.givesAccess():
+		return false, conflict(step.Revision, RemovedSince, t.removed,
+			"%s does not come back: the principal, group or resource was removed at revision %d", describe(step.Change), t.removed)
+	case top >= 0 && (!takes || slices.ContainsFunc(t.later, func(c laterChange) bool { return !c.shortens })):
+		later := t.later[top].revision
+		return false, conflict(step.Revision, ChangedSince, later, "%s was changed again at revision %d", describe(step.Change), later)
+	case step.Change.ResourceUri != "" && t.on != step.Change.ResourceUri && !r.MaySee(t.on):
+		return false, conflict(step.Revision, NotVisible, 0, "%s was moved to a resource that you may not see", describe(step.Change))
+	}
+	return true, nil
+}
+
+// describe names what a step changed, as it was named then: the caller may see that.
+func describe(c *historyv1.Change) string {
+	switch {
+	case c.Type == historyv1.RecordType_MEMBERSHIP:
+		return fmt.Sprintf("the membership of %q in %q", c.PrincipalId, c.Record.GetName())
+	case c.Type == historyv1.RecordType_RESOURCE:
+		return fmt.Sprintf("whether %q is closed", c.ResourceUri)
+	case c.Type == historyv1.RecordType_PRINCIPAL:
+		return fmt.Sprintf("whether %q is stopped", c.PrincipalId)
+	case c.Everyone:
+		return fmt.Sprintf("the grant to everyone on %q", c.ResourceUri)
+	}
+	return fmt.Sprintf("the grant to %q on %q", c.PrincipalId, c.ResourceUri)
+}

@@ -1,0 +1,121 @@
+package undo
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// A tracker follows one item of one step through the later history.
+type tracker struct {
+	item                 // where it is by now
+	number        int    // unique, and lower for earlier steps
+	revision      uint64 // of the step
+	before, after value  // the step
+	// later is a stack of the later changes of the item. An undo pops what it undoes.
+	later []laterChange
+	// removed is the revision at which its principal, group or resource was removed, if any.
+	removed uint64
+}
+
+type laterChange struct {
+	revision uint64 // 0 while the tracker is suspended
+	value
+	shortens bool // it only brought the expiry forward
+}
+
+// suspend makes the step look undone already. After a move without the item, an identical one at the target is somebody else's.
+func (t *tracker) suspend() { t.later = append(t.later, laterChange{value: t.before}) }
+
+// trackers are those of all steps, indexed by what later changes name.
+type trackers struct {
+	ofStep            [][]*tracker
+	byItem            map[item][]*tracker // the earliest first
+	byOn, byPrincipal *btree.BTreeG[*tracker]
+	count             int
+	hasSuspended      bool
+}
+
+func trackItems(steps []Step) *trackers {
+	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}}
+	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
+	for i, step := range slices.Backward(steps) {
+		c := changeOf(step.Change)
+		before, after := transition(c)
+		for it := range itemsOf(c) {
+			ts.count++
+			t := &tracker{item: it, number: ts.count, revision: step.Revision, before: before, after: after}
+			ts.ofStep[i] = append(ts.ofStep[i], t)
+			ts.add(t)
+		}
+	}
+	return ts
+}
+
+func indexBy(key func(*tracker) string) *btree.BTreeG[*tracker] {
+	less := func(a, b *tracker) bool { return cmp.Or(strings.Compare(key(a), key(b)), a.number-b.number) < 0 }
+	return btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+}
+
+func (ts *trackers) add(t *tracker) {
+	same := ts.byItem[t.item]
+	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
+	ts.byItem[t.item] = slices.Insert(same, i, t)
+	ts.byOn.Set(t)
+	ts.byPrincipal.Set(t)
+}
+
+// detach takes the trackers of an item out of the indexes whose steps came before a revision, and returns them.
+func (ts *trackers) detach(it item, revision uint64) []*tracker {
+	same := ts.byItem[it]
+	n := len(ts.of(it, revision))
+	for _, t := range same[:n] {
+		ts.byOn.Delete(t)
+		ts.byPrincipal.Delete(t)
+	}
+	ts.byItem[it] = same[n:]
+	return same[:n:n]
+}
+
+// of returns the trackers of an item whose steps came before a revision.
+func (ts *trackers) of(it item, revision uint64) []*tracker {
+	same := ts.byItem[it]
+	n, _ := slices.BinarySearchFunc(same, revision, func(t *tracker, revision uint64) int { return cmp.Compare(t.revision, revision) })
+	return same[:n]
+}
+
+// A selection is a principal or a group, all whose names have a prefix, or a path with all below it.
+type selection struct {
+	principal, on string
+	isPrefix      bool
+}
+
+// selected returns the trackers in a selection whose steps came before a revision.
+func (ts *trackers) selected(r *Request, s selection, revision uint64) (found []*tracker) {
+	scan := func(index *btree.BTreeG[*tracker], from item, matches func(*tracker) bool) {
+		index.Ascend(&tracker{item: from}, func(t *tracker) bool {
+			ok := matches(t) && r.Budget.Spend(1)
+			if ok && t.revision < revision {
+				found = append(found, t)
+			}
+			return ok
+		})
+	}
+	switch {
+	case s.isPrefix:
+		scan(ts.byPrincipal, item{principal: s.principal}, func(t *tracker) bool { return strings.HasPrefix(t.principal, s.principal) })
+	case s.principal != "":
+		scan(ts.byPrincipal, item{principal: s.principal}, func(t *tracker) bool { return t.principal == s.principal })
+	case s.on != "":
+		scan(ts.byOn, item{on: s.on}, func(t *tracker) bool { return t.on == s.on })
+		if !fsm.IsGroup(s.on) {
+			below := s.on + "/"
+			scan(ts.byOn, item{on: below}, func(t *tracker) bool { return strings.HasPrefix(t.on, below) })
+		}
+	}
+	return found
+}

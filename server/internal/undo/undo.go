@@ -1,0 +1,180 @@
+// Package undo rebases the changes that are to be undone onto what happened later. It follows them through moves and renames, drops
+// those that later changes have reverted already, and reports those that later changes contradict. It only reads the history.
+package undo
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+// These are the reasons of conflicts.
+const (
+	ChangedSince      = "CHANGED_SINCE"
+	RemovedSince      = "REMOVED_SINCE"
+	MovedSince        = "MOVED_SINCE"
+	InUse             = "IN_USE"
+	NotVisible        = "NOT_VISIBLE"
+	NotUndoable       = "NOT_UNDOABLE"
+	HistoryIncomplete = "HISTORY_INCOMPLETE"
+)
+
+// What the history costs, in steps of the budget: each entry, one whose header is read, and each change that is read.
+const entrySteps, headerSteps, changeSteps = 1, 4, 3
+
+// A Step is one change that is to be undone.
+type Step struct {
+	Revision uint64
+	Change   *historyv1.Change
+}
+
+// A Request describes an undo, of which one call may make only a part.
+type Request struct {
+	State        *fsm.State
+	Organisation *fsm.Organisation
+	Project      *fsm.Project
+	// Selects reports whether an entry belongs to the undo, in any part. It gets only the header.
+	Selects func(*fsm.Entry) bool
+	// Oldest is the revision of the oldest such entry.
+	Oldest uint64
+	// Now is a time that has come, in Unix milliseconds.
+	Now int64
+	// MaySee reports whether the caller may learn of a path that a grant has moved to.
+	MaySee func(uri string) bool
+	Budget *fsm.Budget
+}
+
+// Rebase returns the steps, the latest first, as they are to be undone now, and the conflicts of those that cannot be. The result is
+// incomplete if the budget has run out.
+func (r *Request) Rebase(steps []Step) (rebased []Step, conflicts []*changesv1.Conflict) {
+	if len(steps) == 0 {
+		return nil, nil
+	}
+	later := r.readTimeline()
+	steps, conflicts = r.dropBlockedMoves(later, steps)
+	items, created := trackItems(steps), trackCreations(steps)
+	for _, e := range later.entries {
+		if e.own && (!e.isUndo || !items.hasSuspended) {
+			continue
+		}
+		entry, ok := r.read(e.stored)
+		if !ok {
+			return nil, nil
+		}
+		if e.own {
+			items.resume(r, entry)
+			continue
+		}
+		items.follow(r, entry, later.undone[entry.Revision])
+		created.findUses(r, entry, items.count)
+	}
+	taken, results := map[item]bool{}, make([]result, len(steps))
+	for i, step := range steps {
+		results[i] = items.resolve(r, i, step, taken)
+	}
+	created.resolve(r, steps, taken, results)
+	for _, result := range results {
+		rebased, conflicts = append(rebased, result.steps...), append(conflicts, result.conflicts...)
+	}
+	return rebased, conflicts
+}
+
+// A result is what remains of one step.
+type result struct {
+	steps     []Step
+	conflicts []*changesv1.Conflict
+}
+
+func conflict(revision uint64, reason string, later uint64, format string, values ...any) *changesv1.Conflict {
+	return &changesv1.Conflict{Revision: revision, Reason: reason, LaterRevision: later, Message: fmt.Sprintf(format, values...)}
+}
+
+// A timeline is the project's history from the oldest entry of the undo on.
+type timeline struct {
+	entries []timelineEntry // the oldest first
+	undone  map[uint64]bool // the entries that are completely undone, and were not redone since
+	moves   []*move         // that the undo takes back
+}
+
+type timelineEntry struct {
+	stored   fsm.StoredEntry
+	revision uint64
+	// own says that the entry is no later change: it is to be undone, or it has undone or redone only such entries.
+	own, isUndo bool
+}
+
+func (r *Request) readTimeline() *timeline {
+	t := &timeline{undone: map[uint64]bool{}}
+	entries, complete := r.State.HistoryAfter(r.State.Epoch, r.Oldest-1)
+	if !complete {
+		panic("undo: the history lacks entries that were just found in it")
+	}
+	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do
+	project, providers := string(r.Project.ID[:]), string(builtIn.ID[:])
+	own, undos, redone := map[uint64]bool{}, []*fsm.Entry(nil), map[uint64][]uint64{}
+	for stored := range entries {
+		if !r.Budget.Spend(entrySteps) {
+			break
+		}
+		if stored.Organisation() != r.Organisation.ID || !stored.Mentions(project) && !stored.Mentions(providers) {
+			continue
+		}
+		r.Budget.Spend(headerSteps)
+		header := stored.Header()
+		e := timelineEntry{stored: stored, revision: header.Revision, own: r.Selects(header), isUndo: len(header.Undoes) > 0}
+		if e.own {
+			t.moves = append(t.moves, r.movesIn(stored, header, e.revision)...)
+			for _, revision := range header.Undoes {
+				redone[revision] = append(redone[revision], e.revision)
+			}
+		}
+		if e.isUndo {
+			undos = append(undos, header)
+			e.own = e.own || !slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return !own[revision] })
+		}
+		if e.own {
+			own[e.revision] = true
+		}
+		t.entries = append(t.entries, e)
+	}
+	for _, e := range slices.Backward(undos) {
+		for _, revision := range e.Undoes {
+			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); !partly && !t.undone[e.Revision] {
+				t.undone[revision] = true
+			}
+		}
+	}
+	t.moves = append(t.moves, r.movesBehind(redone)...)
+	return t
+}
+
+func (r *Request) read(stored fsm.StoredEntry) (*fsm.Entry, bool) {
+	e := stored.Read()
+	return e, r.Budget.Spend(headerSteps + changeSteps*len(e.Changes))
+}
+
+// changesOf yields the changes that are in the project, and with the deletion of a group, the revocation of all that it had.
+func (r *Request) changesOf(changes []fsm.Change) iter.Seq[*fsm.Change] {
+	return func(yield func(*fsm.Change) bool) {
+		for i := range changes {
+			c := &changes[i]
+			if c.Project != r.Project.ID {
+				continue
+			}
+			if c.KeepsGroup() {
+				for had := range c.KeptChanges() {
+					if !r.Budget.Spend(changeSteps) || !yield(&had) {
+						return
+					}
+				}
+			}
+			if !yield(c) {
+				return
+			}
+		}
+	}
+}
