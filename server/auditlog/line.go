@@ -56,6 +56,14 @@ type changeLine struct {
 	OnBehalfOf string `json:"on_behalf_of,omitempty"`
 	Reason     string `json:"reason,omitempty"`
 
+	// Cause is the move, rename or removal that the change is a part of.
+	Cause     string `json:"cause,omitempty"`
+	CauseFrom string `json:"cause_from,omitempty"`
+	CauseTo   string `json:"cause_to,omitempty"`
+	// The oldest and the newest revision that an undo takes back. There can be thousands, too many for each line.
+	UndoesFrom uint64 `json:"undoes_from,omitempty"`
+	UndoesTo   uint64 `json:"undoes_to,omitempty"`
+
 	part
 }
 
@@ -146,6 +154,12 @@ func lineOf(event *historyv1.Event, i int) changeLine {
 	line.RemovedPermissions, line.RemovedPermissionIDs = namesAndIDs(change.GetRemovedPermissions())
 	line.Roles, line.RoleIDs = namesAndIDs(change.GetRoles())
 	line.RemovedRoles, line.RemovedRoleIDs = namesAndIDs(change.GetRemovedRoles())
+	if cause := change.GetCause(); cause != nil {
+		line.Cause, line.CauseFrom, line.CauseTo = strings.ToLower(cause.GetType().String()), cause.GetFrom(), cause.GetTo()
+	}
+	if undoes := event.GetUndoes(); len(undoes) > 0 {
+		line.UndoesFrom, line.UndoesTo = undoes[0], undoes[len(undoes)-1]
+	}
 	if change.GetBefore() != nil {
 		before := recordOf(change.GetBefore())
 		line.Before = &before

@@ -1,11 +1,16 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -31,7 +36,11 @@ func NewUndoCommand(c *api.Connection) *cobra.Command {
 would gain or lose access. remit history --revisions has the numbers.
 
 A deleted role, permission or group comes back with all that it had, for as long as the history has
-the deletion. What was changed again since is not undone: with --skip-conflicts, the rest is.
+the deletion. A grant that was moved or renamed since is undone where it is now.
+
+Later changes win. If the same grant was changed again, or its principal was removed, that is a
+conflict, and nothing changes. With --skip-conflicts, the rest is undone. If the history no longer
+has all of the changes, the command says so and fails, also with --skip-conflicts.
 
 With --by and --since, it undoes everything that was done with a key: a script that went wrong, or
 a thief. Stop the script first, or invalidate the key (remit key invalidate): it still works.
@@ -59,7 +68,8 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 			if dryRun {
 				request.Pagination = c.DifferencePage()
 			}
-			tried, err := client.Undo(cmd.Context(), request)
+			request.SkipEffect = confirm.Yes && !dryRun // nobody would read it
+			tried, err := tryUndo(cmd, client, request)
 			if err != nil {
 				return err
 			}
@@ -67,9 +77,12 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 			if key != "" {
 				did = trailOf(c, cmd, request)
 			}
-			if dryRun && len(tried.Undone)+len(tried.Conflicts) > 0 {
+			if dryRun && (len(tried.Undone)+len(tried.Conflicts) > 0 || tried.NextCursor != "") {
 				defer did.say(c, cmd, request, tried.Conflicts, true)
-				return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, undoneLines(c, tried, "would undo: ")) })
+				defer sayOtherProjects(cmd, request, tried)
+				return c.Print(cmd, tried, func() error {
+					return cli.WriteLines(cmd, append(undoneLines(c, tried, "would undo: "), restLines(tried)...))
+				})
 			}
 			if conflicts := len(tried.Conflicts); conflicts > 0 && !skip {
 				first := tried.Conflicts[0]
@@ -79,32 +92,25 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 					Hint: "--skip-conflicts undoes the rest; --dry-run shows all",
 				}
 			}
-			if len(tried.Undone) == 0 {
-				defer did.say(c, cmd, request, tried.Conflicts, dryRun)
-				return c.Print(cmd, tried, func() error {
-					return cli.WriteLines(cmd, append(undoneLines(c, tried, ""), nothingToUndo(request, did)))
-				})
-			}
-			if !confirm.Yes {
-				for _, line := range append(undoneLines(c, tried, ""), did.invalidated(c, tried.Conflicts, true)...) {
-					cmd.PrintErrln(line)
+			undone := tried
+			if len(tried.Undone) > 0 || tried.NextCursor != "" { // after an interruption, the first parts have nothing left to undo
+				if err := agreeToUndo(c, cmd, &confirm, tried, did); err != nil {
+					return err
+				}
+				request.DryRun, request.SkipEffect = false, false
+				if undone, err = undoInParts(cmd, client, request); err != nil {
+					return err
 				}
 			}
-			calls := cli.Count(len(tried.Undone), "call")
-			if tried.NextCursor != "" {
-				calls += " and more, in parts, the latest first"
-			}
-			deed := fmt.Sprintf("undoes %s: %s", calls, api.EffectWords(tried.Effect))
-			if err := confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
-				return err
-			}
-			request.DryRun = false
-			undone, err := undoInParts(cmd, client, request)
-			if err != nil {
-				return err
-			}
-			defer did.say(c, cmd, request, undone.Conflicts, false)
-			return c.Print(cmd, undone, func() error { return cli.WriteLines(cmd, undoneLines(c, undone, "undone: ")) })
+			defer did.say(c, cmd, request, undone.Conflicts, dryRun)
+			defer sayOtherProjects(cmd, request, undone)
+			return cmp.Or(c.Print(cmd, undone, func() error {
+				lines := undoneLines(c, undone, "undone: ")
+				if len(undone.Undone)+len(undone.Conflicts) == 0 {
+					lines = append(lines, nothingToUndo(request, did))
+				}
+				return cli.WriteLines(cmd, lines)
+			}), requireComplete(undone))
 		})),
 	}
 	c.AddFlags(cmd)
@@ -117,15 +123,73 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 	return cmd
 }
 
+// tryUndo returns the dry run of the first part, with the conflicts of all parts.
+func tryUndo(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
+	tried, err := client.Undo(cmd.Context(), request)
+	next := proto.CloneOf(request)
+	next.SkipEffect = true
+	if code := status.Code(err); !request.SkipEffect && (code == codes.DeadlineExceeded || code == codes.Unavailable) {
+		if tried, err = client.Undo(cmd.Context(), next); err == nil {
+			cmd.PrintErrln("note: the preview of who gains and loses access timed out")
+		}
+	}
+	// Earlier releases, which send no next revision, would try later parts without the first.
+	for part := tried; err == nil && part.NextRevision != 0; {
+		next.Cursor = part.NextCursor
+		if part, err = client.Undo(cmd.Context(), next); err == nil {
+			tried.Conflicts = withConflicts(tried.Conflicts, part.Conflicts)
+			tried.OtherProjects = union(tried.OtherProjects, part.OtherProjects)
+		}
+	}
+	return tried, err
+}
+
+// withConflicts adds the conflicts of the next part. A move or an event that spans both parts is reported in each.
+func withConflicts(all, next []*changesv1.Conflict) []*changesv1.Conflict {
+	type identity struct {
+		revision uint64
+		message  string
+	}
+	known := map[identity]bool{}
+	for _, c := range all {
+		known[identity{c.Revision, c.Message}] = true
+	}
+	return append(all, slices.DeleteFunc(slices.Clone(next), func(c *changesv1.Conflict) bool { return known[identity{c.Revision, c.Message}] })...)
+}
+
+func union(a, b []string) []string {
+	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+}
+
+func agreeToUndo(c *api.Connection, cmd *cobra.Command, confirm *cli.Confirmation, tried *changesv1.UndoResponse, did *trail) error {
+	if confirm.Yes {
+		return nil
+	}
+	for _, line := range append(undoneLines(c, tried, ""), did.invalidated(c, tried.Conflicts, true)...) {
+		cmd.PrintErrln(line)
+	}
+	deed := "undoes " + cli.Count(len(tried.Undone), "call")
+	if len(tried.Undone) == 0 {
+		deed = fmt.Sprintf("undoes what is left of revision %d", tried.NextRevision)
+	}
+	if tried.NextCursor != "" {
+		deed += " and more, in parts, the latest first"
+	}
+	if tried.Effect != nil {
+		deed += ": " + api.EffectWords(tried.Effect)
+	}
+	return confirm.Agree(cmd, "This "+deed+".", "this "+deed)
+}
+
 // undoInParts undoes as much as the request names, in as many calls as it takes. One undo takes back all of them.
 func undoInParts(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
-	all := &changesv1.UndoResponse{}
+	all, left := &changesv1.UndoResponse{}, "the earlier changes"
 	request.Operation = seed.NewID().String()
 	for {
 		undone, err := client.Undo(cmd.Context(), request)
 		if err != nil {
 			if request.Cursor != "" {
-				cmd.PrintErrf("undone: the latest %s. Run the command again to go on\n", cli.Count(len(all.Undone), "call"))
+				cmd.PrintErrf("undone: the latest %s. Not undone: %s. Run the command again to go on\n", cli.Count(len(all.Undone), "call"), left)
 			}
 			return nil, err
 		}
@@ -134,11 +198,49 @@ func undoInParts(cmd *cobra.Command, client changesv1.ChangesServiceClient, requ
 				all.Undone = append(all.Undone, event)
 			}
 		}
-		all.Conflicts, all.Token, request.Cursor = append(all.Conflicts, undone.Conflicts...), undone.Token, undone.NextCursor
-		if undone.NextCursor == "" {
+		all.Conflicts, all.OtherProjects = withConflicts(all.Conflicts, undone.Conflicts), union(all.OtherProjects, undone.OtherProjects)
+		if all.Token, request.Cursor = undone.Token, undone.NextCursor; undone.NextCursor == "" {
 			return all, nil
 		}
+		if undone.NextRevision != 0 {
+			left = fmt.Sprintf("revision %d, or a part of it, and the earlier ones", undone.NextRevision)
+		}
 	}
+}
+
+// requireComplete fails if the history has lost changes that were to be undone. Unlike conflicts, nobody chose to keep these.
+func requireComplete(undone *changesv1.UndoResponse) error {
+	for _, conflict := range undone.Conflicts {
+		if conflict.Reason == "HISTORY_INCOMPLETE" {
+			return &cli.Failure{
+				Message: "the undo is incomplete: " + cli.Printable(conflict.Message),
+				Hint:    "remit export shows what there is now; remit history limits shows how much history is kept",
+			}
+		}
+	}
+	return nil
+}
+
+// sayOtherProjects names where else the events changed something. The trail of a key says that itself.
+func sayOtherProjects(cmd *cobra.Command, request *changesv1.UndoRequest, undone *changesv1.UndoResponse) {
+	if request.Key != "" {
+		return
+	}
+	var revisions []string
+	for _, revision := range request.Revisions {
+		revisions = append(revisions, strconv.FormatUint(revision, 10))
+	}
+	for _, project := range undone.OtherProjects {
+		cmd.PrintErrf("the same calls also changed project %s: %s\n", cli.Name(project), cli.Command("undo", revisions, "--project", project))
+	}
+}
+
+// restLines say that a dry run shows only the first part.
+func restLines(tried *changesv1.UndoResponse) []string {
+	if tried.NextRevision == 0 {
+		return nil
+	}
+	return []string{fmt.Sprintf("would also undo what is left of revision %d and of the earlier ones, in further parts", tried.NextRevision)}
 }
 
 // nothingToUndo also is the answer if there is no such key: the history may know keys that are gone.

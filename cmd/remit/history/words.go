@@ -27,6 +27,10 @@ func eventLines(e *historyv1.Event, project string) []string {
 		if p := c.GetProjectName(); p != "" && p != project && c.GetType() != historyv1.RecordType_PROJECT && !isOfProvider(c) {
 			line += " in project " + c.GetProjectName()
 		}
+		if c.GetCause().GetType() != historyv1.CauseType_PRINCIPAL_RENAMED || !isOfProvider(c) { // which says so itself
+			line += causeWords(c.GetCause())
+		}
+		line += undoWords(e.GetUndoes())
 		if e.GetReason() != "" {
 			line += fmt.Sprintf(" %q", e.GetReason())
 		}
@@ -35,12 +39,43 @@ func eventLines(e *historyv1.Event, project string) []string {
 	return lines
 }
 
+// causeWords names the move, rename or removal that a change is a part of.
+func causeWords(cause *historyv1.Cause) string {
+	words := map[historyv1.CauseType]string{
+		historyv1.CauseType_RESOURCE_MOVED: "move", historyv1.CauseType_PRINCIPAL_RENAMED: "rename",
+		historyv1.CauseType_RESOURCE_REMOVED: "removal", historyv1.CauseType_PRINCIPAL_REMOVED: "removal",
+	}[cause.GetType()]
+	if words == "" {
+		return ""
+	}
+	if cause.From != "" {
+		words += " of " + cli.ShellWord(cause.From)
+	}
+	if cause.To != "" {
+		words += " to " + cli.ShellWord(cause.To)
+	}
+	return " (" + words + ")"
+}
+
+// undoWords names the revisions that an event undoes.
+func undoWords(revisions []uint64) string {
+	switch n := len(revisions); n {
+	case 0:
+		return ""
+	case 1:
+		return fmt.Sprintf(" (undo of revision %d)", revisions[0])
+	default:
+		return fmt.Sprintf(" (undo of %d revisions, from %d to %d)", n, revisions[0], revisions[n-1])
+	}
+}
+
 // joined makes one event of those that stand one after the other and belong to one operation: the newest, with the changes of all.
 func joined(events []*historyv1.Event) (all []*historyv1.Event) {
 	for _, e := range events {
 		if n := len(all); n > 0 && e.GetOperation() != "" && e.Operation == all[n-1].Operation && e.KeyId == all[n-1].KeyId {
 			whole := proto.CloneOf(all[n-1])
 			whole.Changes = append(whole.Changes, e.Changes...)
+			whole.Undoes = slices.Compact(slices.Sorted(slices.Values(append(whole.Undoes, e.Undoes...))))
 			all[n-1] = whole
 			continue
 		}
