@@ -140,19 +140,24 @@ func (s *State) unchanged(since Since, changes []Change, budget *Budget) *Error 
 	if len(changes) == 0 {
 		return nil
 	}
+	own := footprintOf(changes)
+	return s.noConflictSince(since, changes[0].Organisation, budget, func(e *Entry) bool { return own.meets(footprintOf(e.Changes)) })
+}
+
+// noConflictSince fails if a later entry of the organisation conflicts, or if the history or the budget does not reach that far.
+func (s *State) noConflictSince(since Since, of ID, budget *Budget, conflicts func(*Entry) bool) *Error {
 	entries, complete := s.HistoryAfter(since.Epoch, since.Revision)
 	if !complete {
 		return changesNotKnown.with(since.Revision)
 	}
-	own := footprintOf(changes)
 	for e := range entries {
 		if !budget.Spend(entrySteps + e.Bytes()/entryStepBytes) {
 			return changesNotKnown.with(since.Revision)
 		}
-		if organisation := e.Organisation(); organisation != changes[0].Organisation && organisation != (ID{}) {
+		if organisation := e.Organisation(); organisation != of && organisation != (ID{}) {
 			continue
 		}
-		if entry := e.Read(); isRestore(entry) || own.meets(footprintOf(entry.Changes)) {
+		if entry := e.Read(); isRestore(entry) || conflicts(entry) {
 			return changedSince.with(since.Revision, entry.Revision)
 		}
 	}

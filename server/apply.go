@@ -215,7 +215,7 @@ func (s *changesService) part(c *call, t *together, req *changesv1.ApplyRequest,
 	if p.call.until, err = endOf(change.Until, c.now); err != nil {
 		return nil, err
 	}
-	if change.GetRequire().GetUnchangedSince() == "" { // which tells nothing
+	if sinceOf(change.GetRequire()) == "" { // which tells nothing
 		p.call.requires, err = p.call.authorize()
 	}
 	return p, err

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/protobuf/proto"
@@ -40,8 +41,19 @@ func (s *changesService) require(t *together, condition *changesv1.Condition) fu
 	}
 }
 
+// unchangedSince is a condition that nothing relevant was written after a state.
+type unchangedSince struct {
+	fsm.Since
+	ofEffect bool // what the effect of the changes depends on counts too
+}
+
+// sinceOf returns the revision token of a condition, or nothing if it is about a grant.
+func sinceOf(condition *changesv1.Condition) string {
+	return cmp.Or(condition.GetUnchangedSince(), condition.GetEffectUnchangedSince())
+}
+
 func (c *call) requirement(t *together, condition *changesv1.Condition) (*fsm.Require, error) {
-	if text := condition.GetUnchangedSince(); text != "" {
+	if text := sinceOf(condition); text != "" {
 		token, err := c.tokenOfBefore(text)
 		if err != nil {
 			return nil, err
@@ -51,7 +63,7 @@ func (c *call) requirement(t *together, condition *changesv1.Condition) (*fsm.Re
 			return nil, err
 		}
 		// The log only looks at what comes after the state in which the changes are judged.
-		t.since = append(t.since, fsm.Since{Epoch: token.Epoch, Revision: token.Revision})
+		t.since = append(t.since, unchangedSince{fsm.Since{Epoch: token.Epoch, Revision: token.Revision}, condition.GetEffectUnchangedSince() != ""})
 		return &fsm.Require{Scope: own.scope(), Unchanged: &fsm.Since{Epoch: t.trial.Before.Epoch, Revision: t.trial.Before.Revision}}, nil
 	}
 	g := condition.GetGrantExists()
@@ -98,9 +110,23 @@ func (s *changesService) requireUnchanged(ctx context.Context, c *call, t *toget
 	w := s.reads.work(ctx, c)
 	defer w.done()
 	for _, before := range t.since {
-		if err := c.state.Unchanged(before, t.trial.Changes(), w.Budget); err != nil {
+		var err error
+		if before.ofEffect {
+			err = t.trial.EffectUnchanged(before.Since, t.commands(), w.Budget)
+		} else {
+			err = c.state.Unchanged(before.Since, t.trial.Changes(), w.Budget)
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// commands returns what the parts write.
+func (t *together) commands() (all []fsm.Body) {
+	for _, p := range t.parts {
+		all = append(all, p.command.Body)
+	}
+	return all
 }

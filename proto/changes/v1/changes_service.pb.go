@@ -151,6 +151,7 @@ type Condition struct {
 	//	*Condition_UnchangedSince
 	//	*Condition_GrantExists
 	//	*Condition_GrantMissing
+	//	*Condition_EffectUnchangedSince
 	Condition     isCondition_Condition `protobuf_oneof:"condition"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -220,6 +221,15 @@ func (x *Condition) GetGrantMissing() *GrantCondition {
 	return nil
 }
 
+func (x *Condition) GetEffectUnchangedSince() string {
+	if x != nil {
+		if x, ok := x.Condition.(*Condition_EffectUnchangedSince); ok {
+			return x.EffectUnchangedSince
+		}
+	}
+	return ""
+}
+
 type isCondition_Condition interface {
 	isCondition_Condition()
 }
@@ -240,11 +250,20 @@ type Condition_GrantMissing struct {
 	GrantMissing *GrantCondition `protobuf:"bytes,3,opt,name=grant_missing,json=grantMissing,proto3,oneof"`
 }
 
+type Condition_EffectUnchangedSince struct {
+	// Like unchanged_since, for changes whose effect was reviewed. It also fails if the same changes would now give other access: a
+	// resource that they reach was opened, closed or moved, a role that they give was widened, or a group that they grant to gained
+	// members. Writes to other projects do not count. Older nodes reject it.
+	EffectUnchangedSince string `protobuf:"bytes,4,opt,name=effect_unchanged_since,json=effectUnchangedSince,proto3,oneof"`
+}
+
 func (*Condition_UnchangedSince) isCondition_Condition() {}
 
 func (*Condition_GrantExists) isCondition_Condition() {}
 
 func (*Condition_GrantMissing) isCondition_Condition() {}
+
+func (*Condition_EffectUnchangedSince) isCondition_Condition() {}
 
 // GrantCondition names what a principal was granted itself on exactly one resource.
 type GrantCondition struct {
@@ -3576,11 +3595,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"everywhere\x18\a \x01(\bR\n" +
 	"everywhere\x12\x1c\n" +
 	"\toperation\x18\b \x01(\tR\toperationB\r\n" +
-	"\v_pagination\"\xc7\x01\n" +
+	"\v_pagination\"\xff\x01\n" +
 	"\tCondition\x12)\n" +
 	"\x0funchanged_since\x18\x01 \x01(\tH\x00R\x0eunchangedSince\x12?\n" +
 	"\fgrant_exists\x18\x02 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\vgrantExists\x12A\n" +
-	"\rgrant_missing\x18\x03 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\fgrantMissingB\v\n" +
+	"\rgrant_missing\x18\x03 \x01(\v2\x1a.changes.v1.GrantConditionH\x00R\fgrantMissing\x126\n" +
+	"\x16effect_unchanged_since\x18\x04 \x01(\tH\x00R\x14effectUnchangedSinceB\v\n" +
 	"\tcondition\"\xb1\x01\n" +
 	"\x0eGrantCondition\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -4091,6 +4111,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Condition_UnchangedSince)(nil),
 		(*Condition_GrantExists)(nil),
 		(*Condition_GrantMissing)(nil),
+		(*Condition_EffectUnchangedSince)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[3].OneofWrappers = []any{
 		(*Change_CreatePermission)(nil),

@@ -1,0 +1,311 @@
+package fsm
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/index"
+)
+
+// EffectUnchanged is State.Unchanged for changes whose effect was reviewed: it also fails if a later write changed who gets what by
+// them, and it ignores other projects. commands are those of the trial. It runs before the log only, so its rules can change.
+func (t *Trial) EffectUnchanged(since Since, commands []Body, budget *Budget) error {
+	all := t.dependencies(commands, budget)
+	if len(all) == 0 {
+		return nil
+	}
+	own := footprintOf(t.changes)
+	err := t.Before.noConflictSince(since, all[0].scope.Organisation, budget, func(e *Entry) bool {
+		later := slices.DeleteFunc(slices.Clone(e.Changes), func(c Change) bool {
+			return isNamedPerProject(c.Type) && !slices.ContainsFunc(all, func(d *dependencies) bool { return d.scope.Project == c.Project })
+		})
+		return own.meets(footprintOf(later)) || slices.ContainsFunc(all, func(d *dependencies) bool { return d.conflictWith(e) })
+	})
+	switch {
+	case budget.Err() != nil: // then the dependencies are incomplete
+		return changesNotKnown.with(since.Revision)
+	case err != nil:
+		return err
+	}
+	return nil
+}
+
+// isNamedPerProject reports whether a footprint knows such records by a name that other projects can have too.
+func isNamedPerProject(t RecordType) bool {
+	return t == TypeGrant || t == TypeMembership || t == TypeGroup || t == TypeResource || t == TypePrincipal
+}
+
+// dependencies are what the effect of some changes depends on in one project. Access is a path from a principal through groups, a grant
+// and roles to a permission. A change adds one step, and depends on the other steps of the paths through it.
+type dependencies struct {
+	scope         Scope
+	before, after *Project // the changes
+	budget        *Budget
+
+	targets   map[string]bool // patterns that the commands name, even those that change nothing now
+	resources map[string]bool // patterns where something changes
+	opened    []string
+	reached   map[string]bool // patterns where a joined group has grants
+	gainers   map[string]bool // principals that gain something, and the groups inside them
+	joined    map[string]bool // groups that get members, and the groups that contain them
+	roles     map[ID]*Role    // that are given or changed, and those that they include
+	names     map[recordName]bool
+	// isComplete is whether the grants of joined groups were read. They can be many, and few writes make them matter.
+	isComplete bool
+}
+
+// A recordName is how a request names a role or a permission.
+type recordName struct {
+	of   RecordType
+	name string
+}
+
+// dependencies returns those of each project that the trial is about.
+func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependencies) {
+	after := t.Next()
+	in := func(scope Scope) *dependencies {
+		if i := slices.IndexFunc(all, func(d *dependencies) bool { return d.scope == scope }); i >= 0 {
+			return all[i]
+		}
+		all = append(all, &dependencies{
+			scope: scope, before: t.Before.projectIn(scope).WithBudget(budget), after: after.projectIn(scope).WithBudget(budget), budget: budget,
+			targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
+			joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
+		})
+		return all[len(all)-1]
+	}
+	target := func(scope Scope, text string) {
+		if pattern, err := index.ParsePattern(text); err == nil {
+			in(scope).targets[pattern] = true
+		}
+	}
+	for _, command := range commands {
+		switch c := command.(type) {
+		case *PutGrant:
+			target(c.Scope, c.URI)
+		case *Revoke:
+			target(c.Scope, c.URI)
+		case *CloseResource:
+			target(c.Scope, c.URI)
+		}
+	}
+	for i := range t.changes {
+		in(t.changes[i].Scope).add(&t.changes[i])
+	}
+	return all
+}
+
+// projectIn returns the project of a scope, or an empty one if the scope has none.
+func (s *State) projectIn(scope Scope) *Project {
+	if o, ok := s.Organisation(scope.Organisation); ok {
+		if p, ok := o.projectWith(scope.Project); ok {
+			return p
+		}
+	}
+	return &Project{}
+}
+
+func (d *dependencies) add(c *Change) {
+	switch {
+	case c.Type == TypeGrant:
+		d.resources[c.Grant.URI] = true
+		if c.Action == Granted {
+			d.addGrant(c.Grant)
+		}
+	case c.Type == TypeMembership && c.Action == Granted:
+		d.addGainer(c.Grant.Principal)
+		if !d.joined[c.Name] {
+			for group := range d.after.Holders(Subject{Principal: c.Name}) {
+				d.joined[group] = true
+			}
+		}
+	case c.Type == TypeResource:
+		d.resources[c.Grant.URI] = true
+		if c.Action == Opened {
+			d.addOpened(c.Grant.URI)
+		}
+	case c.Type == TypeRole:
+		d.names[recordName{c.Type, c.Name}] = true
+		d.addRole(c.Name)
+	case c.Type == TypePermission:
+		d.names[recordName{c.Type, c.Name}] = true
+	}
+}
+
+func (d *dependencies) addGrant(g Grant) {
+	d.addGainer(g.Principal)
+	for _, r := range g.Roles {
+		d.addRole(r.Name)
+	}
+}
+
+// addOpened adds the grants above that reach into a resource once it is open.
+func (d *dependencies) addOpened(uri string) {
+	d.opened = append(d.opened, uri)
+	for g := range d.after.GranteesNear(uri, false, false, nil, Grantee{}) {
+		if !d.budget.Spend(holdingSteps) {
+			return
+		}
+		if d.reachesIn(g.Grant.Pattern, uri) {
+			d.addGrant(d.after.Grant(g.Principal, g.Grant.Pattern))
+		}
+	}
+}
+
+// reachesIn reports whether a grant on a pattern counts in a resource only because that is open.
+func (d *dependencies) reachesIn(pattern, uri string) bool {
+	return touches(pattern, uri) && !counts(pattern, uri) && counts(pattern, d.after.ClosedAbove(uri))
+}
+
+func (d *dependencies) addGainer(principal string) {
+	if d.gainers[principal] || !d.budget.Spend(membershipSteps) {
+		return
+	}
+	if d.gainers[principal] = true; IsGroup(principal) {
+		for inner := range d.after.groupsIn(principal) {
+			d.addGainer(inner)
+		}
+	}
+}
+
+func (d *dependencies) addRole(name string) {
+	r, ok := d.after.RoleNamed(name)
+	if !ok || d.roles[r.ID] != nil || !d.budget.Spend(resolveSteps) {
+		return
+	}
+	d.roles[r.ID] = r
+	for _, included := range d.after.IncludedRoles(r) {
+		d.addRole(included.Name)
+	}
+}
+
+// complete adds what the joined groups were granted.
+func (d *dependencies) complete() {
+	if d.isComplete {
+		return
+	}
+	d.isComplete = true
+	for group := range d.joined {
+		for g := range d.after.Grants(group, "") {
+			d.reached[g.URI] = true
+			for _, r := range g.Roles {
+				d.addRole(r.Name)
+			}
+		}
+	}
+}
+
+// conflictWith reports whether a later entry changed one of the dependencies.
+func (d *dependencies) conflictWith(e *Entry) bool {
+	for i := range e.Changes {
+		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) && d.changedBy(c) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(e.Causes, func(c Cause) bool {
+		return (c.Project == d.scope.Project || c.Project == ID{}) && d.outdatedBy(c, e.Changes[c.First:c.First+c.Count])
+	})
+}
+
+// outdatedBy reports whether a move, rename or removal made a name in the changes mean something else.
+func (d *dependencies) outdatedBy(c Cause, changes []Change) bool {
+	switch {
+	case c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved:
+		return d.gainers[c.From] || d.gainers[c.To]
+	case c.Kind == ResourceRemoved:
+		return c.From != "" && d.any(d.resources, func(pattern string) bool { return index.Covers(c.From, pattern) })
+	case c.From == "": // below level 17, only the changes tell what was moved
+		return slices.ContainsFunc(changes, func(moved Change) bool {
+			return d.any(d.targets, func(pattern string) bool { return touches(pattern, moved.Grant.URI) })
+		})
+	}
+	return d.any(d.targets, func(pattern string) bool { // a move that stays inside a pattern changes nothing for it
+		return index.Covers(c.From, pattern) || index.Covers(c.To, pattern) || touches(pattern, c.From) != touches(pattern, c.To)
+	})
+}
+
+// changedBy reports whether a later change matters. Of groups and roles, only what widens access does.
+func (d *dependencies) changedBy(c *Change) bool {
+	who, uri := c.Grant.Principal, c.Grant.URI
+	switch c.Type {
+	case TypeGrant:
+		return c.Action == Granted && (d.joined[who] || slices.ContainsFunc(d.opened, func(opened string) bool {
+			return d.budget.Spend(1) && d.reachesIn(uri, opened)
+		}))
+	case TypeMembership, TypePushedMembership:
+		return c.Action == Granted && (d.gainers[c.Name] || d.joined[who])
+	case TypePrincipal, TypePushedUser:
+		return c.Action == Started && d.gains(who)
+	case TypeResource:
+		if d.any(d.resources, func(pattern string) bool { return d.isBoundary(uri, pattern) }) {
+			return true
+		}
+		if c.Action != Opened {
+			return false
+		}
+		d.complete()
+		return d.any(d.reached, func(pattern string) bool { return d.reachesIn(pattern, uri) })
+	case TypeRole, TypePermission:
+		return d.names[recordName{c.Type, c.Name}] || d.names[recordName{c.Type, c.Before.Name}] || d.widensRole(c)
+	}
+	return false
+}
+
+// gains reports whether a principal gains something, itself or as a member.
+func (d *dependencies) gains(principal string) bool {
+	for group := range d.after.GroupsOf(principal, "") {
+		if d.gainers[group] {
+			return true
+		}
+	}
+	return d.gainers[principal]
+}
+
+// widensRole reports whether a change of a role or a permission lets one of the roles give more.
+func (d *dependencies) widensRole(c *Change) bool {
+	if c.Type == TypeRole {
+		now := strings.Split(c.Conditions, "\n")
+		isLooser := slices.ContainsFunc(strings.Split(c.Before.Conditions, "\n"), func(old string) bool { return old != "" && !slices.Contains(now, old) })
+		if c.Action != Created && len(c.Added)+len(c.Included) == 0 && !isLooser {
+			return false
+		}
+		d.complete()
+		return d.roles[c.ID] != nil
+	}
+	// A permission whose deletion was undone is back in its roles.
+	permission, ok := d.after.Permission(c.ID.String())
+	if !ok || c.Action != Created {
+		return false
+	}
+	d.complete()
+	for _, r := range d.roles {
+		if d.budget.Spend(1) && r.has(permission.number) {
+			return true
+		}
+	}
+	return false
+}
+
+// isBoundary reports whether it matters on a pattern that a resource is closed: it is on the pattern, above or below it, and no other
+// closed resource lies between them.
+func (d *dependencies) isBoundary(uri, pattern string) bool {
+	if index.Covers(uri, pattern) {
+		return len(d.before.ClosedAbove(pattern)) <= len(uri)
+	}
+	return touches(pattern, uri) && counts(pattern, d.before.ClosedAbove(uri[:strings.LastIndexByte(uri, '/')]))
+}
+
+// any reports whether something is true of one of the patterns.
+func (d *dependencies) any(patterns map[string]bool, is func(pattern string) bool) bool {
+	for pattern := range patterns {
+		if !d.budget.Spend(resourceSteps) || is(pattern) {
+			return true
+		}
+	}
+	return false
+}
+
+// touches reports whether a pattern matches a resource, or something above or below it.
+func touches(pattern, uri string) bool {
+	return index.Covers(pattern, uri) || index.ReachesBelow(pattern, uri)
+}
