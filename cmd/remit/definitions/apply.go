@@ -11,6 +11,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -22,6 +23,7 @@ func NewApplyCommand(c *api.Connection) *cobra.Command {
 	var (
 		path    string
 		prune   bool
+		most    uint
 		preview = api.Preview{}
 		confirm = cli.Confirmation{Verb: "apply"}
 	)
@@ -36,11 +38,14 @@ What the file names becomes exactly what the file says. What it does not name st
 that is deleted if the file owns it.
 
 PLAN is a file that remit diff --out has written. Then exactly that is made. If somebody has changed
-any of it meanwhile, nothing is.
+any of it meanwhile, or who would get what by it, nothing is.
+
+With --max-deletions, nothing is changed if more than that would be deleted. Use it wherever nobody
+is asked, such as in CI.
 
 At a terminal, it asks first if somebody loses access.`,
 		Example: `  remit apply -f rights.yaml
-  remit apply -f rights.yaml --prune --project staging
+  remit apply -f rights.yaml --prune --max-deletions 50 --project staging
   remit apply plan.json --reason "reviewed by anna"`,
 		Args: cli.LastOptional("PLAN"),
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -69,13 +74,19 @@ At a terminal, it asks first if somebody loses access.`,
 						return err
 					}
 				}
-				return p.make(cmd, c, node, &preview, &confirm, planned != nil)
+				if cmd.Flags().Changed("max-deletions") {
+					if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), most); err != nil {
+						return err
+					}
+				}
+				return p.make(cmd, c, node, &preview, &confirm)
 			})(cmd, args)
 		},
 	}
 	c.AddFlags(cmd)
 	addFileFlag(cmd, &path)
 	cmd.Flags().BoolVar(&prune, "prune", false, pruneUsage)
+	cmd.Flags().UintVar(&most, "max-deletions", 0, "change nothing if more than this `number` of grants, memberships and definitions would be deleted (default: no limit)")
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
 	confirm.AddFlag(cmd)
@@ -84,7 +95,7 @@ At a terminal, it asks first if somebody loses access.`,
 }
 
 // make makes the changes, once nobody objects to who loses access.
-func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnInterface, preview *api.Preview, confirm *cli.Confirmation, isReviewed bool) error {
+func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnInterface, preview *api.Preview, confirm *cli.Confirmation) error {
 	if c.Output != cli.AsJSON {
 		if err := p.print(cmd); err != nil {
 			return err
@@ -108,12 +119,12 @@ func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 		}
 	}
 	m := &maker{cmd: cmd, client: changesv1.NewChangesServiceClient(node), everywhere: c.Everywhere, plan: p}
-	if err := m.apply(isReviewed); err != nil {
+	if err := m.apply(); err != nil {
 		return err
 	}
 	defer preview.HintAtUndo(c, cmd, m.tokens...)
 	return c.Print(cmd, m.last, func() error {
-		if isReviewed { // maybe it was already
+		if p.isSaved { // maybe it was already
 			return cli.WriteLines(cmd, []string{fmt.Sprintf("project %s is as the plan says", cli.Name(p.project))})
 		}
 		return cli.WriteLines(cmd, []string{fmt.Sprintf("applied to project %s: %s", cli.Name(p.project), cli.Count(len(p.lines), "change"))})
@@ -131,30 +142,54 @@ type maker struct {
 	cmd        *cobra.Command
 	client     changesv1.ChangesServiceClient
 	everywhere bool
-	made       int
 	tokens     []string // of the answers
 	last       *changesv1.ApplyResponse
 }
 
-// apply makes all changes in one call or, if that has no room for them, in a few that are one operation. A plan that was reviewed always
-// has room.
-func (m *maker) apply(isReviewed bool) error {
-	for operation := seed.NewID().String(); m.made < len(m.changes); {
-		part := firstCall(m.changes[m.made:])
-		request := &changesv1.ApplyRequest{ProjectName: m.project, Changes: part, Everywhere: m.everywhere}
-		if m.made == 0 { // later calls would find what this one changes
-			request.Changes = append([]*changesv1.Change{api.UnchangedSince(m.token)}, part...)
+// apply makes all changes in one call or, if that has no room for them, in a few that are one operation. A saved plan always has room.
+func (m *maker) apply() error {
+	parts, operation := m.parts(), ""
+	if len(parts) > 1 {
+		operation = seed.NewID().String()
+	}
+	for i, part := range parts {
+		send := func(conditions ...*changesv1.Change) (*changesv1.ApplyResponse, error) {
+			return m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{
+				ProjectName: m.project, Changes: append(conditions, part...), Everywhere: m.everywhere, Operation: operation,
+			})
 		}
-		if len(part) < len(m.changes) {
-			request.Operation = operation
+		var err error
+		switch {
+		case i > 0: // a condition would find what the earlier calls changed
+			m.last, err = send()
+		case m.isSaved:
+			if m.last, err = send(effectUnchangedSince(m.token)); isUnknownCondition(err) {
+				m.cmd.PrintErrln("warning: this node is too old to check whether resources were opened, closed or moved since the review, " +
+					"or whether groups and included roles grew")
+				m.last, err = send(api.UnchangedSince(m.token))
+			}
+		default:
+			m.last, err = send(api.UnchangedSince(m.token))
 		}
-		applied, err := m.client.Apply(m.cmd.Context(), request)
 		if err != nil {
-			return m.explain(err, isReviewed)
+			return m.explain(err, parts[:i], parts[i:])
 		}
-		m.made, m.last, m.tokens = m.made+len(part), applied, append(m.tokens, applied.GetToken())
+		m.tokens = append(m.tokens, m.last.GetToken())
 	}
 	return nil
+}
+
+func effectUnchangedSince(token string) *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_Require{Require: &changesv1.Condition{
+		Condition: &changesv1.Condition_EffectUnchangedSince{EffectUnchangedSince: token},
+	}}}
+}
+
+// isUnknownCondition reports whether a node did not know the condition that a call begins with. To an older one it looks like an empty
+// condition about a grant, which the key may not even be allowed to read.
+func isUnknownCondition(err error) bool {
+	err = cause(err)
+	return reason.Metadata(err)[fsm.PartNumber] == "1" && (reason.Of(err) == "INCOMPLETE_REQUEST" || api.IsDenied(err))
 }
 
 // cause is the error that the node returned.
@@ -165,22 +200,45 @@ func cause(err error) error {
 	return err
 }
 
-// explain says what to do after an error, and how much was done.
-func (m *maker) explain(err error, isReviewed bool) error {
+// explain says what to do after an error, and what is left if some parts were made.
+func (m *maker) explain(err error, made, left [][]*changesv1.Change) error {
 	failed, ok := errors.AsType[*cli.Failure](err)
-	if !ok {
-		return err
+	if len(made) > 0 {
+		stopped := &cli.Failure{Cause: err, Message: fmt.Sprintf("project %s was changed only in part: call %d of %d failed: %v",
+			cli.Name(m.project), len(made)+1, len(made)+len(left), err)}
+		if ok && failed.Hint != "" {
+			stopped.Hint = failed.Hint + "\n"
+		}
+		stopped.Hint += "left to do: " + summary(slices.Concat(left...)) +
+			"\nnobody has access that they neither had before nor get by the file, but some may lack access until the rest is applied" +
+			"\nrun the same command again to go on; remit diff lists what is left"
+		return stopped
 	}
-	if reason.Of(failed.Cause) == "CHANGED_SINCE" {
+	if ok && reason.Of(failed.Cause) == "CHANGED_SINCE" {
 		failed.Message = "nothing was changed: somebody has changed meanwhile what this is about"
 		failed.Hint = "run the command again: it compares anew"
-		if isReviewed {
-			failed.Hint = newPlanAdvice
+		if revision := reason.Metadata(failed.Cause)["revision"]; m.isSaved && revision != "" {
+			failed.Hint = "remit history shows what it was, at revision " + revision + "\n" + newPlanAdvice
+		} else if m.isSaved {
+			failed.Message, failed.Hint = "nothing was changed: too much was written since the plan was made to check that it still holds", newPlanAdvice
 		}
 	}
-	if m.made > 0 {
-		failed.Message = fmt.Sprintf("%s; %d of %d changes were made before that", failed.Message, m.made, len(m.changes))
-		failed.Hint = "run the command again to go on"
+	return err
+}
+
+// summary counts changes by their kind, such as "grant: 3, delete role: 1".
+func summary(changes []*changesv1.Change) string {
+	var kinds []string
+	counts := map[string]int{}
+	for _, c := range changes {
+		message := c.ProtoReflect()
+		kind := strings.ReplaceAll(string(message.WhichOneof(message.Descriptor().Oneofs().ByName("change")).Name()), "_", " ")
+		if counts[kind]++; counts[kind] == 1 {
+			kinds = append(kinds, kind)
+		}
 	}
-	return failed
+	for i, kind := range kinds {
+		kinds[i] = fmt.Sprintf("%s: %d", kind, counts[kind])
+	}
+	return fmt.Sprintf("%s (%s)", cli.Count(len(changes), "change"), strings.Join(kinds, ", "))
 }

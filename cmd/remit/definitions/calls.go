@@ -26,6 +26,19 @@ func firstCall(changes []*changesv1.Change) []*changesv1.Change {
 	return changes
 }
 
+// parts returns the changes of each call that applies a plan.
+func (p *plan) parts() (all [][]*changesv1.Change) {
+	left := p.changes
+	if p.staged != nil {
+		left = p.staged
+	}
+	for len(left) > 0 {
+		part := firstCall(left)
+		all, left = append(all, part), left[len(part):]
+	}
+	return all
+}
+
 // calls returns how many calls changes take.
 func calls(changes []*changesv1.Change) (count int) {
 	for ; len(changes) > 0; count++ {

@@ -2,6 +2,7 @@ package definitions
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -91,9 +92,17 @@ func makePlan(ctx context.Context, c *api.Connection, cmd *cobra.Command, node g
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {
 		return nil, err
 	}
+	f.uncompared(now, prune).warn(cmd, f.path)
 	p := newPlan(f, now, prune, time.Now())
 	p.project = c.Project
+	if calls(p.changes[:p.strays]) > 1 { // an interruption would lose grants that the file cannot give again
+		return nil, &cli.Failure{
+			Message: fmt.Sprintf("the file owns all groups and does not define %s, and that is too much to delete in one call",
+				cli.NameList(f.strayGroups(now))),
+			Hint: "define each under groups: with {} its members stay, and with [] they are removed",
+		}
+	}
 	return p, nil
 }
 
-const pruneUsage = "also delete what the file owns and does not name any more"
+const pruneUsage = "also delete what the file owns and does not name, whoever created it"

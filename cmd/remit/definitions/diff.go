@@ -29,7 +29,7 @@ func NewDiffCommand(c *api.Connection) *cobra.Command {
 change, and who would gain and lose access by that.
 
 With --out, it also writes a plan. remit apply makes exactly what the plan says, or refuses if
-somebody has changed any of it meanwhile.
+somebody has changed any of it meanwhile, or who would get what by it.
 
 The exit code is 0 if nothing would change, 1 if something would, and 2 if there is no answer.`,
 		Example: `  remit diff -f rights.yaml
@@ -112,6 +112,9 @@ func (p *plan) show(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 
 // print prints the changes for people.
 func (p *plan) print(cmd *cobra.Command) error {
+	if len(p.changes) == 0 && p.isSaved { // the project may have changed since
+		return cli.WriteLines(cmd, []string{"the plan for project " + cli.Name(p.project) + " is empty: nothing to change"})
+	}
 	if len(p.changes) == 0 {
 		return cli.WriteLines(cmd, []string{"project " + cli.Name(p.project) + " is as the file says: nothing to change"})
 	}

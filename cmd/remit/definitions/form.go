@@ -11,7 +11,8 @@ type file struct {
 	project name // empty if the file is for any project
 
 	ownsPermissions, ownsRoles, ownsGroups bool
-	ownsResources                          []string // with all below them
+	ownsResources                          []string        // with all below them
+	ownsExactly                            map[string]bool // resources or patterns, without what is below them
 
 	permissions []permission
 	roles       []role
@@ -51,6 +52,8 @@ type group struct {
 	members     []member
 	// hasMembers is whether the file says who the members are. Otherwise others do.
 	hasMembers bool
+	// isBare is whether nothing follows the name. That is also what is left when the last member of a list is deleted.
+	isBare bool
 }
 
 type member struct {

@@ -36,6 +36,14 @@ func (m mistakes) failure(cmd *cobra.Command, path string) error {
 	if len(m) == 0 {
 		return nil
 	}
+	m.print(cmd, path, "")
+	return &cli.Failure{Message: fmt.Sprintf("%s has %s, so nothing was done", cli.Name(path), cli.Count(len(m), "mistake"))}
+}
+
+// warn prints them as warnings, after which the command goes on.
+func (m mistakes) warn(cmd *cobra.Command, path string) { m.print(cmd, path, "warning: ") }
+
+func (m mistakes) print(cmd *cobra.Command, path, prefix string) {
 	slices.SortStableFunc(m, func(a, b mistake) int {
 		return cmp.Or(cmp.Compare(a.at.line, b.at.line), cmp.Compare(a.at.column, b.at.column))
 	})
@@ -44,9 +52,8 @@ func (m mistakes) failure(cmd *cobra.Command, path string) error {
 			cmd.PrintErrf("… and %d more\n", len(m)-maxShown)
 			break
 		}
-		cmd.PrintErrln(where(path, wrong.at) + ": " + wrong.text)
+		cmd.PrintErrln(where(path, wrong.at) + ": " + prefix + wrong.text)
 	}
-	return &cli.Failure{Message: fmt.Sprintf("%s has %s, so nothing was done", cli.Name(path), cli.Count(len(m), "mistake"))}
 }
 
 // where is a place as editors and terminals make a link of it.

@@ -58,7 +58,7 @@ func newSession(t *testing.T) *session {
 			t.Fatal(n.Ready())
 		}
 	}
-	conn, err := grpc.NewClient(n.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(n.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithUserAgent("remit/test"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -2,6 +2,8 @@ package definitions
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +20,11 @@ type plan struct {
 	token   string   // of the state that was compared
 	lines   []string // for people
 	changes []*changesv1.Change
+	// staged are the same changes in an order that is safe to interrupt, if one call has no room for them.
+	staged []*changesv1.Change
+	// strays is how many of the first changes delete stray groups.
+	strays  int
+	isSaved bool // whether it comes from a file that remit diff --out wrote
 }
 
 func (p *plan) say(format string, args ...any) {
@@ -32,11 +39,16 @@ func (p *plan) change(c *changesv1.Change) { p.changes = append(p.changes, c) }
 // deletions come last.
 func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	p := &plan{token: now.token}
+	for _, group := range slices.Sorted(maps.Keys(now.strays)) {
+		p.deleteStray(group, now)
+	}
+	p.strays = len(p.changes)
 	for _, wanted := range f.permissions {
 		p.permission(wanted, now.permissions[wanted.text])
 	}
 	var limiting []*changesv1.Change // once other roles do not include them any more
-	for _, compared := range compareRoles(f, now) {
+	roles := compareRoles(f, now)
+	for _, compared := range roles {
 		limiting = append(limiting, p.role(compared)...)
 	}
 	var joining []*changesv1.Change // once others have left: a group cannot be in one that is in it
@@ -58,6 +70,9 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 		p.prune(f, now, today)
 	}
 	p.changes = append(p.changes, limiting...)
+	if calls(p.changes) > 1 {
+		p.staged = p.inStages(roles, f.definesAllItGives())
+	}
 	return p
 }
 
@@ -105,16 +120,21 @@ func (p *plan) group(wanted group, now *project, today time.Time) (joining []*ch
 			ends[m.text] = m.until
 		}
 	}
-	all := compare(now.members[wanted.text], ends, func(member string) string { return cli.Name(member) + " in " + cli.Name(wanted.text) })
+	return p.members(wanted.text, now.members[wanted.text], ends)
+}
+
+// members compares the members of a group. It returns the changes that add some.
+func (p *plan) members(group string, now, wanted map[string]time.Time) (joining []*changesv1.Change) {
+	all := compare(now, wanted, func(member string) string { return cli.Name(member) + " in " + cli.Name(group) })
 	p.sayAll(lines(all))
 	for until, members := range together(all, true) {
 		p.change(&changesv1.Change{Until: until, Change: &changesv1.Change_RemoveMembers{
-			RemoveMembers: &accessv1.RemoveGroupMembersRequest{Name: wanted.text, Members: members},
+			RemoveMembers: &accessv1.RemoveGroupMembersRequest{Name: group, Members: members},
 		}})
 	}
 	for until, members := range together(all, false) {
 		joining = append(joining, &changesv1.Change{Until: until, Change: &changesv1.Change_AddMembers{
-			AddMembers: &accessv1.AddGroupMembersRequest{Name: wanted.text, Members: members},
+			AddMembers: &accessv1.AddGroupMembersRequest{Name: group, Members: members},
 		}})
 	}
 	return joining
@@ -135,6 +155,10 @@ func (p *plan) grant(key grantKey, rights []right, now map[rightKey]time.Time, t
 		return cli.Holder(key.principal).String() + ": " + kind + cli.Name(r.name) + " on " + cli.Name(key.resource)
 	})
 	p.sayAll(lines(all))
+	p.changeGrant(key, all)
+}
+
+func (p *plan) changeGrant(key grantKey, all []difference[rightKey]) {
 	who := cli.Holder(key.principal)
 	for until, rights := range together(all, true) {
 		permissions, roles := split(rights)

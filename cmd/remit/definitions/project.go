@@ -3,6 +3,7 @@ package definitions
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -30,7 +31,9 @@ type project struct {
 	groups      map[string]*accessv1.Group
 	members     map[string]map[string]time.Time // by group; zero if it does not end
 	grants      map[grantKey]map[rightKey]time.Time
-	closed      map[string]bool // if the file says something about that
+	closed      map[string]bool // of those that the file owns
+	// strays has all grants of each stray group, also those that the file does not own. See file.strayGroups.
+	strays map[string]map[grantKey]map[rightKey]time.Time
 }
 
 type grantKey struct{ principal, resource string }
@@ -54,12 +57,17 @@ type looker struct {
 	*project
 }
 
-// look reads what a file is about. With prune, that is all that it owns.
-func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *file, prune bool) (*project, error) {
-	l := looker{ctx, permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node), changesv1.NewChangesServiceClient(node), name, &project{
+func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) looker {
+	return looker{ctx, permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node), changesv1.NewChangesServiceClient(node), name, &project{
 		permissions: map[string]*permissionsv1.Permission{}, roles: map[string]*permissionsv1.Role{}, groups: map[string]*accessv1.Group{},
 		members: map[string]map[string]time.Time{}, grants: map[grantKey]map[rightKey]time.Time{}, closed: map[string]bool{},
+		strays: map[string]map[grantKey]map[rightKey]time.Time{},
 	}}
+}
+
+// look reads what a file is about. With prune, that is all that it owns.
+func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *file, prune bool) (*project, error) {
+	l := newLooker(ctx, node, name)
 	steps := []func() error{l.lookAtPermissions, l.lookAtRoles}
 	if len(f.groups) > 0 || f.ownsGroups && prune {
 		steps = append(steps, l.lookAtGroups)
@@ -67,7 +75,7 @@ func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *fi
 	below := func() error { return l.lookBelow(f) }
 	principals := f.principals()
 	switch isLarge := prune || len(principals) > few; {
-	case f.owns("/") && (isLarge || len(f.groups) > few):
+	case slices.Contains(f.topResources(), "/") && (isLarge || len(f.groups) > few):
 		steps = append(steps, below) // which has the members, too
 	case isLarge:
 		steps = append(steps, func() error { return l.lookAtMembers(f) }, below)
@@ -77,6 +85,10 @@ func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *fi
 	if f.hasClosed {
 		steps = append(steps, func() error { return l.lookAtClosed(f) })
 	}
+	if prune {
+		steps = append(steps, func() error { return l.lookAtStrays(f) })
+	}
+	steps = append(steps, func() error { return l.lookAtUncompared(f, prune) })
 	for _, step := range steps {
 		if err := step(); err != nil {
 			return nil, err
@@ -134,20 +146,41 @@ func (l looker) lookAtGroups() error {
 
 func (l looker) lookAtMembers(f *file) error {
 	for _, g := range f.groups {
-		if !g.hasMembers || l.groups[g.text] == nil {
-			continue
-		}
-		members := l.membersOf(g.text)
-		err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-			answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
-				ProjectName: l.name, Name: g.text, Pagination: page, Consistency: l.freshness(), Token: l.token,
-			})
-			for _, m := range answer.GetMembers() {
-				members[m.GetPrincipalId()] = endOf(m.GetUntil())
+		if g.hasMembers && l.groups[g.text] != nil {
+			if err := l.lookAtGroup(g.text); err != nil {
+				return err
 			}
-			return answer.GetPagination(), err
-		})
+		}
+	}
+	return nil
+}
+
+func (l looker) lookAtGroup(group string) error {
+	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		return l.pageOfMembers(group, page)
+	})
+}
+
+func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+	answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
+		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.freshness(), Token: l.token,
+	})
+	for _, m := range answer.GetMembers() {
+		l.membersOf(group)[m.GetPrincipalId()] = endOf(m.GetUntil())
+	}
+	return answer.GetPagination(), err
+}
+
+// lookAtStrays reads the members and the grants of the stray groups.
+func (l looker) lookAtStrays(f *file) error {
+	for _, group := range f.strayGroups(l.project) {
+		grants := map[grantKey]map[rightKey]time.Time{}
+		l.strays[group] = grants
+		err := l.eachAssignment(group, "", func(resource string, rights map[rightKey]time.Time) { grants[grantKey{group, resource}] = rights })
 		if err != nil {
+			return err
+		}
+		if err := l.lookAtGroup(group); err != nil {
 			return err
 		}
 	}
@@ -226,7 +259,9 @@ func (l looker) lookAtClosed(f *file) error {
 				ProjectName: l.name, ResourceUri: owned, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token, WithDefinitions: true,
 			})
 			for _, uri := range answer.GetDefinitions().GetClosedResources() {
-				l.closed[uri] = true
+				if f.owns(uri) {
+					l.closed[uri] = true
+				}
 			}
 			if len(answer.GetRows()) > 0 {
 				return &paginationv1.PaginationResponse{}, err
@@ -259,28 +294,36 @@ func (l looker) held(principal, resource string) map[rightKey]time.Time {
 
 // lookAtPrincipal reads what one principal has on the resources of a file.
 func (l looker) lookAtPrincipal(f *file, principal string) error {
-	who := cli.Holder(principal)
 	for _, owned := range f.topResources() {
-		err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-			answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-				ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: owned, Pagination: page, Consistency: l.freshness(), Token: l.token,
-			})
-			for _, a := range answer.GetAssignments() {
-				if f.owns(a.GetResourceUri()) {
-					held := l.held(principal, a.GetResourceUri())
-					for _, p := range a.GetPermissions() {
-						held[rightKey{p.GetName(), false}] = endOf(p.GetUntil())
-					}
-					for _, r := range a.GetRoles() {
-						held[rightKey{r.GetName(), true}] = endOf(r.GetUntil())
-					}
-				}
+		err := l.eachAssignment(principal, owned, func(resource string, rights map[rightKey]time.Time) {
+			if f.owns(resource) {
+				l.grants[grantKey{principal, resource}] = rights
 			}
-			return answer.GetPagination(), err
 		})
 		if err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// eachAssignment reads the stored grants of a principal below a resource, or all of them if that is empty.
+func (l looker) eachAssignment(principal, below string, each func(resource string, rights map[rightKey]time.Time)) error {
+	who := cli.Holder(principal)
+	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
+			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page, Consistency: l.freshness(), Token: l.token,
+		})
+		for _, a := range answer.GetAssignments() {
+			rights := map[rightKey]time.Time{}
+			for _, p := range a.GetPermissions() {
+				rights[rightKey{p.GetName(), false}] = endOf(p.GetUntil())
+			}
+			for _, r := range a.GetRoles() {
+				rights[rightKey{r.GetName(), true}] = endOf(r.GetUntil())
+			}
+			each(a.GetResourceUri(), rights)
+		}
+		return answer.GetPagination(), err
+	})
 }

@@ -56,6 +56,38 @@ func (p *plan) prune(f *file, now *project, today time.Time) {
 	}
 }
 
+// strayGroups returns the groups of the project that a file only grants to, although it owns all groups. The file means a name that
+// callers pass with a check. Whoever creates a group of that name gives its members the grants.
+func (f *file) strayGroups(now *project) (strays []string) {
+	if !f.ownsGroups {
+		return nil
+	}
+	_, _, defined := f.defined()
+	maps.Copy(defined, setOfNames(f.references().groups))
+	for _, principal := range sorted(f.principals()) {
+		if now.groups[principal] != nil && !defined[principal] {
+			strays = append(strays, principal)
+		}
+	}
+	return strays
+}
+
+// deleteStray deletes a group, and keeps what its name was granted. A deletion takes the grants along, so they are given again. They
+// and the members are removed before it: a node deletes a large group in the background, and rejects grants to it until then.
+func (p *plan) deleteStray(group string, now *project) {
+	p.members(group, now.members[group], nil)
+	p.say("- %s, but not its grants", cli.Name(group))
+	grants, describe := now.strays[group], func(r rightKey) string { return r.name }
+	keys := slices.SortedFunc(maps.Keys(grants), grantKey.compare)
+	for _, key := range keys {
+		p.changeGrant(key, compare(grants[key], nil, describe))
+	}
+	p.change(&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: group}}})
+	for _, key := range keys {
+		p.changeGrant(key, compare(nil, grants[key], describe))
+	}
+}
+
 // open opens what is closed and does not stand in the list of the file, if it has one.
 func (p *plan) open(f *file, now *project) {
 	closed := setOfNames(f.closed)

@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"cmp"
 	"errors"
 	"regexp"
 	"slices"
@@ -25,7 +26,7 @@ type reader struct {
 
 // read reads the text of a file. If there are mistakes, the file has what is right.
 func read(path string, text []byte) (*file, mistakes) {
-	r := &reader{file: &file{path: path}}
+	r := &reader{file: &file{path: path, ownsExactly: map[string]bool{}}}
 	root := r.parse(text)
 	if root == nil {
 		return r.file, r.mistakes
@@ -48,22 +49,36 @@ func read(path string, text []byte) (*file, mistakes) {
 	f.meanEveryone()
 	for _, c := range f.closed {
 		if !f.owns(c.text) {
-			r.add(c.at, "the file does not own %s: add it, or a resource above it, to owns", cli.Name(c.text))
+			r.notOwned(c)
 		}
 	}
 	for _, g := range f.grants {
 		if !f.owns(g.resource.text) {
-			r.add(g.resource.at, "the file does not own %s: add it, or a resource above it, to owns", cli.Name(g.resource.text))
+			r.notOwned(g.resource)
 		}
 	}
 	return f, r.mistakes
+}
+
+// notOwned advises the narrowest ownership, since --prune deletes what others have granted in all that the file owns.
+func (r *reader) notOwned(resource name) {
+	r.add(resource.at, "the file does not own %s: add {exactly: %s} to owns. Then --prune deletes other grants on it, but none below it",
+		cli.Name(resource.text), scalar(resource.text))
 }
 
 // The words by which a file owns all permissions, roles or groups of a project.
 const allPermissions, allRoles, allGroups = "permissions", "roles", "groups"
 
 func (r *reader) owns(n *yaml.Node) {
-	for _, owned := range r.texts(n, "a resource, permissions, roles or groups") {
+	var names []*yaml.Node
+	for _, item := range r.list(n) {
+		if item.Kind == yaml.MappingNode {
+			r.ownsExactly(item)
+		} else {
+			names = append(names, item)
+		}
+	}
+	for _, owned := range r.texts(&yaml.Node{Kind: yaml.SequenceNode, Content: names}, "a resource, permissions, roles or groups") {
 		switch owned.text {
 		case allPermissions:
 			r.file.ownsPermissions = true
@@ -75,7 +90,7 @@ func (r *reader) owns(n *yaml.Node) {
 			if !strings.HasPrefix(owned.text, "/") {
 				advice := didYouMean(owned.text, slices.Values([]string{allPermissions, allRoles, allGroups}))
 				if advice == "" {
-					advice = ": write a resource such as /workspace, permissions, roles or groups"
+					advice = ": write a resource such as /workspace, permissions, roles or groups. --prune deletes whatever of it the file does not name"
 				}
 				r.add(owned.at, "a file cannot own %s%s", cli.Name(owned.text), advice)
 				continue
@@ -90,14 +105,36 @@ func (r *reader) owns(n *yaml.Node) {
 	}
 }
 
-// owns reports whether a canonical resource, maybe with wildcards, is the file's.
-func (f *file) owns(resource string) bool {
-	return slices.ContainsFunc(f.ownsResources, func(owned string) bool { return api.IsBelow(resource, owned) })
+// ownsExactly reads a resource that the file owns without what is below it.
+func (r *reader) ownsExactly(n *yaml.Node) {
+	if len(n.Content) == 0 {
+		r.add(at(n), "exactly is missing: write {exactly: /workspace}")
+	}
+	r.fields(n, field{"exactly", func(n *yaml.Node) {
+		for _, owned := range r.texts(n, "a resource") {
+			if pattern, err := index.ParsePattern(owned.text); err != nil {
+				r.add(owned.at, "%v", err)
+			} else {
+				r.file.ownsExactly[pattern] = true
+			}
+		}
+	}})
 }
 
-// topResources returns the resources of the file that are below none of the others.
+// owns reports whether a canonical resource, maybe with wildcards, is the file's.
+func (f *file) owns(resource string) bool {
+	return f.ownsExactly[resource] || slices.ContainsFunc(f.ownsResources, func(owned string) bool { return api.IsBelow(resource, owned) })
+}
+
+// topResources returns the resources to read: all that the file owns is on them or below them, and none is below another.
 func (f *file) topResources() (top []string) {
-	for _, resource := range slices.Sorted(slices.Values(f.ownsResources)) { // what is above comes first
+	all := slices.Clone(f.ownsResources)
+	for pattern := range f.ownsExactly {
+		plain, _, _ := strings.Cut(pattern, "/"+index.Wildcard)
+		all = append(all, cmp.Or(plain, "/"))
+	}
+	slices.Sort(all) // what is above comes first
+	for _, resource := range all {
 		if !slices.ContainsFunc(top, func(above string) bool { return api.IsBelow(resource, above) }) {
 			top = append(top, resource)
 		}
@@ -176,7 +213,7 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 func (r *reader) groups(n *yaml.Node) {
 	lines := map[string]int{}
 	r.entries(n, "names of groups to their members", func(key name, value *yaml.Node) {
-		g := group{name: name{access.GroupName(key.text), key.at}}
+		g := group{name: name{access.GroupName(key.text), key.at}, isBare: isNothing(value)}
 		if before := lines[g.text]; before > 0 {
 			r.add(key.at, "%s stands in line %d already: put both into one", g.text, before)
 			return
@@ -184,7 +221,7 @@ func (r *reader) groups(n *yaml.Node) {
 		lines[g.text] = key.at.line
 		members := func(n *yaml.Node) {
 			if isNothing(n) {
-				r.add(at(n), "here should be the members: write [] for none, or leave members out if others add them")
+				r.add(at(n), "here should be the members: write [] to remove all of them, or leave members out if others add them")
 				return
 			}
 			g.hasMembers = true
@@ -241,11 +278,15 @@ func (r *reader) until(n *yaml.Node) time.Time {
 	case err != nil && !errors.Is(err, moment.ErrPassed):
 		r.add(text.at, "%s %v: write a day such as 2027-01-05, or a time such as 2027-01-05T17:00Z", cli.Name(text.text), err)
 	}
-	return end
+	return end.Truncate(time.Millisecond) // as nodes store it
 }
 
 // closed reads which resources are closed. An empty list says that none is.
 func (r *reader) closed(n *yaml.Node) {
+	if isNothing(n) {
+		r.add(at(n), "here should be the closed resources: write [] for none, so that --prune opens all that the file owns, or leave closed out")
+		return
+	}
 	r.file.hasClosed = true
 	for _, item := range r.list(n) {
 		closed, ok := r.text(item, "a resource")
@@ -300,7 +341,7 @@ func (r *reader) resources(n *yaml.Node, what string, each func(resource name, v
 		}
 		lines[uri] = key.at.line
 		if isNothing(value) {
-			r.add(key.at, "nobody has anything on %s: write who has which role, or remove the line", cli.Name(uri))
+			r.add(key.at, "nobody has anything on %s: write who has which role, or remove the line. Only --prune revokes what was granted there", cli.Name(uri))
 		}
 		each(name{uri, key.at}, value)
 	})

@@ -15,7 +15,7 @@ import (
 // sample has every form that a file can have.
 const sample = `# yaml-language-server: $schema=rights.schema.json
 project: production
-owns: [permissions, roles, groups, /workspace]
+owns: [permissions, roles, groups, /workspace, {exactly: /customer}]
 permissions:
   document.read: Read documents
   document.write:
@@ -35,7 +35,7 @@ groups:
   staff:
     description: Everybody
     members: [group:design, emil]
-  directory:
+  directory: {}
 closed: [/workspace/acme/payroll, /workspace/board/]
 grants:
   /workspace:
@@ -121,6 +121,8 @@ func TestNamesStayAsTheyAre(t *testing.T) {
 	}
 }
 
+const toOwns = " to owns. Then --prune deletes other grants on it, but none below it"
+
 // wrongFiles have mistakes that are found without a node. Editors see those in the form, by the schema.
 var wrongFiles = []struct {
 	text, wrong string
@@ -143,24 +145,28 @@ var wrongFiles = []struct {
 	{"permissions: {a: }\nroles: {r: a}", "f:2:12: here should be a list of permissions, such as [a]", true},
 	{"permissions: {a: }\nroles: {r: [a, a]}", "f:2:16: a stands here twice: remove one", true},
 	{"groups: {g: [anna], group:g: []}", "f:1:21: group:g stands in line 1 already: put both into one", false},
-	{"groups: {g: {members: }}", "f:1:23: here should be the members: write [] for none, or leave members out if others add them", true},
+	{"groups: {g: {members: }}", "f:1:23: here should be the members: write [] to remove all of them, or leave members out if others add them", true},
 	{"groups: {g: [{until: 2099-01-01}]}", "f:1:14: member is missing", true},
 	{"groups: {g: [{member: a, until: 14d}]}", "f:1:33: 14d would begin anew each time that the file is applied: write a day such as 2027-01-05", true},
 	{"groups: {g: [{member: a, until: 2027-02-30}]}", "f:1:33: 2027-02-30 does not exist: write a day such as 2027-01-05, or a time such as 2027-01-05T17:00Z", false},
-	{"roles: {r: []}\ngrants: {/a: {x: r}}", "f:2:10: the file does not own /a: add it, or a resource above it, to owns", false},
-	{"roles: {r: []}\nowns: [/a]\ngrants: {/ab: {x: r}}", "f:3:10: the file does not own /ab: add it, or a resource above it, to owns", false},
+	{"roles: {r: []}\ngrants: {/a: {x: r}}", "f:2:10: the file does not own /a: add {exactly: /a}" + toOwns, false},
+	{"roles: {r: []}\nowns: [/a]\ngrants: {/ab: {x: r}}", "f:3:10: the file does not own /ab: add {exactly: /ab}" + toOwns, false},
 	{"roles: {r: []}\nowns: /a\ngrants: {/a: {x: r}, /a/: {}}", "f:3:22: /a stands in line 3 already: put both into one", false},
-	{"owns: /a\ngrants: {/a: }", "f:2:10: nobody has anything on /a: write who has which role, or remove the line", true},
+	{"owns: /a\ngrants: {/a: }", "f:2:10: nobody has anything on /a: write who has which role, or remove the line. Only --prune revokes what was granted there", true},
 	{"owns: /a\ngrants: {/a: {x: {role: r, permission: p}}}", "f:2:18: here should be either role or permission", true},
 	{"owns: /a\nclosed: [/b, /a/*]", `f:2:14: invalid resource URI "/a/*": the wildcard '*' is for grants: name one resource here` + "\n" +
-		"f:2:10: the file does not own /b: add it, or a resource above it, to owns", false},
+		"f:2:10: the file does not own /b: add {exactly: /b}" + toOwns, false},
 	{"owns: /a\nclosed: [/a/1, /a/1/]", "f:2:16: /a/1 stands here twice: remove one", false},
 	{"owns: /a\nclosed: [a]", `f:2:10: invalid resource URI "a": it must start with '/'`, true},
 	{"owns: /\nclosed: /", "f:2:9: '/' cannot be closed: everything is below it, so nothing would change", false},
-	{"owns: /a\neveryone: {/b: reader}", "f:2:12: the file does not own /b: add it, or a resource above it, to owns", false},
+	{"owns: /a\neveryone: {/b: reader}", "f:2:12: the file does not own /b: add {exactly: /b}" + toOwns, false},
 	{"owns: /a\nroles: {r: []}\neveryone: {/a: {anna: r}}", "f:3:17: anna is not known here: there are role, permission, until", true},
 	{"owns: /a\nroles: {r: []}\ngrants: {/a: {\"group:\\x01everyone\": r}}",
 		`f:3:15: the principal $'group:\x01everyone' contains the character U+0001, which cannot be seen: leave it out`, false},
+	{"owns: {exactly: /a}\nroles: {r: []}\ngrants: {/a/1: {x: r}}", "f:3:10: the file does not own /a/1: add {exactly: /a/1}" + toOwns, false},
+	{"owns: [{}]", "f:1:8: exactly is missing: write {exactly: /workspace}", true},
+	{"owns: [{exactly: a}]", `f:1:18: invalid resource URI "a": it must start with '/'`, true},
+	{"owns: /a\nclosed:", "f:2:8: here should be the closed resources: write [] for none, so that --prune opens all that the file owns, or leave closed out", true},
 	{"owns: rolls", "f:1:7: a file cannot own rolls: did you mean roles?", true},
 	{"owns: /a//b", `f:1:7: invalid resource URI "/a//b": it has an empty segment ('//')`, false},
 	{"tests: [anna can a on /x]", "f:1:9: 'anna can a on /x' is no question: write it like: " + sentenceForm, true},
@@ -240,7 +246,7 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	// The reader says which keys there are in each of its forms, and the schema has them.
 	for _, form := range []string{
-		"%s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
+		"%s", "owns: %s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
 	} {
 		text := fmt.Sprintf(form, "{xxxxxxxxxxxxxxxx: 1}")
 		if strings.HasSuffix(form, "%s}]") {

@@ -102,22 +102,31 @@ func (p *plan) role(r comparedRole) (limiting []*changesv1.Change) {
 	}
 	p.say("%s", line)
 	if r.now == nil || len(content) > 0 {
-		p.change(&changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
-			Name: r.text, Description: r.description, Permissions: sorted(r.wanted.own),
-			IncludedRoles: &permissionsv1.IncludedRoles{Roles: sorted(r.wanted.includes)}, // also if there are none, so that others go
-		}}})
+		p.change(r.put(r.wanted))
 	}
 	if len(conditions) == 0 {
 		return nil
 	}
-	set := &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
-		Role: r.text, Conditions: textsOf(r.conditions), Always: len(r.conditions) == 0,
-	}}}
+	set := r.setConditions(textsOf(r.conditions))
 	if r.isIncluded {
 		return []*changesv1.Change{set}
 	}
 	p.change(set)
 	return nil
+}
+
+// put returns the change that gives a role this content.
+func (r role) put(content roleContent) *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
+		Name: r.text, Description: r.description, Permissions: sorted(content.own),
+		IncludedRoles: &permissionsv1.IncludedRoles{Roles: sorted(content.includes)}, // also if there are none, so that others go
+	}}}
+}
+
+func (r role) setConditions(conditions []string) *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
+		Role: r.text, Conditions: conditions, Always: len(conditions) == 0,
+	}}}
 }
 
 // differences says what is new in a set, and what is gone.

@@ -80,7 +80,7 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 	if saved.Version != planVersion || saved.Project == "" || saved.Compared == "" {
 		return nil, &cli.Failure{Message: cli.Name(path) + " is a plan of another release of remit", Hint: newPlanAdvice}
 	}
-	p := &plan{project: saved.Project, token: saved.Compared, lines: saved.Lines}
+	p := &plan{project: saved.Project, token: saved.Compared, lines: saved.Lines, isSaved: true}
 	for _, text := range saved.Changes {
 		change := &changesv1.Change{}
 		if err := protojson.Unmarshal(text, change); err != nil { // nothing may be left out, as by an older release
@@ -98,6 +98,6 @@ func (p *plan) fitsOneCall() error {
 	}
 	return &cli.Failure{
 		Message: cli.Count(len(p.changes), "change") + " are too many for a plan, which is made in one call",
-		Hint:    "remit apply -f FILE makes them in several calls, without a plan",
+		Hint:    "remit apply -f FILE makes them in several calls, without a plan; --max-deletions N limits what it deletes",
 	}
 }

@@ -183,10 +183,7 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 			d.TakesAway = d.TakesAway || isLess(r.had.own, r.wanted.own) || isLess(r.had.includes, r.wanted.includes)
 		}
 	}
-	for left := newPlan(wanted, now, false, time.Now()).changes; len(left) > 0; {
-		call := firstCall(left)
-		d.Calls, left = append(d.Calls, call), left[len(call):]
-	}
+	d.Calls = newPlan(wanted, now, false, time.Now()).parts()
 	return d, nil
 }
 

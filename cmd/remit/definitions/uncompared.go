@@ -1,0 +1,70 @@
+package definitions
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+)
+
+// This file finds what a policy file seems to control, but leaves as it is. Guessing either way would remove other people's members or
+// open their private folders, so diff and apply warn about it.
+
+// lookAtUncompared reads what the warnings need. A key that may not read it can still apply the file.
+func (l looker) lookAtUncompared(f *file, prune bool) error {
+	for _, g := range f.groups {
+		if g.isBare && l.groups[g.text] != nil && len(l.members[g.text]) == 0 {
+			if _, err := l.pageOfMembers(g.text, &paginationv1.PaginationRequest{Limit: proto.Int32(1)}); err != nil && !api.IsDenied(err) {
+				return err
+			}
+		}
+	}
+	if prune && !f.hasClosed {
+		if err := l.lookAtClosed(f); err != nil && !api.IsDenied(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// uncompared returns the warnings about what is not compared.
+func (f *file) uncompared(now *project, prune bool) (warnings mistakes) {
+	for _, g := range f.groups {
+		if members := now.members[g.text]; g.isBare && len(members) > 0 {
+			warnings.add(g.at, "%s keeps its members, such as %s: write [] after its name to remove all of them, or {} if others manage them",
+				cli.Name(g.text), cli.Name(firstKey(members)))
+		}
+	}
+	if !prune {
+		return warnings
+	}
+	if !f.hasClosed && len(now.closed) > 0 {
+		warnings.add(place{}, "the file has no list closed, so --prune leaves %s closed, such as %s: list them under closed to compare them",
+			cli.Count(len(now.closed), "resource"), cli.Name(firstKey(now.closed)))
+	}
+	undefined := func(isOwned bool, kind, what string, names []name) {
+		for _, n := range names {
+			if isOwned {
+				warnings.add(n.at, "the file uses %s%s without defining it, so it stays and %s not compared: define it, or remove its uses",
+					kind, cli.Name(n.text), what)
+			}
+		}
+	}
+	used := f.references()
+	undefined(f.ownsPermissions, "permission ", "its description and sensitive mark are", used.permissions)
+	undefined(f.ownsRoles, "role ", "its permissions are", used.roles)
+	undefined(f.ownsGroups, "", "its members are", used.groups)
+	return warnings
+}
+
+// firstKey returns the least key of a map that is not empty.
+func firstKey[V any](all map[string]V) (first string) {
+	for key := range all {
+		if first == "" || key < first {
+			first = key
+		}
+	}
+	return first
+}
