@@ -180,7 +180,8 @@ func (i *identity) enter(cluster, epoch uuid.UUID) error {
 	case i.required != uuid.Nil && i.required != cluster:
 		return otherCluster.With(fmt.Sprintf("this node is part of cluster %s (--cluster-id) and cannot join cluster %s", i.required, cluster))
 	case own != nil && *own != cluster:
-		return otherCluster.With(fmt.Sprintf("this node belongs to cluster %s and cannot join cluster %s: remove its data folder first", own, cluster))
+		return otherCluster.With(fmt.Sprintf("this node belongs to cluster %s and cannot join cluster %s: check that --addr names the new node. "+
+			"Only an empty data folder can join, and this one may hold the only copy of its cluster's data", own, cluster))
 	case i.node.HasState() && i.logEpoch() != epoch:
 		return clusterRecovered.With(cluster)
 	case i.node.HasState():

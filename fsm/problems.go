@@ -32,8 +32,11 @@ var (
 	clusterExists    = newProblem("CLUSTER_EXISTS", CodeAlreadyExists, "the cluster was initialised before")
 	projectExists    = newProblem("PROJECT_EXISTS", CodeAlreadyExists, "project %q exists already", "project_name")
 	permissionExists = newProblem("PERMISSION_EXISTS", CodeAlreadyExists,
-		"permission %q exists already: choose another name, or delete it first", "permission_name")
-	roleExists          = newProblem("ROLE_EXISTS", CodeAlreadyExists, "role %q exists already: choose another name, or delete it first", "role_name")
+		"permission %q exists already: choose another name, or rename that permission first", "permission_name").
+		reworded("permission %q exists already: choose another name, or delete it first")
+	roleExists = newProblem("ROLE_EXISTS", CodeAlreadyExists,
+		"role %q exists already: choose another name, or rename that role first", "role_name").
+		reworded("role %q exists already: choose another name, or delete it first")
 	idTaken             = newProblem("ID_TAKEN", CodeAlreadyExists, "the id %s is that of %q: repeat the call with another", "id", "name")
 	organisationIDTaken = newProblem("ID_TAKEN.ORGANISATION", CodeAlreadyExists, "the id %s is that of another organisation: repeat the call with another", "id")
 	projectIDTaken      = newProblem("ID_TAKEN.PROJECT", CodeAlreadyExists, "the id %s is that of another project: repeat the call with another", "id")
@@ -59,7 +62,7 @@ var (
 		"Permission denied: nothing in project %q can be granted to everyone: grant to keys instead", "project_name")
 	rootNotClosed = newProblem("RESOURCE_NOT_CLOSED", CodeInvalidArgument, "'/' cannot be closed: everything is below it, so nothing would change")
 	tooManyClosed = newProblem("TOO_MANY_CLOSED_RESOURCES", CodeFailedPrecondition,
-		"project %q has %s closed resources already, which is the most: open some, or close one above them", "project_name", "limit")
+		"project %q has %s closed resources already, which is the most: open some that are no longer private, since grants above them then count there", "project_name", "limit")
 	tooManyMoved = newProblem("TOO_MANY_CLOSED_RESOURCES.TOGETHER", CodeFailedPrecondition,
 		"'%s' has more than %s closed resources: move those below it first", "resource", "limit")
 	groupsInBuiltIn = newProblem("BUILT_IN_PROJECT.GROUPS", CodePermissionDenied,
@@ -97,7 +100,7 @@ var (
 	groupNotActing  = newProblem("GROUP_NOT_ACTING", CodeInvalidArgument, "%q is a group, and groups do not act: name who acts, such as agent:invoices", "group")
 	groupNotStopped = newProblem("GROUP_NOT_STOPPED", CodeInvalidArgument, "%q is a group, which cannot be stopped: stop its members, or revoke what it has", "group")
 	tooManyStopped  = newProblem("TOO_MANY_STOPPED", CodeFailedPrecondition,
-		"project %q has %s stopped principals already, which is the most: start some, or remove those that are gone", "project_name", "limit")
+		"project %q has %s stopped principals already, which is the most: remove those that are gone, and only then start them", "project_name", "limit")
 	actorNotBound = newProblem("ACTOR_NOT_BOUND", CodeInvalidArgument,
 		"no key of project %[2]q can be bound to %[1]q, and none to a group: bind a project key to a principal", "actor", "project_name")
 )
@@ -118,13 +121,13 @@ var (
 	providerHasPushed = newProblem("INVALID_PROVIDER.HAS_PUSHED", CodeInvalidArgument,
 		"provider %q has pushed %s users and %s groups: it has to keep a key for SCIM, and how they are named, until it has deleted them", "name", "users", "groups")
 	nameInUse = newProblem("NAME_IN_USE", CodeAlreadyExists,
-		"a provider cannot be called %q: its people would get what %q has in project %q. Choose another name, or remove that", "name", "principal", "project_name")
+		"a provider cannot be called %q: its people would get what %q has in project %q. Choose another name, or remove that principal with its grants", "name", "principal", "project_name")
 	otherPeople = newProblem("NAME_IN_USE.OTHER_PEOPLE", CodeAlreadyExists,
 		"with another issuer or subject claim, others at %q could get what %q has in project %q: add a new provider, or say that they are the same people",
 		"name", "principal", "project_name")
 	issuerTaken = newProblem("ISSUER_TAKEN", CodeAlreadyExists,
 		"another provider takes the tokens of %q for %q already: register a client or an audience of your own", "issuer", "audience")
-	tooManyProviders      = newProblem("LIMIT_REACHED.PROVIDERS", CodeResourceExhausted, "the organisation has %s providers, which is the most: delete one", "limit")
+	tooManyProviders      = newProblem("LIMIT_REACHED.PROVIDERS", CodeResourceExhausted, "the organisation has %s providers, which is the most: delete an unused one, which deletes the grants of its people and groups", "limit")
 	groupOfProvider       = newProblem("GROUP_OF_PROVIDER", CodeFailedPrecondition, "%q is a group of an identity provider: change it there", "group")
 	spelledOtherwise      = newProblem("INVALID_PRINCIPAL.SPELLING", CodeInvalidArgument, "the identity provider spells %q as %q: use that", "principal", "pushed_as")
 	groupOfProviderNested = newProblem("GROUP_OF_PROVIDER.NESTED", CodeFailedPrecondition,
@@ -237,7 +240,8 @@ var (
 	tooManyKeys = newProblem("LIMIT_REACHED.KEYS", CodeResourceExhausted,
 		"project %q has %s keys and can have no more: invalidate those that are not used", "project_name", "keys")
 	tooManyGrants = newProblem("LIMIT_REACHED.ASSIGNMENTS", CodeResourceExhausted,
-		"%q has %s grants in project %q and can have no more: grant on what is above them", "principal", "assignments", "project_name").
+		"%q has %s grants in project %q and can have no more: revoke some, or grant on a resource above them if it may have all that is below that",
+		"principal", "assignments", "project_name").
 		reworded("%q holds %s assignments in project %q and can have no more: grant on what is above them")
 	tooManyIncluded = newProblem("REQUEST_TOO_LARGE.INCLUDED_ROLES", CodeInvalidArgument, "a role cannot include %s roles, %s at most", "roles", "limit")
 	tooManyComposed = newProblem("LIMIT_REACHED.COMPOSED_ROLES", CodeResourceExhausted,

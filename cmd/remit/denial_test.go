@@ -76,7 +76,7 @@ func TestHintsNameTheProject(t *testing.T) {
 		{"role get r", "remit: role \"r\" does not exist\nhint: remit role list$P shows what there is\n"},
 		{"permission get p", "remit: permission \"p\" does not exist\nhint: remit permission list$P shows what there is\n"},
 		{"permission create there", "remit: permission \"there\" exists already\nhint: remit permission update there --description TEXT$P changes it; --replace replaces it\n"},
-		{"role create there", "remit: role \"there\" exists already\nhint: remit role update there --add-permission X$P adds to it; --replace replaces it\n"},
+		{"role create there", "remit: role \"there\" exists already\nhint: remit role update there --add-permission X$P adds to it; --replace replaces it, and drops the permissions and conditions that you do not name\n"},
 	} {
 		if strings.HasSuffix(test.args, "there") {
 			stage(t, test.args+" --replace")

@@ -62,7 +62,7 @@ func TestRoleCreateExisting(t *testing.T) {
 	stageRole(t)
 	fails(t, `
 remit: role "document_editor" exists already
-hint: remit role update document_editor --add-permission X adds to it; --replace replaces it
+hint: remit role update document_editor --add-permission X adds to it; --replace replaces it, and drops the permissions and conditions that you do not name
 `, "role", "create", "document_editor", "--permission", "document.share")
 	if request := last[*permissionsv1.GetRoleRequest](t, f); request.GetConsistency() != permissionsv1.Consistency_FULLY_CONSISTENT {
 		t.Errorf("looked with %v", request)

@@ -26,7 +26,7 @@ export function conditionFor(
     const except = held.closed.length > 0 ? ` and not on ${held.closed.length} closed ones` : '';
     throw new Error(
       `${user} has it on ${held.resources.length} resources${except}, too many for a condition of Backstage. ` +
-        `Grant it on what is above them instead, such as ${above}`,
+        `Grant it on what is above them instead, such as ${above}, if they may have all that is there`,
     );
   }
   const on = (params: Record<string, string[]>) => ({ rule: ruleName, resourceType, params });

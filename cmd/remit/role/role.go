@@ -181,7 +181,7 @@ func refuseExistingRole(
 	case found && present.GetName() == name:
 		return &cli.Failure{
 			Message: fmt.Sprintf("role %q exists already", name),
-			Hint:    c.Command("role update", []string{name}, "--add-permission", "X") + " adds to it; --replace replaces it",
+			Hint:    c.Command("role update", []string{name}, "--add-permission", "X") + " adds to it; --replace replaces it, and drops the permissions and conditions that you do not name",
 		}
 	}
 	return nil
