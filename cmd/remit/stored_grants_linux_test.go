@@ -14,12 +14,12 @@ import (
 func TestImportTooLargeToUndoAsks(t *testing.T) {
 	startNode(t)
 	stage(t, "history limits --max-size 1MiB --yes")
-	large := saved(t, "large.csv", rowsWithUUIDs(9500))
+	large := saved(t, "large.csv", longRows(600))
 	if got := atTerminal(t, "no\n", "import", large); got.code != cli.ExitError || !strings.Contains(got.stderr, "nothing changed: this import is too large to undo") {
 		t.Errorf("%+v", got)
 	}
 	prints(t, "principal,role,permission,resource,group,until\n", "export", "--on", "/ws")
-	for file, wantHint := range map[string]bool{large: false, saved(t, "small.csv", rowsWithUUIDs(2)): true} {
+	for file, wantHint := range map[string]bool{large: false, saved(t, "small.csv", longRows(2)): true} {
 		user, terminal := openTerminal(t, "")
 		if code := Main(t.Context(), []string{"import", file, "--yes"}, terminal, io.Discard, terminal); code != cli.ExitOK {
 			t.Fatalf("exit code %d", code)

@@ -77,7 +77,7 @@ func TestReplaceReadsStoredGrants(t *testing.T) {
 	replace := []string{"import", saved(t, "w.csv", "principal,role,resource\nanna,viewer,/w\n"), "--replace-below", "/w"}
 	for grant, line := range map[string]string{
 		"ben --role small --on /w":            "ben: role small on /w",
-		"--everyone --role small --on /w/*/p": "everyone: role small on '/w/*/p'",
+		"--everyone --role small --on /w/*/p": "everyone: role small on /w/*/p",
 		"emil --role empty --on /w/hr":        "emil: role empty on /w/hr",
 		"agent:x --role editor --on /w":       "agent:x: role editor on /w",
 		"corp/dora --role editor --on /w":     "corp/dora: role editor on /w",
@@ -150,7 +150,7 @@ func TestRemovalSaysWhatRemains(t *testing.T) {
 		"admin grant corp/dora --permission role.list --on /", "grant --everyone --role viewer --on /public")
 	const stays = "warning: corp/dora stays in group:corp/finance, whose members the identity provider corp manages, " +
 		"and keeps role small if 'amount <= 500' on /a and 1 more grant\n"
-	for _, flag := range []string{"--dry-run", "--yes", "--output=json"} {
+	for _, flag := range []string{"--dry-run", "--output=table", "--output=json"} {
 		got := remit(t, "principal", "remove", "corp/dora", "--yes", flag)
 		for _, want := range []string{stays, "remove or deactivate corp/dora in corp", "corp/dora also has admin permissions"} {
 			if got.code != cli.ExitOK || !strings.Contains(got.stderr, want) || strings.Contains(got.stderr, "engineering") {
@@ -204,12 +204,12 @@ func TestExportSaysNothingIsClosed(t *testing.T) {
 	}
 }
 
-// rowsWithUUIDs returns a table in which each row has three new UUIDs.
-func rowsWithUUIDs(rows int) string {
+// longRows returns a table in which each row is new, and takes about 2 KiB of history.
+func longRows(rows int) string {
 	var table strings.Builder
 	table.WriteString("principal,role,resource\n")
 	for range rows {
-		fmt.Fprintf(&table, "%s,editor,/ws/%s/doc/%s\n", uuid.New(), uuid.New(), uuid.New())
+		fmt.Fprintf(&table, "anna,editor,/ws/%s/%s\n", uuid.New(), strings.Repeat("x", 2000))
 	}
 	return table.String()
 }
@@ -219,12 +219,12 @@ func TestImportTooLargeToUndo(t *testing.T) {
 	startNode(t)
 	stage(t, "history limits --max-size 1MiB --yes")
 	team := narrowKey(t, "role.list /", "role.get /", "principal.assignment.create /project/production/resource/ws")
-	const warning, hint = "warning: this import is too large to undo: its changes take up to 1.", "remit history limits --max-size=2MiB\n"
-	file := saved(t, "large.csv", rowsWithUUIDs(10_500))
+	const warning, hint = "warning: this import is too large to undo: its changes take up to 1.", "remit history limits --max-size 2MiB\n"
+	file := saved(t, "large.csv", longRows(600))
 	says(t, cli.ExitOK, []string{"import", file, "--dry-run"}, warning, "the cluster keeps 1.0 MiB", hint)
-	says(t, cli.ExitOK, []string{"import", file, team, "-o", "json"}, warning, hint, `"changed": 10500`)
-	stage(t, "history limits --max-size=2MiB")
-	if got := remit(t, "import", saved(t, "other.csv", rowsWithUUIDs(10_500))); got.code != cli.ExitOK || got.stderr != "" {
+	says(t, cli.ExitOK, []string{"import", file, team, "-o", "json"}, warning, hint, `"changed": 600`)
+	stage(t, "history limits --max-size 2MiB")
+	if got := remit(t, "import", saved(t, "other.csv", longRows(600))); got.code != cli.ExitOK || got.stderr != "" {
 		t.Errorf("with a higher limit: %+v", got)
 	}
 }

@@ -121,9 +121,9 @@ func (w *writer) count(applied *changesv1.ApplyResponse, entries int) {
 	for _, result := range applied.GetResults() {
 		switch r := result.Result.(type) {
 		case *changesv1.Result_Grant:
-			w.changed += one(r.Grant.GetChanged())
+			w.changed += one(r.Grant.Changed == nil || *r.Grant.Changed) // a key that may not read grants is not told
 		case *changesv1.Result_Revoke:
-			w.changed += one(r.Revoke.GetChanged())
+			w.changed += one(r.Revoke.Changed == nil || *r.Revoke.Changed)
 		case *changesv1.Result_AddMembers:
 			w.changed += int(r.AddMembers.GetAdded())
 		}
