@@ -197,3 +197,52 @@ func TestRemovalNamesOtherProjects(t *testing.T) {
 		t.Errorf("a script reads %+v", got)
 	}
 }
+
+// The conflicts of all parts are known before the first is written. What the history has lost fails the command, skipped or not.
+func TestUndoFinishesOrFails(t *testing.T) {
+	f := startFake(t)
+	writes := func() (n int) {
+		for _, request := range f.requests {
+			if r, ok := request.(*changesv1.UndoRequest); ok && !r.DryRun {
+				n++
+			}
+		}
+		return n
+	}
+	first := &changesv1.UndoResponse{Undone: []*historyv1.Event{revocations(t, 1)}, NextCursor: "next", NextRevision: 5}
+	for _, c := range []struct {
+		name, command string
+		first, next   *changesv1.UndoResponse
+		code, writes  int
+		says          string
+	}{
+		{
+			"a conflict in a later part", "undo 7 --yes", first,
+			&changesv1.UndoResponse{Conflicts: []*changesv1.Conflict{{Revision: 5, Reason: "REMOVED_SINCE", Message: "a leaver"}}},
+			cli.ExitError, 0, "so nothing changed; first, of revision 5: a leaver",
+		},
+		{
+			"a skipped conflict", "undo 7 --yes --skip-conflicts", first,
+			&changesv1.UndoResponse{Conflicts: []*changesv1.Conflict{{Revision: 5, Reason: "REMOVED_SINCE", Message: "a leaver"}}},
+			cli.ExitOK, 2, "not undone, of revision 5: a leaver",
+		},
+		{
+			"lost history", "undo 7 --yes --skip-conflicts", first,
+			&changesv1.UndoResponse{Conflicts: []*changesv1.Conflict{{Revision: 5, Reason: "HISTORY_INCOMPLETE", Message: "some are gone"}}},
+			cli.ExitError, 2, "the undo is incomplete: some are gone",
+		},
+		{
+			"after an interruption", "undo 7 --yes", &changesv1.UndoResponse{NextCursor: "next", NextRevision: 7},
+			&changesv1.UndoResponse{Undone: first.Undone}, cli.ExitOK, 2, "undone: ",
+		},
+		{
+			"another project", "undo 7 --yes", &changesv1.UndoResponse{Undone: first.Undone, OtherProjects: []string{"staging"}}, nil,
+			cli.ExitOK, 1, "remit undo 7 --project staging",
+		},
+	} {
+		f.undone, f.undoneNext, f.requests = c.first, c.next, nil
+		if got := remit(t, strings.Fields(c.command)...); got.code != c.code || writes() != c.writes || !strings.Contains(got.stdout+got.stderr, c.says) {
+			t.Errorf("%s: %+v after %d writes", c.name, got, writes())
+		}
+	}
+}

@@ -1,0 +1,54 @@
+package history
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+// slowPreviews is a node on which every preview times out.
+type slowPreviews struct{ changesv1.ChangesServiceClient }
+
+func (slowPreviews) Undo(_ context.Context, r *changesv1.UndoRequest, _ ...grpc.CallOption) (*changesv1.UndoResponse, error) {
+	if !r.SkipEffect {
+		return nil, status.Error(codes.DeadlineExceeded, "too late")
+	}
+	return &changesv1.UndoResponse{Undone: []*historyv1.Event{{Revision: 7}}}, nil
+}
+
+func TestUndoSurvivesItsPreview(t *testing.T) {
+	var stderr strings.Builder
+	cmd := &cobra.Command{}
+	cmd.SetErr(&stderr)
+	tried, err := tryUndo(cmd, slowPreviews{}, &changesv1.UndoRequest{DryRun: true})
+	if err != nil || len(tried.Undone) != 1 || !strings.Contains(stderr.String(), "timed out") {
+		t.Errorf("%v, %v, and it says %q", tried, err, stderr.String())
+	}
+}
+
+func TestLinesNameMovesAndUndos(t *testing.T) {
+	for want, e := range map[string]struct {
+		cause  *historyv1.Cause
+		undoes []uint64
+	}{
+		"closed /b":                                    {},
+		"closed /b (move of /a to /b)":                 {cause: &historyv1.Cause{Type: historyv1.CauseType_RESOURCE_MOVED, From: "/a", To: "/b"}},
+		"closed /b (move to /b)":                       {cause: &historyv1.Cause{Type: historyv1.CauseType_RESOURCE_MOVED, To: "/b"}},
+		"closed /b (removal of 'Anna Berg')":           {cause: &historyv1.Cause{Type: historyv1.CauseType_PRINCIPAL_REMOVED, From: "Anna Berg"}},
+		"closed /b (undo of revision 7)":               {undoes: []uint64{7}},
+		"closed /b (undo of 3 revisions, from 7 to 9)": {undoes: []uint64{7, 8, 9}},
+	} {
+		change := &historyv1.Change{Action: historyv1.Action_CLOSED, Type: historyv1.RecordType_RESOURCE, ResourceUri: "/b", Cause: e.cause}
+		if got := eventLines(&historyv1.Event{Changes: []*historyv1.Change{change}, Undoes: e.undoes}, "")[0]; !strings.HasSuffix(got, " "+want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -1,0 +1,379 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/remit-io/remit/fsm"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	identityv1 "github.com/remit-io/remit/proto/identity/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// A story is a project in which changes are made from short texts, such as "grant anna /a" or "move /a /b".
+type story struct {
+	*company
+	scim      *apiClient
+	users     map[string]string // the ids of provisioned users
+	revisions []uint64          // after each line
+	marked    []uint64          // those of the lines with a star
+}
+
+func newStory(t *testing.T, level uint32) *story {
+	s := &story{company: newCompany(newNodeAt(t, level).run().client(serviceName)), users: map[string]string{}}
+	s.scim = s.pushing()
+	s.role("reader", "read")
+	s.apply(changeWith(&accessv1.CreateGroupRequest{Name: "group:g"}))
+	return s
+}
+
+// tell makes changes, which are separated by semicolons. "undo N" undoes the Nth of the story.
+func (s *story) tell(lines string) {
+	s.t.Helper()
+	for line := range strings.SplitSeq(lines, ";") {
+		line, marked := strings.CutPrefix(strings.TrimSpace(line), "*")
+		s.make(strings.Fields(line))
+		if s.revisions = append(s.revisions, s.store.State().Revision); marked {
+			s.marked = append(s.marked, s.events(s.ctx, &historyv1.ListEventsRequest{ProjectName: project})[0].Revision)
+		}
+	}
+}
+
+func (s *story) make(words []string) {
+	s.t.Helper()
+	words = append(words, "", "", "")
+	verb, a, b := words[0], words[1], words[2]
+	var request proto.Message
+	switch verb {
+	case "grant":
+		request = &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: b, Roles: []string{"reader"}}
+	case "revoke":
+		request = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: b, Roles: []string{"reader"}}
+	case "add":
+		request = &accessv1.AddGroupMembersRequest{Name: "group:g", Members: []string{a}}
+	case "drop":
+		request = &accessv1.RemoveGroupMembersRequest{Name: "group:g", Members: []string{a}}
+	case "delete-group":
+		request = &accessv1.DeleteGroupRequest{Name: "group:g"}
+	case "create-group":
+		request = &accessv1.CreateGroupRequest{Name: "group:g"}
+	case "create-permission":
+		request = &permissionsv1.CreatePermissionRequest{Name: a}
+	case "create-role":
+		request = &permissionsv1.CreateRoleRequest{Name: a, Permissions: []string{b}}
+	case "grant-role":
+		request = &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: "/r", Roles: []string{b}}
+	case "revoke-role":
+		request = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: "/r", Roles: []string{b}}
+	case "move":
+		request = &changesv1.MoveResourceRequest{ResourceUri: a, NewResourceUri: b}
+	case "close":
+		request = &changesv1.CloseResourceRequest{ResourceUri: a}
+	case "open":
+		request = &changesv1.OpenResourceRequest{ResourceUri: a}
+	case "stop":
+		request = &accessv1.StopPrincipalRequest{PrincipalId: a}
+	case "start":
+		request = &accessv1.StartPrincipalRequest{PrincipalId: a}
+	case "remove":
+		if request = (&changesv1.RemovePrincipalRequest{PrincipalId: a}); a[0] == '/' {
+			request = &changesv1.RemoveResourceRequest{ResourceUri: a}
+		}
+	case "provision":
+		s.users[a] = do(s.scim, s.PushEntry, newEntry(identityv1.EntryKind_USER, a)).Id
+	case "rename":
+		do(s.scim, s.PushEntry, &identityv1.PushEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a], Entry: &identityv1.Entry{Name: b}})
+		s.users[b] = s.users[a]
+	case "deprovision":
+		do(s.scim, s.DeleteEntry, &identityv1.DeleteEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a]})
+	case "delete-provider":
+		do(s.apiClient, s.DeleteProvider, &identityv1.DeleteProviderRequest{Name: "corp"})
+	case "expire": // all that expires within two days
+		s.log.put(s.t, &fsm.EndAccess{Scope: s.scope(), Time: time.Now().Add(48 * time.Hour).UnixMilli()})
+	case "undo":
+		n, _ := strconv.Atoi(a)
+		if _, err := s.undo(false, s.revisions[n-1]); err != nil {
+			s.t.Fatalf("undo %d: %v", n, err)
+		}
+	default:
+		s.t.Fatalf("unknown verb %q", verb)
+	}
+	switch {
+	case request != nil && words[3] != "":
+		s.apply(changeUntil(words[3], request))
+	case request != nil:
+		s.apply(changeWith(request))
+	}
+}
+
+func (s *story) undo(skip bool, revisions ...uint64) (*changesv1.UndoResponse, error) {
+	return changesv1.NewChangesServiceClient(s.conn).Undo(s.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions, SkipConflicts: skip})
+}
+
+// stored lists the grants, memberships, restrictions and extra roles and permissions. A tilde marks an expiry.
+func (s *story) stored() string {
+	var all []string
+	p := s.view().project
+	for principal := range p.Principals("") {
+		for g := range p.Grants(principal, "") {
+			all = append(all, principal+" "+g.URI+map[bool]string{true: "~"}[p.GrantEnd(g) != 0])
+		}
+	}
+	add := func(kind string, names []string) {
+		for _, name := range names {
+			all = append(all, kind+" "+name)
+		}
+	}
+	add("member", slices.Collect(p.Members("group:g", "")))
+	add("closed", slices.Collect(p.ClosedBelow("/", "")))
+	add("stopped", slices.Collect(p.Stopped("")))
+	for r := range p.Roles("") {
+		add("role", []string{r.Name})
+	}
+	for x := range p.Permissions("") {
+		add("permission", []string{x.Name})
+	}
+	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "role reader" || s == "permission read" }), ", ")
+}
+
+type undoCase struct{ name, story, conflicts, left string }
+
+// run undoes the changes with a star. Conflicts leave everything as it is, unless they are skipped.
+func (c undoCase) run(t *testing.T, level uint32) {
+	t.Parallel()
+	s := newStory(t, level)
+	s.tell(c.story)
+	if c.conflicts != "" {
+		before := s.stored()
+		_, err := s.undo(false, s.marked...)
+		if wantReason(t, err, "UNDO_CONFLICT"); s.stored() != before {
+			t.Errorf("despite the conflict, it leaves %q of %q", s.stored(), before)
+		}
+	}
+	undone, err := s.undo(true, s.marked...)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var reasons []string
+	for _, conflict := range undone.Conflicts {
+		reasons = append(reasons, conflict.Reason)
+	}
+	if got := strings.Join(reasons, " "); got != c.conflicts || s.stored() != c.left {
+		t.Errorf("conflicts %v, and it leaves %q; want %q and %q", undone.Conflicts, s.stored(), c.conflicts, c.left)
+	}
+}
+
+func TestUndoAfterLaterChanges(t *testing.T) {
+	t.Parallel()
+	for _, c := range []undoCase{
+		{"other grants of the principal", "*grant a /x; grant a /x/y; grant b /x; revoke b /x", "", "a /x/y"},
+		{"revoked since", "*grant a /x; revoke a /x", "", ""},
+		{"granted again since", "*grant a /x; revoke a /x; grant a /x", "CHANGED_SINCE", "a /x"},
+		{"revoked again since", "grant a /x; *revoke a /x; grant a /x; revoke a /x", "CHANGED_SINCE", ""},
+		{"given back since", "grant a /x; *revoke a /x; grant a /x", "", "a /x"},
+		{"extended since", "*grant a /x 1d; grant a /x", "CHANGED_SINCE", "a /x"},
+		{"shortened since", "*grant a /x; revoke a /x 1d", "", ""},
+		{"shortened, and revoked since", "grant a /x; *revoke a /x 1d; revoke a /x", "CHANGED_SINCE", ""},
+		{"shortened, and expired since", "grant a /x; *revoke a /x 1d; expire", "", "a /x"},
+		{"expired, and granted again", "*grant a /x 1d; expire; grant a /x", "CHANGED_SINCE", "a /x"},
+		{"later changes are undone", "*grant a /x; revoke a /x; grant a /x; undo 3; undo 2", "", ""},
+		{"a later change is redone", "grant a /x; *revoke a /x; grant a /x; revoke a /x; undo 4; undo 5", "CHANGED_SINCE", ""},
+		{"undone and redone", "*grant a /x; undo 1; undo 2", "", ""},
+		{"closed again since", "*close /x; open /x; close /x", "CHANGED_SINCE", "closed /x"},
+		{"stopped again since", "*stop a; start a; stop a", "CHANGED_SINCE", "stopped a"},
+
+		{"a leaver", "grant a /x; grant a /y; grant b /x; *remove /x; remove a", "REMOVED_SINCE", "b /x"},
+		{"a leaver who had nothing left", "grant a /x; *revoke a /x; remove a", "REMOVED_SINCE", ""},
+		{"a leaver's expiry", "grant a /x; *revoke a /x 1d; remove a", "REMOVED_SINCE", ""},
+		{"a leaver's group", "add a; add b; grant group:g /x; *delete-group; remove a", "REMOVED_SINCE", "group:g /x, member b"},
+		{"a leaver who is back", "grant a /x; grant a /y; *revoke a /x; remove a; undo 4", "", "a /x, a /y"},
+		{"removed before", "remove a; grant a /x; *revoke a /x", "", "a /x"},
+		{"a removed resource", "grant a /x/y; grant b /x; *revoke a /x/y; remove /x", "REMOVED_SINCE", ""},
+		{"a removed resource with a similar name", "grant a /xy; grant b /x; *revoke a /xy; remove /x", "", "a /xy"},
+		{"a new group of the same name", "add a; grant group:g /x; *drop a; *revoke group:g /x; delete-group; create-group", "REMOVED_SINCE REMOVED_SINCE", ""},
+		{"a member of a deleted group", "*add a; delete-group", "", ""},
+		{"a new user of the same name", "provision u; grant corp/u /x; *revoke corp/u /x; deprovision u; provision u", "REMOVED_SINCE", ""},
+		{"a deleted provider", "grant corp/u /x; *revoke corp/u /x; delete-provider", "REMOVED_SINCE", ""},
+
+		{"a moved grant", "*grant a /x/y; move /x /z; move /z/y /w", "", ""},
+		{"a new grant at the old path", "*grant a /x; move /x /z; grant a /x", "", "a /x"},
+		{"a revoked grant follows", "grant a /x/y; grant b /x; *revoke a /x/y; move /x /z", "", "a /z/y, b /z"},
+		{"a moved mark", "*close /x/y; move /x /z", "", ""},
+		{"a lifted mark follows", "grant a /x; close /x/y; *open /x/y; move /x /z", "", "a /z, closed /z/y"},
+		{"merged into another grant", "grant a /z; *grant a /x; move /x /z", "", "a /z"},
+		{"merged into another mark", "close /z; *close /x; move /x /z", "", "closed /z"},
+		{"merged, and it extended the other", "grant a /z 1d; *grant a /x; move /x /z", "CHANGED_SINCE", "a /z"},
+		{"gone before the move", "grant a /z; grant b /x; *grant a /x; *revoke a /x; move /x /z", "", "a /z, b /z"},
+		{"revoked, moved and given back", "grant b /x; *grant a /x; revoke a /x; move /x /z; undo 3", "", "b /z"},
+		{"the move is undone", "*grant a /x; move /x /z; undo 2", "", ""},
+		{"the move is redone", "*grant a /x; move /x /z; undo 2; undo 3", "", ""},
+		{"a renamed user", "provision u; *grant corp/u /x; *add corp/u; rename u v; rename v w", "", ""},
+		{"a renamed user's revoked grant", "provision u; grant corp/u /x; *revoke corp/u /x; rename u v; provision u", "", "corp/v /x"},
+		{"a renamed user's lifted stop", "provision u; stop corp/u; *start corp/u; rename u v", "", "stopped corp/v"},
+
+		{"a move", "grant a /x/y; close /x/y; *move /x /z; grant b /zz; grant b /", "", "a /x/y, b /, b /zz, closed /x/y"},
+		{"two moves", "*grant a /x; *move /x /y; *move /y /z", "", ""},
+		{"a move, closed since", "grant a /x/y; *move /x /z; close /z/y", "MOVED_SINCE", "a /z/y, closed /z/y"},
+		{"a move, granted since", "grant a /x; *move /x /z; grant b /z/y", "MOVED_SINCE", "a /z, b /z/y"},
+		{"a move, revoked since", "grant a /x; grant b /x; *move /x /z; revoke b /z", "MOVED_SINCE", "a /z"},
+		{"a move, with a new resource at the source", "grant a /x; *move /x /z; grant b /x", "MOVED_SINCE", "a /z, b /x"},
+		{"a move, moved on", "grant a /x; *move /x /y; move /y /z", "MOVED_SINCE", "a /z"},
+		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
+		{"a move, renamed since", "provision u; grant corp/u /x; *move /x /z; rename u v", "", "corp/v /x"},
+		{"a grant before a blocked move", "grant b /x; *grant a /x; *move /x /z; close /z", "MOVED_SINCE", "b /z, closed /z"},
+		{"a move again, closed since", "grant a /x/y; move /x /z; *undo 2; close /x/y", "MOVED_SINCE", "a /x/y, closed /x/y"},
+
+		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},
+		{"a permission in a role", "*create-permission p; create-role r p", "IN_USE", "role r, permission p"},
+		{"a role that was in use", "*create-role r read; grant-role a r; revoke-role a r", "", ""},
+		{"a role with its own grant, moved", "*create-role r read; *grant-role a r; move /r /z", "", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
+
+// Entries from below level 17 have no causes. Their calls and changes tell enough for the common cases.
+func TestUndoAfterLaterChangesAtLevel16(t *testing.T) {
+	t.Parallel()
+	for _, c := range []undoCase{
+		{"a moved grant", "grant a /w/x/y; *grant b /w/x/y; move /w/x /w/z", "", "a /w/z/y"},
+		{"a renamed user", "provision u; *grant corp/u /x; rename u v", "", ""},
+		{"a leaver", "grant a /x; grant a /y; *revoke a /x; remove a", "REMOVED_SINCE", ""},
+		{"a move, closed since", "grant a /x/y; *move /x /z; close /z", "MOVED_SINCE", "a /z/y, closed /z"},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, 16) })
+	}
+}
+
+// A change that gets into the log while the undo is on its way is a later change, too.
+func TestUndoRacesWithLaterChanges(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ story, meanwhile, left string }{
+		{"grant a /x; *revoke a /x", "remove a", ""},
+		{"grant a /x; grant b /x; *remove /x", "remove a", "b /x"},
+		{"*grant a /x/y", "move /x /z", ""},
+		{"add a; *drop a", "remove a", ""},
+	} {
+		s := newStory(t, fsm.MaxLevel)
+		s.tell(c.story)
+		var raced atomic.Bool
+		s.log.hook(func(l *memoryLog) {
+			l.before = func(context.Context, fsm.Kind) error {
+				if !raced.Swap(true) {
+					s.tell(c.meanwhile)
+				}
+				return nil
+			}
+		})
+		if _, err := s.undo(true, s.marked...); err != nil || s.stored() != c.left {
+			t.Errorf("%+v leaves %q: %v", c, s.stored(), err)
+		}
+	}
+}
+
+// Large moves and undos take several calls each. Their parts do not get in each other's way.
+func TestUndoFollowsInParts(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	client := changesv1.NewChangesServiceClient(s.conn)
+	s.tell("grant kept /x")
+	since, thief := timestamppb.Now(), s.keyWith("thief", fsm.BuiltInProject, "owner")
+	apply := func(changes ...*changesv1.Change) {
+		if _, err := client.Apply(thief, &changesv1.ApplyRequest{ProjectName: project, Changes: changes}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	many := []*changesv1.Change{changeWith(&accessv1.AddGroupMembersRequest{Name: "group:g", Members: []string{"a"}})}
+	for i := range partChanges {
+		many = append(many, grantOf(fmt.Sprint("user-", i), "/x/y", "reader"))
+	}
+	apply(grantOf("gone", "/x", "reader")) // the second part undoes this, and the first part its revocation
+	apply(many...)
+	apply(changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "gone", ResourceUri: "/x", Roles: []string{"reader"}}))
+	apply(changeWith(&accessv1.AddGroupMembersRequest{Name: "group:g", Members: []string{"b"}}))
+	move := func(from, to string) {
+		for operation := seed.NewID().String(); do(s.apiClient, client.MoveResource, &changesv1.MoveResourceRequest{
+			ProjectName: project, ResourceUri: from, NewResourceUri: to, Operation: operation,
+		}).More; {
+		}
+	}
+	move("/x", "/y")
+	moved := s.stored()
+	move("/y", "/z")
+	if s.undoAll(&changesv1.UndoRequest{Revisions: []uint64{s.store.State().Revision}}); s.stored() != moved {
+		t.Fatal("the second move is not undone")
+	}
+	if calls := s.undoAll(&changesv1.UndoRequest{Key: "thief", Since: since}); calls != 2 || s.stored() != "kept /y" {
+		t.Errorf("%d calls leave %.200s", calls, s.stored())
+	}
+}
+
+// A caller with one folder learns no path outside it, and is told that the undo is not whole.
+func TestUndoWithOneFolder(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	team := s.keyHolding(project, s.uri("/project/"+project+"/resource/team"), "principal.assignment.get", "principal.assignment.delete")
+	do(s.apiClient, s.GrantUserPermissionsAndRolesOnResource,
+		grantRequest(fsm.BuiltInProject, fsm.KeyPrincipal(team.id), s.uri(""), []string{"principal.list"}))
+	s.tell("*grant a /team/x; move /team/x /secret")
+	s.apply(grantOf("b", "/team", "reader"), grantOf("b", "/secret", "reader"))
+	client := changesv1.NewChangesServiceClient(s.conn)
+	for _, revision := range []uint64{s.marked[0], s.store.State().Revision} {
+		tried, err := client.Undo(team.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: []uint64{revision}, DryRun: true, SkipEffect: true})
+		if err != nil || len(tried.Conflicts) != 1 || tried.Conflicts[0].Reason != "NOT_VISIBLE" || strings.Contains(tried.String(), "secret") {
+			t.Errorf("the undo of %d: %v, %v", revision, tried, err)
+		}
+	}
+	if seen := fmt.Sprint(s.events(team.ctx, &historyv1.ListEventsRequest{ProjectName: project})); !strings.Contains(seen, "RESOURCE_MOVED") || strings.Contains(seen, "secret") {
+		t.Errorf("the history shows %s", seen)
+	}
+	_, err := client.Undo(team.ctx, &changesv1.UndoRequest{ProjectName: project, Key: "root", Since: timestamppb.New(time.Unix(0, 0))})
+	wantReason(t, err, "PERMISSION_DENIED", "audit.get")
+}
+
+func TestHistoryNamesCauses(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("provision u; grant corp/u /x/y; move /x /z; undo 3; rename u v; remove nobody; remove /x")
+	s.apply(grantOf("a", "/p", "reader"), changeWith(&changesv1.RemovePrincipalRequest{PrincipalId: "a"}), grantOf("b", "/p", "reader"))
+	var got []string
+	for _, e := range slices.Backward(s.events(s.ctx, &historyv1.ListEventsRequest{ProjectName: project})) {
+		for _, c := range e.Changes {
+			if c.Type == historyv1.RecordType_GRANT {
+				got = append(got, strings.Join(strings.Fields(fmt.Sprint(c.Action, " ", c.Cause.GetType().Number(), " ", c.Cause.GetFrom(), " ", c.Cause.GetTo(), " ", e.Undoes)), " "))
+			}
+		}
+	}
+	undo := fmt.Sprintf("0 [%d]", s.revisions[2])
+	want := []string{
+		"GRANTED 0 []", "GRANTED 1 /x /z []", "REVOKED 1 /x /z []", "GRANTED " + undo, "REVOKED " + undo,
+		"GRANTED 3 corp/u corp/v []", "REVOKED 3 corp/u corp/v []", "REVOKED 2 /x []", "GRANTED 0 []", "REVOKED 4 a []", "GRANTED 0 []",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("the history says\n%q, want\n%q", got, want)
+	}
+}
+
+// Who cannot revoke cannot fill the history with removals that change nothing.
+func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	viewer := s.key(project, fsm.RoleViewer)
+	before := s.store.State().HistoryBytes()
+	do(s.as(viewer), changesv1.NewChangesServiceClient(s.conn).RemovePrincipal, &changesv1.RemovePrincipalRequest{ProjectName: project, PrincipalId: "a"})
+	if after := s.store.State().HistoryBytes(); after != before {
+		t.Errorf("the history grew from %d to %d bytes", before, after)
+	}
+}
