@@ -98,6 +98,10 @@ func (s *story) make(words []string) {
 		s.users[b] = s.users[a]
 	case "deprovision":
 		do(s.scim, s.DeleteEntry, &identityv1.DeleteEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a]})
+	case "grant-in-staging":
+		s.project("staging")
+		do(s.apiClient, s.CreatePermission, &permissionsv1.CreatePermissionRequest{ProjectName: "staging", Name: "read"})
+		do(s.apiClient, s.GrantUserPermissionsAndRolesOnResource, grantRequest("staging", a, b, []string{"read"}))
 	case "delete-provider":
 		do(s.apiClient, s.DeleteProvider, &identityv1.DeleteProviderRequest{Name: "corp"})
 	case "expire": // all that expires within two days
@@ -205,6 +209,7 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"a new group of the same name", "add a; grant group:g /x; *drop a; *revoke group:g /x; delete-group; create-group", "REMOVED_SINCE REMOVED_SINCE", ""},
 		{"a member of a deleted group", "*add a; delete-group", "", ""},
 		{"a new user of the same name", "provision u; grant corp/u /x; *revoke corp/u /x; deprovision u; provision u", "REMOVED_SINCE", ""},
+		{"a deprovisioning in several parts", "provision u; grant corp/u /x; grant-in-staging corp/u /x; *deprovision u", "", "corp/u /x"},
 		{"a deleted provider", "grant corp/u /x; *revoke corp/u /x; delete-provider", "REMOVED_SINCE", ""},
 
 		{"a moved grant", "*grant a /x/y; move /x /z; move /z/y /w", "", ""},
@@ -340,7 +345,7 @@ func TestUndoWithOneFolder(t *testing.T) {
 		t.Errorf("the history shows %s", seen)
 	}
 	_, err := client.Undo(team.ctx, &changesv1.UndoRequest{ProjectName: project, Key: "root", Since: timestamppb.New(time.Unix(0, 0))})
-	wantReason(t, err, "PERMISSION_DENIED", "audit.get")
+	wantReason(t, err, "PERMISSION_MISSING", "audit.get", s.uri("/project/"+project))
 }
 
 func TestHistoryNamesCauses(t *testing.T) {

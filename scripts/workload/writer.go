@@ -58,6 +58,9 @@ func (w *writer) choose() write {
 		earlier.Repeats, earlier.Token, earlier.Retried = true, judge.Token{}, nil
 		return earlier
 	case n < 14 && earlier.Kind != "":
+		if w.oneIn(2) { // most older writes conflict with later ones
+			earlier = w.done[len(w.done)-1]
+		}
 		next.Kind, next.Target = judge.Undo, earlier.Token.Revision
 	case n < 18:
 		next.Kind = judge.Import

@@ -54,10 +54,10 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 			ts.remove(r, selection{principal: c.Name}, e.Revision)
 			ts.remove(r, selection{on: c.Name}, e.Revision)
 		case c.Type == fsm.TypePushedUser || c.Type == fsm.TypePushedGroup:
-			ts.remove(r, selection{principal: c.Name}, e.Revision)
+			ts.deprovision(r, selection{principal: c.Name}, e.Revision)
 		case c.Type == fsm.TypeProvider:
-			ts.remove(r, selection{principal: c.Name + "/", isPrefix: true}, e.Revision)
-			ts.remove(r, selection{principal: fsm.GroupPrefix + c.Name + "/", isPrefix: true}, e.Revision)
+			ts.deprovision(r, selection{principal: c.Name + "/", isPrefix: true}, e.Revision)
+			ts.deprovision(r, selection{principal: fsm.GroupPrefix + c.Name + "/", isPrefix: true}, e.Revision)
 		}
 	}
 }
@@ -84,6 +84,15 @@ func undoes(e *fsm.Entry, revision uint64) bool {
 func (ts *trackers) remove(r *Request, s selection, revision uint64) {
 	for _, t := range ts.selected(r, s, revision) {
 		t.removed = revision
+	}
+}
+
+func (ts *trackers) deprovision(r *Request, s selection, revision uint64) {
+	for _, t := range ts.selected(r, s, revision) {
+		if !t.deleting {
+			t.removed = revision
+		}
+		t.deleting = false
 	}
 }
 

@@ -20,6 +20,8 @@ type tracker struct {
 	later []laterChange
 	// removed is the revision at which its principal, group or resource was removed, if any.
 	removed uint64
+	// deleting says that the step is an early part of a deletion by a provider, whose last part is no later removal.
+	deleting bool
 }
 
 type laterChange struct {
@@ -40,7 +42,7 @@ type trackers struct {
 	hasSuspended      bool
 }
 
-func trackItems(steps []Step) *trackers {
+func trackItems(steps []Step, later *timeline) *trackers {
 	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
 	for i, step := range slices.Backward(steps) {
@@ -48,7 +50,7 @@ func trackItems(steps []Step) *trackers {
 		before, after := transition(c)
 		for it := range itemsOf(c) {
 			ts.count++
-			t := &tracker{item: it, number: ts.count, revision: step.Revision, before: before, after: after}
+			t := &tracker{item: it, number: ts.count, revision: step.Revision, before: before, after: after, deleting: later.deleting[step.Revision]}
 			ts.ofStep[i] = append(ts.ofStep[i], t)
 			ts.add(t)
 		}

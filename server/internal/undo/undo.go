@@ -56,7 +56,7 @@ func (r *Request) Rebase(steps []Step) (rebased []Step, conflicts []*changesv1.C
 	}
 	later := r.readTimeline()
 	steps, conflicts = r.dropBlockedMoves(later, steps)
-	items, created := trackItems(steps), trackCreations(steps)
+	items, created := trackItems(steps, later), trackCreations(steps)
 	for _, e := range later.entries {
 		if e.own && (!e.isUndo || !items.hasSuspended) {
 			continue
@@ -97,7 +97,9 @@ func conflict(revision uint64, reason string, later uint64, format string, value
 type timeline struct {
 	entries []timelineEntry // the oldest first
 	undone  map[uint64]bool // the entries that are completely undone, and were not redone since
-	moves   []*move         // that the undo takes back
+	// deleting are the entries of the undo in which a provider, or its user or group, lost grants because it was being deleted.
+	deleting map[uint64]bool
+	moves    []*move // that the undo takes back
 }
 
 type timelineEntry struct {
@@ -108,7 +110,7 @@ type timelineEntry struct {
 }
 
 func (r *Request) readTimeline() *timeline {
-	t := &timeline{undone: map[uint64]bool{}}
+	t := &timeline{undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
 	entries, complete := r.State.HistoryAfter(r.State.Epoch, r.Oldest-1)
 	if !complete {
 		panic("undo: the history lacks entries that were just found in it")
@@ -126,6 +128,10 @@ func (r *Request) readTimeline() *timeline {
 		r.Budget.Spend(headerSteps)
 		header := stored.Header()
 		e := timelineEntry{stored: stored, revision: header.Revision, own: r.Selects(header), isUndo: len(header.Undoes) > 0}
+		if e.own && (header.Call == fsm.KindDeletePushed || header.Call == fsm.KindDeleteProvider) {
+			entry, _ := r.read(stored)
+			t.deleting[e.revision] = !slices.ContainsFunc(entry.Changes, func(c fsm.Change) bool { return c.Action == fsm.Deleted })
+		}
 		if e.own {
 			t.moves = append(t.moves, r.movesIn(stored, header, e.revision)...)
 			for _, revision := range header.Undoes {
