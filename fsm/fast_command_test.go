@@ -59,7 +59,7 @@ func TestFastCommands(t *testing.T) {
 
 func BenchmarkCommand(b *testing.B) {
 	c := &Command{
-		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil},
+		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil, nil},
 		&PutGrant{Scope{ID{3}, ID{4}}, "usr_123", "/folder/12/document/1234567", []ID{{5}}, nil},
 	}
 	data, _ := c.Encode()
