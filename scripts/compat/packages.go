@@ -5,13 +5,53 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
 const module = "github.com/remit-io/remit"
 
-// promised are the Go packages for programs outside this repository.
-var promised = regexp.MustCompile(`^- \./(proto/|index/sqlfilter|server/node)`)
+// narrowReleases promised only narrowPackages. Every later release promises all importable packages outside cmd and scripts.
+var (
+	narrowReleases = []string{"8546b87", "69e4297"}
+	narrowPackages = regexp.MustCompile(`^(proto/.*|index/sqlfilter|server/node)$`)
+)
+
+// promised reports whether a release promises the API of a package, given by its path in the module.
+func (r *release) promised(pkg string) bool {
+	if slices.ContainsFunc(narrowReleases, func(commit string) bool { return strings.HasPrefix(r.commit, commit) }) {
+		return narrowPackages.MatchString(pkg)
+	}
+	elements := strings.Split(pkg, "/")
+	return elements[0] != "cmd" && elements[0] != "scripts" && !slices.Contains(elements, "internal")
+}
+
+// changedPackage matches a line of apidiff about a name in a package, or about a whole package.
+var changedPackage = regexp.MustCompile(`^(?:\./([^.]+)\.|package ` + regexp.QuoteMeta(module) + `/(\S+):)`)
+
+// brokenAPI returns the lines of apidiff's report that break a promise of the release.
+func (r *release) brokenAPI(differences string) (broken []string) {
+	for line := range strings.Lines(differences) {
+		line, isChange := strings.CutPrefix(strings.TrimSpace(line), "- ")
+		if !isChange {
+			continue
+		}
+		pkg := "" // a type of another module, which any package may expose
+		if match := changedPackage.FindStringSubmatch(line); match != nil {
+			pkg = match[1] + match[2]
+		}
+		if r.promised(pkg) {
+			broken = append(broken, strings.TrimPrefix(line, "./"))
+		}
+	}
+	return broken
+}
+
+// promisedPackages returns the importable packages that the release promises.
+func (r *release) promisedPackages(ctx context.Context) ([]string, error) {
+	listed, err := command(ctx, r.sources, goTool(), "list", "-find", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
+	return slices.DeleteFunc(strings.Fields(listed), func(path string) bool { return !r.promised(strings.TrimPrefix(path, module+"/")) }), err
+}
 
 // packages compares the protos, and what Go packages export.
 func (c *comparison) packages(ctx context.Context) error {
@@ -42,18 +82,13 @@ func (c *comparison) packages(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, folder := range []string{"proto/*", "proto/*/*", "proto/*/*/*", "index/sqlfilter", "server/node"} {
-		files, _ := filepath.Glob(filepath.Join(c.sources, folder, "*.go"))
-		found := map[string]bool{}
-		for _, file := range files {
-			found[filepath.Dir(file)] = true
-		}
-		c.count("Go packages", len(found))
+	promised, err := c.promisedPackages(ctx)
+	if err != nil {
+		return err
 	}
-	for line := range strings.Lines(differences) {
-		if promised.MatchString(line) {
-			c.breaks("Go packages", "%s", strings.TrimSpace(strings.TrimPrefix(line, "- ./")))
-		}
+	c.count("Go packages", len(promised))
+	for _, line := range c.brokenAPI(differences) {
+		c.breaks("Go packages", "%s", line)
 	}
 	return nil
 }

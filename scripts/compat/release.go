@@ -19,6 +19,7 @@ const cache = "bin/compat"
 // A release is what its sources in the history became.
 type release struct {
 	name    string
+	commit  string
 	sources string // a folder that is there for this run alone
 	remit   string
 	protos  string // a file with all descriptors
@@ -51,11 +52,12 @@ func checkOut(ctx context.Context, name, dir string) (*release, error) {
 	if err != nil {
 		return nil, err
 	}
-	kept, err := filepath.Abs(filepath.Join(cache, strings.TrimSpace(commit)))
+	commit = strings.TrimSpace(commit)
+	kept, err := filepath.Abs(filepath.Join(cache, commit))
 	if err != nil {
 		return nil, err
 	}
-	r := &release{name: name, sources: filepath.Join(dir, "sources"), remit: filepath.Join(kept, "remit"), protos: filepath.Join(kept, "protos.binpb")}
+	r := &release{name: name, commit: commit, sources: filepath.Join(dir, "sources"), remit: filepath.Join(kept, "remit"), protos: filepath.Join(kept, "protos.binpb")}
 	if err := errors.Join(os.MkdirAll(r.sources, 0o755), os.MkdirAll(kept, 0o755)); err != nil {
 		return nil, err
 	}
@@ -82,7 +84,11 @@ func goTool() string {
 	return "go"
 }
 
+// buf runs the binary that BUF_PROGRAM names, if it exists. Otherwise it compiles buf, which takes minutes.
 func buf(ctx context.Context, args ...string) (string, error) {
+	if prebuilt, err := exec.LookPath(os.Getenv("BUF_PROGRAM")); err == nil {
+		return command(ctx, "", prebuilt, args...)
+	}
 	return command(ctx, "", goTool(), append([]string{"tool", "-modfile=scripts/tools/buf/go.mod", "buf"}, args...)...)
 }
 
