@@ -143,8 +143,25 @@ func (c *cluster) apply(o object) error {
 		c.issuer.issue(c, is)
 	case *job:
 		return c.runJob(is)
+	case *claim:
+		return fmt.Errorf("PersistentVolumeClaim %s: the stand-in plays only claims that Helm deletes before and after their hook", o.Name)
 	}
 	return nil
+}
+
+// deleteClaim deletes a claim with its volume. Like Kubernetes, it waits until no pod uses the claim.
+func (c *cluster) deleteClaim(ctx context.Context, name string) error {
+	err := driver.Until(ctx, patience, 100*time.Millisecond, "a pod still uses the claim "+name, func() (bool, error) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		return !slices.ContainsFunc(c.pods, func(p *pod) bool {
+			return slices.ContainsFunc(p.claims, func(claim string) bool { return claim+"-"+p.name == name })
+		}), nil
+	})
+	if err != nil {
+		return err
+	}
+	return os.RemoveAll(filepath.Join(c.dir, "claims", name))
 }
 
 // runJob runs the pod of a job until one ends well.

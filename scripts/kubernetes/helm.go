@@ -15,20 +15,20 @@ import (
 	"strings"
 )
 
-// A release is the chart as it is installed. What helm install and helm upgrade do is done here, with manifests
+// A release is the chart as it is installed. What helm install, upgrade and rollback do is done here, with manifests
 // that the real Helm makes.
 type release struct {
 	cluster     *cluster
 	name        string
 	helm, chart string
-	installed   bool
+	revisions   [][]byte // the manifests of each, the oldest first
 }
 
 // upgrade installs or upgrades the release with other values.
 func (r *release) upgrade(ctx context.Context, values ...string) error {
 	event := "install"
 	args := []string{"render", "-chart", r.chart, "-name", r.name, "-namespace", namespace}
-	if r.installed {
+	if len(r.revisions) > 0 {
 		event = "upgrade"
 		// What the templates look up.
 		now := filepath.Join(r.cluster.dir, "now.yaml")
@@ -44,7 +44,18 @@ func (r *release) upgrade(ctx context.Context, values ...string) error {
 	} else if err != nil {
 		return err
 	}
-	all, err := readManifests(text)
+	return r.deploy(ctx, event, text)
+}
+
+// rollback applies the previous revision as it was rendered then.
+func (r *release) rollback(ctx context.Context) error {
+	r.cluster.log("helm rollback")
+	return r.deploy(ctx, "rollback", r.revisions[len(r.revisions)-2])
+}
+
+// deploy makes manifests the newest revision, with the hooks of an event around that.
+func (r *release) deploy(ctx context.Context, event string, manifests []byte) error {
+	all, err := readManifests(manifests)
 	if err != nil {
 		return err
 	}
@@ -53,7 +64,7 @@ func (r *release) upgrade(ctx context.Context, values ...string) error {
 		for _, o := range all {
 			if slices.Contains(o.hooks(), hook) {
 				r.cluster.log("%s: %s %s", hook, o.kind, o.Name)
-				if err := r.cluster.apply(o); err != nil {
+				if err := r.runHook(ctx, o); err != nil {
 					return fmt.Errorf("%s: %w", hook, err)
 				}
 			}
@@ -70,8 +81,17 @@ func (r *release) upgrade(ctx context.Context, values ...string) error {
 			}
 		}
 	}
-	r.installed = true
+	r.revisions = append(r.revisions, manifests)
 	return run("post-" + event)
+}
+
+// runHook creates the object of a hook. All that remains of a claim that Helm deletes before and after is the deletion.
+func (r *release) runHook(ctx context.Context, o object) error {
+	policy := strings.Split(o.Annotations["helm.sh/hook-delete-policy"], ",")
+	if _, isClaim := o.is.(*claim); isClaim && slices.Contains(policy, "before-hook-creation") && slices.Contains(policy, "hook-succeeded") {
+		return r.cluster.deleteClaim(ctx, o.Name)
+	}
+	return r.cluster.apply(o)
 }
 
 func (o object) hooks() []string {

@@ -38,13 +38,8 @@ type statefulSet struct {
 		UpdateStrategy      struct {
 			Type string `yaml:"type"`
 		} `yaml:"updateStrategy"`
-		VolumeClaimTemplates []struct {
-			APIVersion string `yaml:"apiVersion"`
-			Kind       string `yaml:"kind"`
-			Metadata   meta   `yaml:"metadata"`
-			Spec       unused `yaml:"spec"`
-		} `yaml:"volumeClaimTemplates"`
-		ClaimRetention struct {
+		VolumeClaimTemplates []claim `yaml:"volumeClaimTemplates"`
+		ClaimRetention       struct {
 			WhenScaled  string `yaml:"whenScaled"`
 			WhenDeleted string `yaml:"whenDeleted"`
 		} `yaml:"persistentVolumeClaimRetentionPolicy"`
@@ -62,6 +57,14 @@ type job struct {
 		TTLSecondsAfterFinished unused      `yaml:"ttlSecondsAfterFinished"`
 		Template                podTemplate `yaml:"template"`
 	} `yaml:"spec"`
+}
+
+// A claim is a PersistentVolumeClaim.
+type claim struct {
+	APIVersion string `yaml:"apiVersion"`
+	Kind       string `yaml:"kind"`
+	Metadata   meta   `yaml:"metadata"`
+	Spec       unused `yaml:"spec"`
 }
 
 type service struct {
@@ -329,6 +332,8 @@ func readManifests(text []byte) ([]object, error) {
 			one.is = &statefulSet{}
 		case "Job":
 			one.is = &job{}
+		case "PersistentVolumeClaim":
+			one.is = &claim{}
 		case "Service":
 			one.is = &service{}
 		case "Secret", "ConfigMap":

@@ -33,6 +33,7 @@ var scenarios = []scenario{
 	{"lost-disk", loseDisk},
 	{"crash", crash},
 	{"break", takeBreak},
+	{"rollback", rollBack},
 	{"cert-manager", certManager},
 }
 
@@ -354,11 +355,31 @@ func crash(ctx context.Context, s *stage) error {
 	return s.complete(ctx, 3)
 }
 
-// takeBreak ends all pods, as kubectl scale --replicas=0 does, and starts them again.
 func takeBreak(ctx context.Context, s *stage) error {
 	if err := s.install(ctx, 3); err != nil {
 		return err
 	}
+	return errors.Join(s.scaleToZeroAndBack(ctx, 3), s.undisturbed())
+}
+
+// rollBack returns to a revision that shrank the cluster, takes a break, and grows again.
+func rollBack(ctx context.Context, s *stage) error {
+	for _, count := range []int{3, 1, 1} {
+		if err := s.install(ctx, count); err != nil {
+			return err
+		}
+	}
+	if err := s.release.rollback(ctx); err != nil {
+		return err
+	}
+	if err := s.scaleToZeroAndBack(ctx, 1); err != nil {
+		return err
+	}
+	return s.scaled(ctx, 3)
+}
+
+// scaleToZeroAndBack ends all pods, as kubectl scale --replicas=0 does, and starts them again.
+func (s *stage) scaleToZeroAndBack(ctx context.Context, count int) error {
 	l, err := s.load()
 	if err != nil {
 		return err
@@ -384,12 +405,12 @@ func takeBreak(ctx context.Context, s *stage) error {
 	}); err != nil {
 		return err
 	}
-	set.scale(3)
-	if err := s.complete(ctx, 3); err != nil {
+	set.scale(count)
+	if err := s.complete(ctx, count); err != nil {
 		return err
 	}
 	s.result("they still are after a break")
-	return errors.Join(s.until(ctx, "all grants are there", func() error { return l.verify(ctx) }), s.undisturbed())
+	return s.until(ctx, "all grants are there", func() error { return l.verify(ctx) })
 }
 
 // certManager plays certificates that come late, and are renewed.

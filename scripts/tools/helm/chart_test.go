@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -239,8 +240,7 @@ func TestGrowingRestartsNoPod(t *testing.T) {
 }
 
 func TestShrinkingLetsNodesLeave(t *testing.T) {
-	three, five := render(t, "", ""), render(t, "", "replicas=5")
-	smaller := render(t, five, "replicas=3")
+	smaller := render(t, render(t, "", "replicas=5"), "replicas=3")
 	job := find(t, smaller, "Job", "remit-leave")
 	if job == nil {
 		t.Fatal("no node leaves")
@@ -248,9 +248,41 @@ func TestShrinkingLetsNodesLeave(t *testing.T) {
 	if is := at(t, job, "spec", "template", "spec", "containers", 0, "args"); is != `["leave","--ignore-not-found","remit-4","remit-3"]` {
 		t.Errorf("it runs %s", is)
 	}
-	for manifests, want := range map[string]string{three: `"Retain"`, five: `"Retain"`, smaller: `"Delete"`, render(t, smaller, "replicas=3"): `"Retain"`} {
-		if is := at(t, find(t, manifests, "StatefulSet", "remit"), "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled"); is != want {
-			t.Errorf("disks without a pod: %s, want %s", is, want)
+}
+
+// helm rollback applies an earlier revision as it was rendered, so no revision may let Kubernetes delete volumes.
+func TestOnlyVolumesOfNodesThatLeftAreDeleted(t *testing.T) {
+	for _, c := range []struct {
+		from, to int
+		deleted  []string
+	}{
+		{3, 3, nil},
+		{3, 5, nil},
+		{0, 3, nil}, // scaled to 0 with kubectl
+		{5, 3, []string{"data-remit-4", "data-remit-3"}},
+		{3, 1, []string{"data-remit-2", "data-remit-1"}},
+	} {
+		now := strings.Replace(render(t, "", ""), "replicas: 3", fmt.Sprint("replicas: ", c.from), 1)
+		manifests := render(t, now, fmt.Sprint("replicas=", c.to))
+		policy := at(t, find(t, manifests, "StatefulSet", "remit"), "spec", "persistentVolumeClaimRetentionPolicy")
+		if policy != `{"whenDeleted":"Retain","whenScaled":"Retain"}` {
+			t.Errorf("from %d to %d nodes: the retention policy is %s", c.from, c.to, policy)
+		}
+		all, err := parse(manifests)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var deleted []string
+		for _, one := range all {
+			if hook := one.GetAnnotations()["helm.sh/hook"]; one.GetKind() == "PersistentVolumeClaim" {
+				deleted = append(deleted, one.GetName())
+				if hook != "post-upgrade" {
+					t.Errorf("from %d to %d nodes: %s is deleted by the hook %q", c.from, c.to, one.GetName(), hook)
+				}
+			}
+		}
+		if !slices.Equal(deleted, c.deleted) {
+			t.Errorf("from %d to %d nodes: %q are deleted, want %q", c.from, c.to, deleted, c.deleted)
 		}
 	}
 }

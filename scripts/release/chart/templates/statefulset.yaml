@@ -12,11 +12,10 @@ spec:
   selector:
     matchLabels:
       {{- include "remit.selector" . | nindent 6 }}
-  {{- /* Nobody can use the disk of a node that has left (leave.yaml). But a cluster that is scaled to 0 for a break needs
-  all its disks. */}}
+  {{- /* Never Delete: a cluster that is scaled to 0 needs all its volumes. volumes.yaml deletes those of nodes that have left. */}}
   persistentVolumeClaimRetentionPolicy:
     whenDeleted: Retain
-    whenScaled: {{ include "remit.leaving" . | fromJsonArray | empty | ternary "Retain" "Delete" }}
+    whenScaled: Retain
   volumeClaimTemplates:
     - metadata:
         name: data
