@@ -79,6 +79,12 @@ func (s *accessService) ListHolders(ctx context.Context, req *accessv1.ListHolde
 		return nil, err
 	}
 	about := fmt.Sprintf("%s\n%s\n%s\n%t %t", req.Permission, uri, req.Role, req.IncludeBelow, req.ExpandGroups)
+	if req.Stored {
+		if of.Actor != "" || len(of.Values) > 0 {
+			return nil, fieldsExclusive.With("stored", "an actor or values")
+		}
+		about += "\nstored"
+	}
 	list := v.listing("holders", about+whatElse(of))
 	var closed string
 	holders, next, token, err := versionPage(ctx, s.versions, c, v, list, req, func(v view) (source[*row], error) {
@@ -86,9 +92,13 @@ func (s *accessService) ListHolders(ctx context.Context, req *accessv1.ListHolde
 		wanted, err := v.permissionOrAny(req.Permission)
 		var role *fsm.Role
 		if req.Role != "" && err == nil {
-			if role, err = v.role(req.Role); err == nil && wanted == nil && len(v.project.RolePermissions(role)) > 0 {
-				wanted = role.AsPermission() // which takes less work than to look at all grants
-			}
+			role, err = v.role(req.Role)
+		}
+		if req.Stored {
+			return storedHolders{view: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role}.source(), err
+		}
+		if role != nil && wanted == nil && len(v.project.RolePermissions(role)) > 0 {
+			wanted = role.AsPermission() // which takes less work than to look at all grants
 		}
 		from := v.holders(of, uri, wanted, func(g fsm.Grantee) (isAsked bool) {
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && v.hasMembers(g.Principal)
@@ -105,6 +115,9 @@ func (s *accessService) ListHolders(ctx context.Context, req *accessv1.ListHolde
 		return nil, err
 	}
 	resp := &accessv1.ListHoldersResponse{Pagination: next, Token: token, ClosedResource: closed, ActorId: of.Actor}
+	if req.Stored {
+		resp.Stored = new(true)
+	}
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}

@@ -21,9 +21,11 @@ func (s *accessService) listStored(ctx context.Context, v view, principal, below
 	type stored struct {
 		fsm.Source
 		message *accessv1.Holder
+		closed  []string
 	}
 	list := v.listing("stored grants", principal+"\n"+below)
 	taken, next, token, err := versionPage(ctx, s.versions, callOf(ctx), v, list, req, func(v view) (source[*stored], error) {
+		closed := closedPlaces{project: v.project, seen: map[string]bool{}}
 		return source[*stored]{
 			behind: func(place string) iter.Seq[*stored] {
 				var after index.Grant
@@ -46,10 +48,16 @@ func (s *accessService) listStored(ctx context.Context, v view, principal, below
 					return false
 				}
 				g.message = &accessv1.Holder{ResourceUri: uri, Sources: []*accessv1.Source{v.sourceMessage(principal, g.Source, nil)}}
+				g.message.Stopped = v.project.IsStopped(principal)
 				g.message.PrincipalId, g.message.Everyone = named(principal)
 				return true
 			},
-			weigh: func(g *stored) int { return proto.Size(g.message) },
+			weigh: func(g *stored) int {
+				if req.AcceptClosedResources {
+					g.closed = closed.leftOut(g.message.ResourceUri)
+				}
+				return proto.Size(g.message) + weighTexts(g.closed)
+			},
 		}, nil
 	})
 	if err != nil {
@@ -57,7 +65,8 @@ func (s *accessService) listStored(ctx context.Context, v view, principal, below
 	}
 	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token, Stored: new(true)}
 	for _, g := range taken {
-		resp.Holders = append(resp.Holders, g.message)
+		resp.Holders, resp.ClosedResources = append(resp.Holders, g.message), append(resp.ClosedResources, g.closed...)
 	}
+	resp.ClosedResources = sortedOnce(resp.ClosedResources)
 	return resp, nil
 }

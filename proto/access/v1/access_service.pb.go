@@ -1210,7 +1210,11 @@ type ListHoldersRequest struct {
 	// What roles with conditions are to know, by name, up to 50 values: also who has it with these.
 	Values map[string]string `protobuf:"bytes,12,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Who acts for them. Then the list has only what this principal has, too.
-	ActorId       string `protobuf:"bytes,13,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	ActorId string `protobuf:"bytes,13,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	// List stored grants instead of effective access: also roles with conditions or without permissions, and the grants of stopped and
+	// deactivated principals. Each grant is a holder with one source, once for each membership if you expand groups. It cannot be
+	// combined with actor_id or values.
+	Stored        bool `protobuf:"varint,14,opt,name=stored,proto3" json:"stored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1336,6 +1340,13 @@ func (x *ListHoldersRequest) GetActorId() string {
 	return ""
 }
 
+func (x *ListHoldersRequest) GetStored() bool {
+	if x != nil {
+		return x.Stored
+	}
+	return false
+}
+
 // ListHoldersResponse is a page of those who have it.
 type ListHoldersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1354,7 +1365,9 @@ type ListHoldersResponse struct {
 	// The nearest closed resource on the one that you ask about or above it, if there is one: only grants on it or below it count there.
 	ClosedResource string `protobuf:"bytes,6,opt,name=closed_resource,json=closedResource,proto3" json:"closed_resource,omitempty"`
 	// Who acts, if the list is about that. A node of an earlier release ignores who acts, and leaves this empty.
-	ActorId       string `protobuf:"bytes,7,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	ActorId string `protobuf:"bytes,7,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	// True if the list has stored grants. A node of an earlier release ignores stored, and leaves this unset.
+	Stored        *bool `protobuf:"varint,8,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1438,6 +1451,13 @@ func (x *ListHoldersResponse) GetActorId() string {
 	return ""
 }
 
+func (x *ListHoldersResponse) GetStored() bool {
+	if x != nil && x.Stored != nil {
+		return *x.Stored
+	}
+	return false
+}
+
 // Holder is a principal that has the permission somewhere.
 type Holder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1450,7 +1470,9 @@ type Holder struct {
 	// Whether there are more grants than could be named.
 	MoreSources bool `protobuf:"varint,4,opt,name=more_sources,json=moreSources,proto3" json:"more_sources,omitempty"`
 	// Whether everyone has it, also those without an account. Then there is no principal_id, and the list does not name them all.
-	Everyone      bool `protobuf:"varint,5,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,5,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// In a list of stored grants: whether the principal is stopped or deactivated, so that the grant allows nothing for now.
+	Stopped       bool `protobuf:"varint,6,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1516,6 +1538,13 @@ func (x *Holder) GetMoreSources() bool {
 func (x *Holder) GetEveryone() bool {
 	if x != nil {
 		return x.Everyone
+	}
+	return false
+}
+
+func (x *Holder) GetStopped() bool {
+	if x != nil {
+		return x.Stopped
 	}
 	return false
 }
@@ -4875,7 +4904,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\x85\x05\n" +
+	"\x06_value\"\x9d\x05\n" +
 	"\x12ListHoldersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -4894,11 +4923,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	" \x01(\bR\x15acceptClosedResources\x12/\n" +
 	"\x13include_conditional\x18\v \x01(\bR\x12includeConditional\x12A\n" +
 	"\x06values\x18\f \x03(\v2).access.v1.ListHoldersRequest.ValuesEntryR\x06values\x12\x19\n" +
-	"\bactor_id\x18\r \x01(\tR\aactorId\x1a9\n" +
+	"\bactor_id\x18\r \x01(\tR\aactorId\x12\x16\n" +
+	"\x06stored\x18\x0e \x01(\bR\x06stored\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xcb\x02\n" +
+	"\v_pagination\"\xf3\x02\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -4908,14 +4938,17 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11unresolved_groups\x18\x04 \x03(\tR\x10unresolvedGroups\x12)\n" +
 	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12'\n" +
 	"\x0fclosed_resource\x18\x06 \x01(\tR\x0eclosedResource\x12\x19\n" +
-	"\bactor_id\x18\a \x01(\tR\aactorIdB\r\n" +
-	"\v_pagination\"\xba\x01\n" +
+	"\bactor_id\x18\a \x01(\tR\aactorId\x12\x1b\n" +
+	"\x06stored\x18\b \x01(\bH\x01R\x06stored\x88\x01\x01B\r\n" +
+	"\v_paginationB\t\n" +
+	"\a_stored\"\xd4\x01\n" +
 	"\x06Holder\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
 	"\asources\x18\x03 \x03(\v2\x11.access.v1.SourceR\asources\x12!\n" +
 	"\fmore_sources\x18\x04 \x01(\bR\vmoreSources\x12\x1a\n" +
-	"\beveryone\x18\x05 \x01(\bR\beveryone\"\xdb\x05\n" +
+	"\beveryone\x18\x05 \x01(\bR\beveryone\x12\x18\n" +
+	"\astopped\x18\x06 \x01(\bR\astopped\"\xdb\x05\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +

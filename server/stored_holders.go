@@ -1,0 +1,134 @@
+package server
+
+import (
+	"iter"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// storedHolders is ListHolders for stored grants, whether or not they allow anything now. Reviews and copies need those, because a
+// condition can be met, an empty role filled, and a stopped principal started.
+type storedHolders struct {
+	view
+	uri        string
+	below      bool            // also grants that reach only something below the URI
+	expand     bool            // the members of a group take its place, once for each membership
+	permission *fsm.Permission // only what has this permission, if set
+	role       *fsm.Role       // only this role, if set
+}
+
+// source lists a holder for each grant.
+func (s storedHolders) source() source[*row] {
+	closed := closedPlaces{project: s.project, seen: map[string]bool{}}
+	var above ancestry // of the group of the last membership, which the next one mostly shares
+	return source[*row]{
+		behind: s.behind,
+		place:  (*row).place,
+		keep: func(r *row) bool {
+			g := r.grantee
+			by := fsm.Source{Grant: s.matching(g.Grant)}
+			if !by.HoldsAnything() || s.expand && fsm.IsGroup(g.Principal) && s.hasMembers(g.Principal) {
+				return false
+			}
+			if g.Group != "" {
+				if above.group != g.Group {
+					above = s.ancestryOf(g.Group)
+				}
+				by.Groups = above.pathTo(by.Principal)
+			}
+			r.message = &accessv1.Holder{
+				ResourceUri: index.Narrow(by.URI, s.uri),
+				Sources:     []*accessv1.Source{s.sourceMessage(g.Principal, by, s.permission)},
+				Stopped:     s.project.IsStopped(g.Principal),
+			}
+			r.message.PrincipalId, r.message.Everyone = named(g.Principal)
+			return true
+		},
+		weigh: func(r *row) int {
+			r.closed = closed.leftOut(r.message.ResourceUri)
+			return proto.Size(r.message) + weighTexts(r.closed)
+		},
+	}
+}
+
+// behind yields the grants after a place, each followed by the memberships through which others have it.
+func (s storedHolders) behind(place string) iter.Seq[*row] {
+	after, wanted := rowAt(place).grantee, s.permission
+	if s.role != nil {
+		wanted = s.role.AsPermission()
+	}
+	return func(yield func(*row) bool) {
+		members := func(grant index.Grant, after fsm.Membership) bool {
+			if !s.expand || !fsm.IsGroup(grant.Principal) || !s.matching(grant).HoldsAnything() {
+				return true
+			}
+			for m := range s.project.AllMembers(grant.Principal, after) {
+				if !yield(&row{grantee: fsm.Grantee{Principal: m.Member, Grant: grant, Membership: m}}) {
+					return false
+				}
+			}
+			return true
+		}
+		if after.Principal != "" && !members(after.Grant, after.Membership) {
+			return
+		}
+		for g := range s.project.GranteesNear(s.uri, s.below, false, wanted, after) {
+			if !yield(&row{grantee: g}) || !members(g.Grant, fsm.Membership{}) {
+				return
+			}
+		}
+	}
+}
+
+// matching returns the parts of a grant that the list is about: none if it does not reach the resource, or a closed one is in between.
+func (s storedHolders) matching(g index.Grant) fsm.Grant {
+	if !index.Covers(g.Pattern, s.uri) && !(s.below && index.ReachesBelow(g.Pattern, s.uri)) {
+		return fsm.Grant{}
+	}
+	if closed := s.project.ClosedAbove(index.Narrow(g.Pattern, s.uri)); closed != "" && !index.Covers(closed, g.Pattern) {
+		return fsm.Grant{}
+	}
+	grant := s.project.Grant(g.Principal, g.Pattern)
+	isOther := func(p *fsm.Permission) bool { return s.permission != nil && p.ID != s.permission.ID }
+	grant.Permissions = slices.DeleteFunc(grant.Permissions, func(p *fsm.Permission) bool { return s.role != nil || isOther(p) })
+	grant.Roles = slices.DeleteFunc(grant.Roles, func(r *fsm.Role) bool {
+		return s.role != nil && r.ID != s.role.ID ||
+			s.permission != nil && !slices.ContainsFunc(s.project.RolePermissions(r), func(p *fsm.Permission) bool { return !isOther(p) })
+	})
+	return grant
+}
+
+// An ancestry has the groups that a group is in, directly or not.
+type ancestry struct {
+	group  string
+	member map[string]string // for each of them, its member on a shortest path from the group
+}
+
+func (v view) ancestryOf(group string) ancestry {
+	a := ancestry{group: group, member: map[string]string{}}
+	for queue := []string{group}; len(queue) > 0; queue = queue[1:] {
+		for outer := range v.project.GroupsOf(queue[0], "") {
+			if !v.project.IsMember(queue[0], outer) { // it spends the work budget, which GroupsOf does not
+				break
+			}
+			if a.member[outer] == "" && outer != group {
+				a.member[outer], queue = queue[0], append(queue, outer)
+			}
+		}
+	}
+	return a
+}
+
+// pathTo returns the groups from the first up to one that it is in, with both.
+func (a ancestry) pathTo(outer string) (path []string) {
+	for ; outer != ""; outer = a.member[outer] {
+		path = append(path, outer)
+	}
+	slices.Reverse(path)
+	return path
+}
