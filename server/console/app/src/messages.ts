@@ -27,6 +27,15 @@ export interface Event {
   operation: string;
   /** The principal of who was signed in. Then key_name says how people know this person. */
   person?: string;
+  /** The revisions that it undoes, if it is an undo. Earlier releases have none. */
+  undoes?: string[];
+}
+
+/** A Cause is a request that changes many records at once. Its names are empty if the caller may not see them. */
+export interface Cause {
+  type: 'RESOURCE_MOVED' | 'RESOURCE_REMOVED' | 'PRINCIPAL_RENAMED' | 'PRINCIPAL_REMOVED';
+  from: string;
+  to: string;
 }
 
 export interface Change {
@@ -73,6 +82,7 @@ export interface Change {
   escalation: boolean;
   /** Whether undoing a deletion brings back what was deleted. */
   comes_back: boolean;
+  cause?: Cause | null;
 }
 
 export interface HistoryRecord extends End {
@@ -105,6 +115,8 @@ export interface Holder {
   resource_uri: string;
   sources: Source[];
   more_sources: boolean;
+  /** In a list of stored grants: whether the principal is stopped or deactivated. */
+  stopped?: boolean;
 }
 
 export interface Explanation {
@@ -138,6 +150,14 @@ export interface Effect {
   pagination: { next_cursor: string } | null;
   everyone_gains?: boolean;
   everyone_loses?: boolean;
+  /** What changes on a moved resource, mostly through what it inherits. */
+  moved_differences?: Difference[];
+  /** Access that stays for now, with another expiry. */
+  expiry_differences?: Difference[];
+  expiring_earlier?: string;
+  expiring_later?: string;
+  /** Whether the preview ran out of time, and so is incomplete. */
+  timed_out?: boolean;
 }
 
 /** A Difference is a permission that a principal would gain or lose on a resource and below it. */
@@ -150,16 +170,31 @@ export interface Difference {
   conditions: string[];
   /** Those on which somebody had it before, or still has it. */
   other_conditions: string[];
+  /** Of a moved resource: its path before. */
+  previous_resource_uri?: string | null;
+  /** Of a changed expiry. One of them is missing if there is no expiry. */
+  until?: string | null;
+  previous_until?: string | null;
+}
+
+export interface Conflict {
+  revision: string;
+  message: string;
+  reason?: string;
 }
 
 export interface Undone {
   undone: Event[];
-  conflicts: { revision: string; message: string }[];
+  conflicts: Conflict[];
   /** It is null if there is nothing to undo. */
   effect: Effect | null;
   token: string;
   /** Where to go on, if there is more to undo. */
   next_cursor: string;
+  /** With a cursor: the latest event that is not completely undone. */
+  next_revision?: string;
+  /** Other projects that the same events changed. */
+  other_projects?: string[];
 }
 
 export interface GrantName {

@@ -1,21 +1,5 @@
-import { createHash } from 'node:crypto';
-import { readFile } from 'node:fs/promises';
-import type { Page } from '@playwright/test';
-import { readSheet } from 'read-excel-file/node';
-import { allowError, expect, open, signIn, test } from './fixtures';
+import { allowError, expect, open, saved, signIn, test } from './fixtures';
 import { project } from './node';
-
-/** saved presses a button that saves a table, and reads the file as a spreadsheet does. */
-async function saved(page: Page, button: string) {
-  const download = page.waitForEvent('download');
-  await page.getByRole('button', { name: button }).click();
-  const content = await readFile(await (await download).path());
-  return {
-    name: (await download).suggestedFilename(),
-    rows: await readSheet(content, { trim: false }),
-    sha256: createHash('sha256').update(content).digest('hex'),
-  };
-}
 
 test('find a person, read why, grant, see it, revoke, and read the history', async ({ node, signedIn: page }) => {
   await page.keyboard.press('/');

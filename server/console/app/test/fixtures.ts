@@ -1,5 +1,8 @@
 // What the tests share: a node with sample data for each worker, and a page whose errors fail the test.
+import { createHash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { expect, test as base, type Page } from '@playwright/test';
+import { readSheet } from 'read-excel-file/node';
 import { project, rootKey, sample, startNodes, type Node } from './node';
 
 export const test = base.extend<{ page: Page; signedIn: Page }, { node: Node }>({
@@ -56,6 +59,18 @@ export async function open(page: Page, path: string) {
     link.click();
     link.remove();
   }, `/console/${path}`);
+}
+
+/** saved presses a button that saves a table, and reads the file as a spreadsheet does. */
+export async function saved(page: Page, button: string) {
+  const download = page.waitForEvent('download');
+  await page.getByRole('button', { name: button }).click();
+  const content = await readFile(await (await download).path());
+  return {
+    name: (await download).suggestedFilename(),
+    rows: await readSheet(content, { trim: false }),
+    sha256: createHash('sha256').update(content).digest('hex'),
+  };
 }
 
 export { expect };

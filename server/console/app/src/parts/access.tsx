@@ -1,8 +1,9 @@
 // Access: who has what where, through what, since when, by whom, and whether anybody needs it.
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Api, Motive } from '../api';
+import { segment, type Api, type Motive, type Values } from '../api';
 import type { GrantDescriptions, GrantName, Holder, Named, Source } from '../messages';
 import { everyone } from '../everyone';
+import { listOf, useRead } from '../reading';
 import { useSession } from '../session';
 import { day, inText } from '../words';
 import { ChangeDialog } from './dialog';
@@ -266,6 +267,20 @@ interface TableProps {
   uri?: string;
 }
 
+/** merged makes one holder of those with the same principal and resource: a list of stored grants has one for each grant. */
+function merged(holders: Holder[]): Holder[] {
+  const all = new Map<string, Holder>();
+  for (const holder of holders) {
+    const key = `${holder.principal_id}\n${holder.resource_uri}`;
+    const known = all.get(key);
+    all.set(key, known ? { ...known, sources: [...known.sources, ...holder.sources] } : holder);
+  }
+  return [...all.values()];
+}
+
+/** Stopped marks a principal whose grants give it nothing for now. */
+export const Stopped = () => <small>stopped or deactivated</small>;
+
 /** AccessTable lists holders, with a row for each source. */
 export function AccessTable({ holders, of, caption, uri }: TableProps) {
   const { can } = useSession();
@@ -290,7 +305,7 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
             )}
           </tr>
         </thead>
-        {holders.map((holder) => (
+        {merged(holders).map((holder) => (
           <tbody key={`${holder.principal_id}\n${holder.resource_uri}`}>
             {holder.sources.map((source, i) => (
               <tr key={pathOf(holder.principal_id, source).map(keyOf).join('\n')}>
@@ -302,6 +317,7 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
                       <Resource uri={holder.resource_uri} />
                     )}
                     {holder.principal_id === everyone && <small>also without an account</small>}
+                    {holder.stopped && of === 'principals' && <Stopped />}
                     {holder.more_sources && <small>and in more ways than can be shown</small>}
                   </th>
                 )}
@@ -335,6 +351,28 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
   );
 }
 
+/** assignmentsOf lists what a principal itself was granted, as it is stored. */
+export const assignmentsOf = (api: Api, principal: string, values: Values) =>
+  listOf<Granted>(
+    api,
+    `/permissions-service/v1/permissions/assignments/${principal === everyone ? 'everyone' : `principal/${segment(principal)}`}`,
+    'assignments',
+    values,
+  );
+
+/** readGrant returns what is stored for a principal on exactly one resource. */
+export async function readGrant(api: Api, project: string, principal: string, uri: string, signal: AbortSignal) {
+  const list = assignmentsOf(api, principal, { project_name: project, below: uri, limit: 100 });
+  for (let cursor = ''; ;) {
+    const { items, next } = await list(cursor, signal);
+    const grant = items.find((one) => one.resource_uri === uri);
+    // The list is in order of resource, so only grants with wildcards come before, and a longer path means that there is none.
+    if (grant || !next || items.some((one) => one.resource_uri.startsWith(uri === '/' ? uri : `${uri}/`)))
+      return grant ?? { resource_uri: uri, roles: [], permissions: [] };
+    cursor = next;
+  }
+}
+
 interface RevokeProps {
   principal: string;
   source: Granted;
@@ -343,6 +381,15 @@ interface RevokeProps {
 
 export function RevokeDialog({ principal, source, onClose }: RevokeProps) {
   const { api, project, announce } = useSession();
+  // A source can be a part of its grant: that with one permission, or what is in effect now.
+  const { data: grant } = useRead(
+    `grant ${principal} ${source.resource_uri}`,
+    (signal) => readGrant(api, project, principal, source.resource_uri, signal),
+    { once: true },
+  );
+  const others = (kind: 'roles' | 'permissions') =>
+    grant![kind].filter((one) => !source[kind].some(({ id }) => id === one.id));
+  const rest = grant && { roles: others('roles'), permissions: others('permissions') };
   return (
     <ChangeDialog
       title="Revoke"
@@ -362,7 +409,12 @@ export function RevokeDialog({ principal, source, onClose }: RevokeProps) {
         <Principal id={principal} /> loses <Given source={source} /> on <Resource uri={source.resource_uri} /> and below
         it.
       </p>
-      <p class="muted">What comes from groups or from resources above stays.</p>
+      {rest && rest.roles.length + rest.permissions.length > 0 && (
+        <p class="warning">
+          It keeps <Given source={rest} />, also granted there.
+        </p>
+      )}
+      <p class="muted">What comes from groups, from everyone or from resources above stays.</p>
       <EffectOf changes={[{ revoke: revocation(project, principal, source) }]} />
     </ChangeDialog>
   );

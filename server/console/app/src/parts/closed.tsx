@@ -1,7 +1,8 @@
 // Closed resources: there, only what was granted on them or below them counts.
 import { useState } from 'preact/hooks';
+import type { Api, Values } from '../api';
 import type { Holder } from '../messages';
-import { usePages } from '../reading';
+import { usePages, type ReadPage } from '../reading';
 import { useSession } from '../session';
 import { Listed, Resource } from './names';
 
@@ -13,7 +14,28 @@ export interface HolderPage {
   /** The closed resource that the list is about, or below which. Like the next field, earlier releases have none. */
   closed_resource?: string;
   closed_resources?: string[];
+  /** Whether it has stored grants. */
+  stored?: boolean | null;
 }
+
+/**
+ * readStored reads a page of stored grants, which is what reviews and copies need. Effective access lacks the grants that give
+ * nothing now, and can again: conditional roles, empty roles, and those of stopped or deactivated principals.
+ */
+export async function readStored(api: Api, path: 'holders' | 'resources', values: Values, signal?: AbortSignal) {
+  const asked = { ...values, stored: true, accept_closed_resources: true };
+  const page = await api.get<HolderPage>(`/access-service/v1/${path}`, asked, signal);
+  if (!page.stored) throw new Error('A node of an earlier release cannot list stored grants: upgrade every node.');
+  return page;
+}
+
+/** storedGrants is the list of all those pages. */
+export const storedGrants =
+  (api: Api, path: 'holders' | 'resources', values: Values): ReadPage<Holder> =>
+  async (cursor, signal) => {
+    const page = await readStored(api, path, { ...values, cursor }, signal);
+    return { items: page.holders, next: page.pagination?.next_cursor ?? '' };
+  };
 
 /** useHolders lists who has what where, with the closed resources in which some of that does not count. */
 export function useHolders(key: string, path: string, values: object) {

@@ -5,10 +5,11 @@ import type { Difference, Effect } from '../messages';
 import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
 import { count } from '../words';
-import { Among, If, Name, PermissionName, Principal, Resource, Unlinking } from './names';
+import { Among, If, Name, PermissionName, Principal, Resource, Unlinking, Until } from './names';
 
 /** wordsOf says how many gain and lose access, as the command line does. */
-function wordsOf({ gaining, losing, more, everyone_gains: allGain, everyone_loses: allLose }: Effect): string {
+function wordsOf(effect: Effect): string {
+  const { gaining, losing, more, everyone_gains: allGain, everyone_loses: allLose } = effect;
   const parts = (
     [
       [allGain, Number(gaining), 'gain'],
@@ -18,7 +19,17 @@ function wordsOf({ gaining, losing, more, everyone_gains: allGain, everyone_lose
     if (isAll) return [`everyone ${verb}s access`];
     return n === 0 ? [] : [`${more ? 'at least ' : ''}${count(n, 'principal')} ${verb}${n === 1 ? 's' : ''} access`];
   });
-  return parts.join(', ') || 'nobody gains or loses access';
+  for (const [n, when] of [
+    [effect.expiring_earlier, 'earlier'],
+    [effect.expiring_later, 'later'],
+  ]) {
+    if (Number(n ?? 0) > 0) parts.push(`the access of ${count(Number(n), 'principal')} expires ${when}`);
+  }
+  if (effect.timed_out) return [...parts, 'the preview ran out of time, so there may be more'].join(', ');
+  return (
+    parts.join(', ') ||
+    (more ? 'nobody gains or loses access in the part that was looked at' : 'nobody gains or loses access')
+  );
 }
 
 /** The rights to see who has access. */
@@ -42,7 +53,8 @@ export function Tried({ about, read }: { about: string; read: Try }) {
       if (!mayKnow) return { items: [], next: '' };
       const page = await read({ limit: manyDifferences, cursor }, signal);
       if (!cursor) setEffect(page);
-      return { items: page.differences, next: page.pagination?.next_cursor ?? '' };
+      const items = [...page.differences, ...(page.moved_differences ?? []), ...(page.expiry_differences ?? [])];
+      return { items, next: page.pagination?.next_cursor ?? '' };
     },
     { once: true },
   );
@@ -67,8 +79,38 @@ export function Tried({ about, read }: { about: string; read: Try }) {
 
 function Failed({ error }: { error: Error }) {
   if (isTooOld(error)) return <>Nobody knows the effect before every node is upgraded.</>;
+  if (error instanceof Problem && error.status === 504)
+    return <>The preview ran out of time. The change itself may still work.</>;
   if (error instanceof Unreachable) return <>The node does not answer.</>;
   return <span class="warning">This does not work: {error.message}</span>;
+}
+
+function Different({ one }: { one: Difference }) {
+  const what = (
+    <>
+      <PermissionName name={one.permission} /> on <Resource uri={one.resource_uri} />
+      <If all={one.conditions} />
+    </>
+  );
+  if (one.until || one.previous_until) {
+    const expiry = (at?: string | null) => (at ? <Until at={at} /> : 'without expiry');
+    return (
+      <>
+        <Principal id={one.principal_id} /> has {what} {expiry(one.until)}, instead of {expiry(one.previous_until)}
+      </>
+    );
+  }
+  return (
+    <>
+      <Principal id={one.principal_id} /> {one.gained ? 'gains' : 'loses'} {what}
+      <If all={one.other_conditions} word={one.gained ? ', and had it if' : ', and keeps it if'} />
+      {one.previous_resource_uri && (
+        <>
+          , compared with <Resource uri={one.previous_resource_uri} />
+        </>
+      )}
+    </>
+  );
 }
 
 function Differences({ pages }: { pages: Pages<Difference> }) {
@@ -80,10 +122,7 @@ function Differences({ pages }: { pages: Pages<Difference> }) {
         <ul class="plain">
           {pages.data.map((one) => (
             <li key={Object.values(one).join('\n')}>
-              <Principal id={one.principal_id} /> {one.gained ? 'gains' : 'loses'}{' '}
-              <PermissionName name={one.permission} /> on <Resource uri={one.resource_uri} />
-              <If all={one.conditions} />
-              <If all={one.other_conditions} word={one.gained ? ', and had it if' : ', and keeps it if'} />
+              <Different one={one} />
               {one.project_name !== project && (
                 <>
                   {' '}

@@ -1,7 +1,7 @@
 // Changes in words: who did what, for whom and why.
-import type { ComponentChildren } from 'preact';
+import { Fragment, type ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
-import type { Change, Event, Named } from '../messages';
+import type { Cause, Change, Event, Named } from '../messages';
 import { useSession } from '../session';
 import { number } from '../words';
 import { KeyName } from './keys';
@@ -392,16 +392,58 @@ type Note = (change: Change) => ComponentChildren;
 /** Changes that were made together can be a thousand. */
 const shownChanges = 5;
 
+/** Caused words a request that changed many records. */
+function Caused({ cause: { type, from, to } }: { cause: Cause }) {
+  const resource = (uri: string, hidden: string) => (uri ? <Resource uri={uri} /> : hidden);
+  const principal = (id: string, hidden: string) => (id ? <Principal id={id} /> : hidden);
+  switch (type) {
+    case 'RESOURCE_MOVED':
+      return (
+        <>
+          moved {resource(from, 'a resource')} to {resource(to, 'another path')}
+        </>
+      );
+    case 'RESOURCE_REMOVED':
+      return <>removed {resource(from, 'a resource')} with its grants</>;
+    case 'PRINCIPAL_RENAMED':
+      return (
+        <>
+          renamed {principal(from, 'a principal')} to {principal(to, 'another name')}
+        </>
+      );
+    case 'PRINCIPAL_REMOVED':
+      return <>removed {principal(from, 'a principal')} with its grants and memberships</>;
+  }
+}
+
+const causeKey = ({ cause }: Change) => (cause ? [cause.type, cause.from, cause.to].join('\n') : '');
+
+const shownRevisions = 5;
+
 function Changes({ event, note }: { event: Event; note?: Note }) {
   const [isAsked, setAsked] = useState(false);
   const isLong = isAsked || event.changes.length <= shownChanges + 1;
+  const undoes = event.undoes ?? [];
   return (
     <>
-      {event.changes.slice(0, isLong ? undefined : shownChanges).map((change, i) => (
-        <p key={i}>
-          {change.escalation && !note && <strong class="tag warn">escalation</strong>}{' '}
-          <What change={change} hasEnded={hasEndedByItself(event, change)} /> {note?.(change)}
-        </p>
+      {undoes.length > 0 && (
+        <div class="cause">
+          undid {undoes.length === 1 ? 'revision' : 'revisions'} {undoes.slice(0, shownRevisions).join(', ')}
+          {undoes.length > shownRevisions && ` and ${number(undoes.length - shownRevisions)} more`}:
+        </div>
+      )}
+      {event.changes.slice(0, isLong ? undefined : shownChanges).map((change, i, all) => (
+        <Fragment key={i}>
+          {change.cause && (i === 0 || causeKey(change) !== causeKey(all[i - 1]!)) && (
+            <div class="cause">
+              <Caused cause={change.cause} />:
+            </div>
+          )}
+          <p class={change.cause || undoes.length > 0 ? 'caused' : undefined}>
+            {change.escalation && !note && <strong class="tag warn">escalation</strong>}{' '}
+            <What change={change} hasEnded={hasEndedByItself(event, change)} /> {note?.(change)}
+          </p>
+        </Fragment>
       ))}
       {!isLong && (
         <button type="button" class="quiet" onClick={() => setAsked(true)}>
@@ -418,7 +460,11 @@ function joined(events: Event[]): Event[] {
   for (const event of events) {
     const last = all.at(-1);
     if (event.operation && event.operation === last?.operation && event.key_id === last.key_id)
-      all[all.length - 1] = { ...last, changes: [...last.changes, ...event.changes] };
+      all[all.length - 1] = {
+        ...last,
+        changes: [...last.changes, ...event.changes],
+        undoes: [...new Set([...(last.undoes ?? []), ...(event.undoes ?? [])])],
+      };
     else all.push(event);
   }
   return all;

@@ -1,5 +1,5 @@
 // The accesses that a review decides about, and how its report words them.
-import type { Holder, Source } from '../messages';
+import type { Holder, Named, Source } from '../messages';
 import { endsOf, lastUseOf, newestOf, pathOf, type Described } from '../parts/access';
 import type { Cell } from '../sheet';
 import { fileNameOf, fullTime, hex, partsOf } from '../words';
@@ -10,19 +10,34 @@ export interface Access {
   end: string;
   principal: string;
   source: Source;
+  isStopped: boolean;
 }
 
 /** accessesOf returns each way in which somebody has access once, however many resources below it reaches. */
 export function accessesOf(holders: Holder[]): Access[] {
   const all = new Map<string, Access>();
-  for (const { principal_id: principal, sources } of holders) {
+  for (const { principal_id: principal, sources, stopped } of holders) {
     for (const source of sources) {
       const id = [principal, ...source.groups, source.resource_uri].join('\n');
-      all.set(id, { id, end: [principal, source.groups[0] ?? source.resource_uri].join('\n'), principal, source });
+      all.set(id, {
+        id,
+        end: [principal, source.groups[0] ?? source.resource_uri].join('\n'),
+        principal,
+        source,
+        isStopped: !!stopped,
+      });
     }
   }
   return [...all.values()];
 }
+
+/** contentsOf names each role and permission of an access. */
+export const contentsOf = ({ id, source }: Access) =>
+  [...source.roles, ...source.permissions].map((one) => `${id}\n${one.id}`);
+
+/** roleText names a role for a report, with the conditions that restrict it. */
+export const roleText = ({ name, conditions }: Named) =>
+  conditions?.length ? `${name} if ${conditions.join(' and ')}` : name;
 
 /** What the report says of each access. */
 export const columns = ['Principal', 'Roles', 'Permissions', 'Granted on', 'Through groups'].concat([
@@ -63,7 +78,7 @@ export function lineOf(
   const newest = newestOf(path, described);
   return [
     principal,
-    source.roles.map((role) => role.name),
+    source.roles.map(roleText),
     source.permissions.map((one) => one.name),
     source.resource_uri,
     source.groups,

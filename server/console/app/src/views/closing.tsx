@@ -1,16 +1,18 @@
 // A resource that is closed to whoever was granted something above it, and opened again.
 import { useState } from 'preact/hooks';
-import type { Holder, Source } from '../messages';
-import { Given } from '../parts/access';
-import type { HolderPage } from '../parts/closed';
+import type { Api } from '../api';
+import { everyone } from '../everyone';
+import type { End, Holder, Named, Source } from '../messages';
+import { Given, Stopped } from '../parts/access';
+import { readStored, storedGrants } from '../parts/closed';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Checkbox } from '../parts/fields';
 import { Sensitive, useSensitive } from '../parts/grant';
 import { Name, Principal, Resource, Unlinking } from '../parts/names';
-import { Paged } from '../parts/states';
+import { Failure, Paged } from '../parts/states';
 import { apply } from '../parts/taking';
-import { usePages } from '../reading';
+import { readAll, usePages, useRead } from '../reading';
 import { useSession } from '../session';
 import { inText } from '../words';
 
@@ -28,35 +30,76 @@ const outside = (holder: Holder, uri: string) => holder.sources.filter((source) 
 const placeOf = (grant: string, closed: string) =>
   [closed, ...grant.split('/').slice(closed.split('/').length)].join('/');
 
-/** kept grants there what a source gives, each part until the end that it has. */
-const kept = (principal: string, { resource_uri: from, roles, permissions }: Source, uri: string) =>
-  [...new Set([...roles, ...permissions].map((one) => one.until ?? ''))].map((until) => {
-    const ids = (all: typeof roles) => all.filter((one) => (one.until ?? '') === until).map((one) => one.id);
-    const grant = {
-      user_id: principal,
-      resource_uri: placeOf(from, uri),
-      roles: ids(roles),
-      permissions: ids(permissions),
+/** outlasts says whether one expiry is later than another. A missing one never comes. */
+const outlasts = (one: End, other: End) =>
+  !!other.until && (!one.until || Date.parse(one.until) > Date.parse(other.until));
+
+/**
+ * kept returns the grants that give a principal on a closed resource what its own grants gave it there. Granting something again
+ * replaces its expiry, so each role and permission gets the latest of all that come to the same place.
+ */
+function kept(principal: string, own: Source[], uri: string) {
+  const latest = new Map<string, Named & { place: string; kind: 'roles' | 'permissions'; isThere: boolean }>();
+  const isThere = (source: Source) => isInside(source.resource_uri, uri);
+  for (const source of [...own.filter(isThere), ...own.filter((source) => !isThere(source))]) {
+    const place = placeOf(source.resource_uri, uri);
+    for (const kind of ['roles', 'permissions'] as const) {
+      for (const one of source[kind]) {
+        const key = `${place}\n${one.id}`;
+        const known = latest.get(key);
+        if (!known || outlasts(one, known)) latest.set(key, { ...one, place, kind, isThere: isThere(source) });
+      }
+    }
+  }
+  const changes = new Map<string, Grant>();
+  for (const { id, until, place, kind, isThere } of latest.values()) {
+    if (isThere) continue;
+    const key = `${place}\n${until ?? ''}`;
+    const grant = { user_id: principal, resource_uri: place, roles: [], permissions: [] };
+    if (!changes.has(key)) changes.set(key, { grant, ...(until && { until }) });
+    changes.get(key)!.grant[kind].push(id);
+  }
+  return [...changes.values()];
+}
+
+interface Grant {
+  grant: { user_id: string; resource_uri: string; roles: string[]; permissions: string[] };
+  until?: string;
+}
+
+/** readKept reads all grants of those who keep access: the dialog may not have the pages with some of them. */
+async function readKept(api: Api, project: string, principals: string[], uri: string) {
+  const grants: Grant[] = [];
+  for (const principal of principals) {
+    const asked = {
+      project_name: project,
+      principal_id: principal,
+      below: uri,
+      consistency: 'FULLY_CONSISTENT',
+      limit: 500,
     };
-    return { grant, ...(until && { until }) };
-  });
+    const { all } = await readAll(storedGrants(api, 'resources', asked));
+    const sources = all.flatMap((holder) => holder.sources);
+    grants.push(
+      ...kept(
+        principal,
+        sources.filter((source) => source.groups.length === 0 && !!source.everyone === (principal === everyone)),
+        uri,
+      ),
+    );
+  }
+  return grants;
+}
 
 export function CloseResource({ uri, onClose }: Props) {
   const { api, project, can, announce } = useSession();
   const [chosen, setChosen] = useState<string[]>([]);
   const [token, setToken] = useState('');
-  const values = {
-    project_name: project,
-    resource_uri: uri,
-    include_below: true,
-    accept_closed_resources: true,
-    include_conditional: true,
-    limit: 50,
-  };
+  const values = { project_name: project, resource_uri: uri, include_below: true, limit: 50 };
   const holders = usePages(
     `before closing ${uri}`,
     async (cursor, signal) => {
-      const page = await api.get<HolderPage>('/access-service/v1/holders', { ...values, cursor }, signal);
+      const page = await readStored(api, 'holders', { ...values, cursor }, signal);
       setToken(page.token);
       return {
         items: page.holders.filter((holder) => outside(holder, uri).length > 0),
@@ -71,16 +114,17 @@ export function CloseResource({ uri, onClose }: Props) {
     outside(holder, uri).forEach((source) => sources.set(source.resource_uri, source));
     losing.set(holder.principal_id, sources);
   }
-  const keeping = chosen.flatMap((name) => [...(losing.get(name)?.values() ?? [])].map((source) => ({ name, source })));
-  const given = (kind: 'roles' | 'permissions') => [
-    ...new Set(keeping.flatMap(({ source }) => source[kind].map((one) => one.id))),
-  ];
+  const stopped = new Set(holders.data?.filter((holder) => holder.stopped).map((holder) => holder.principal_id));
+  const keeping = useRead(`kept ${uri} ${JSON.stringify(chosen)}`, () => readKept(api, project, chosen, uri), {
+    once: true,
+  });
+  const given = (kind: 'roles' | 'permissions') => [...new Set(keeping.data?.flatMap(({ grant }) => grant[kind]))];
   const sensitive = useSensitive(given('roles'), given('permissions'));
-  const changes = [
+  const changesWith = (grants: Grant[]) => [
     // Who lost something since the list was read does not get it back.
-    ...(keeping.length > 0 ? [{ require: { unchanged_since: token } }] : []),
+    ...(grants.length > 0 ? [{ require: { unchanged_since: token } }] : []),
     { close_resource: { project_name: project, resource_uri: uri } },
-    ...keeping.flatMap(({ name, source }) => kept(name, source, uri)),
+    ...grants,
   ];
   return (
     <ChangeDialog
@@ -90,7 +134,8 @@ export function CloseResource({ uri, onClose }: Props) {
       needsReason={sensitive.length > 0}
       onClose={onClose}
       run={async (motive) => {
-        await apply(api, changes, motive, project);
+        const grants = keeping.data ?? (await readKept(api, project, chosen, uri));
+        await apply(api, changesWith(grants), motive, project);
         announce(
           <>
             Closed <Name>{uri}</Name>.
@@ -120,6 +165,7 @@ export function CloseResource({ uri, onClose }: Props) {
                     ) : (
                       <Principal id={name} />
                     )}{' '}
+                    {stopped.has(name) && <Stopped />}{' '}
                     {[...sources.values()].map((source) => (
                       <small key={source.resource_uri}>
                         <Given source={source} /> on <Resource uri={source.resource_uri} />{' '}
@@ -133,7 +179,8 @@ export function CloseResource({ uri, onClose }: Props) {
         )}
       </Paged>
       <Sensitive all={sensitive} />
-      <EffectOf changes={changes} />
+      {keeping.error && <Failure error={keeping.error} reload={keeping.reload} />}
+      {keeping.data && <EffectOf changes={changesWith(keeping.data)} />}
     </ChangeDialog>
   );
 }

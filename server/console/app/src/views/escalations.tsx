@@ -1,13 +1,12 @@
 // Who was given something dangerous, and who could give it.
-import { segment, type Api, type Values } from '../api';
-import { everyone } from '../everyone';
-import type { Change, Holder } from '../messages';
-import type { Granted } from '../parts/access';
+import type { Change } from '../messages';
+import { Stopped, readGrant } from '../parts/access';
+import { storedGrants } from '../parts/closed';
 import { Events } from '../parts/events';
 import { KeyName } from '../parts/keys';
 import { Link } from '../parts/names';
 import { Empty, Paged, Shown } from '../parts/states';
-import { listOf, readAll, readGroups, some, useRead } from '../reading';
+import { readAll, readGroups, useRead } from '../reading';
 import { useSession } from '../session';
 import { useEvents } from './history';
 
@@ -66,27 +65,12 @@ function Still({ change }: { change: Change }) {
   const has = useRead(`still ${project} ${principal} ${uri} ${group}`, async (signal) => {
     if (change.type === 'MEMBERSHIP')
       return (await readGroups(api, project, principal)).some((one) => one.name === group);
-    const asked = { project_name: project, below: uri.includes('*') ? '' : uri, limit: 100 };
-    const path = `/permissions-service/v1/permissions/assignments/principal/${segment(principal)}`;
-    const { items, next } =
-      principal === everyone
-        ? await grantsToEveryone(api, asked, signal)
-        : await some(listOf<Granted>(api, path, 'assignments', asked), '', 1, signal);
-    const held = items.find((one) => one.resource_uri === uri);
-    if (!held && next) return undefined; // there are too many to look at
-    const ids = new Set([...(held?.roles ?? []), ...(held?.permissions ?? [])].map((one) => one.id));
+    const held = await readGrant(api, project, principal, uri, signal);
+    const ids = new Set([...held.roles, ...held.permissions].map((one) => one.id));
     return [...change.roles, ...change.permissions].some((one) => ids.has(one.id));
   });
   if (has.data === undefined) return null;
   return has.data ? <span class="tag warn">has it</span> : <span class="tag">has it no more</span>;
-}
-
-/** The path of the call that lists grants has a name in it, and everyone has none. */
-async function grantsToEveryone(api: Api, values: Values, signal: AbortSignal) {
-  const asked = { ...values, principal_id: everyone, include_sources: true, accept_closed_resources: true };
-  const list = listOf<Holder>(api, '/access-service/v1/resources', 'holders', asked);
-  const { items, next } = await some(list, '', 1, signal);
-  return { items: items.flatMap((holder): Granted[] => holder.sources), next };
 }
 
 /** What a key can do that gives somebody more. */
@@ -102,9 +86,10 @@ function Givers() {
   const { api, me } = useSession();
   const keys = useRead('givers', async () => {
     const ways = new Map<string, string[]>();
+    const stopped = new Set<string>();
     for (const [permission, words] of waysToGive) {
       const { all } = await readAll(
-        listOf<Holder>(api, '/access-service/v1/holders', 'holders', {
+        storedGrants(api, 'holders', {
           project_name: 'remit',
           permission,
           resource_uri: `/organisation/${me.organisation.id}`,
@@ -114,11 +99,12 @@ function Givers() {
         10_000,
       );
       for (const holder of all) {
+        if (holder.stopped) stopped.add(holder.principal_id);
         const known = ways.get(holder.principal_id) ?? [];
         if (!known.includes(words)) ways.set(holder.principal_id, [...known, words]);
       }
     }
-    return [...ways];
+    return [...ways].map(([principal, ways]) => ({ principal, ways, isStopped: stopped.has(principal) }));
   });
   return (
     <aside class="side" aria-labelledby="givers">
@@ -129,10 +115,10 @@ function Givers() {
         <Shown reading={keys}>
           {(all) => (
             <ul class="plain">
-              {all.map(([principal, ways]) => (
+              {all.map(({ principal, ways, isStopped }) => (
                 <li key={principal}>
                   {principal.startsWith('key:') && 'key '}
-                  <KeyName principal={principal} />
+                  <KeyName principal={principal} /> {isStopped && <Stopped />}
                   <br />
                   <small class="muted">can {ways.join(', ')}</small>
                 </li>

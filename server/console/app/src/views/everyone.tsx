@@ -11,7 +11,7 @@ import { useSession } from '../session';
 export function EveryoneView() {
   const { project, can } = useSession();
   const [isGranting, setGranting] = useState(false);
-  const asked = { project_name: project, principal_id: everyone, include_sources: true };
+  const asked = { project_name: project, principal_id: everyone, include_sources: true, stored: true };
   const { pages, closed } = useHolders('access of everyone', 'resources', asked);
   return (
     <>

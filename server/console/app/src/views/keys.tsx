@@ -2,7 +2,8 @@
 import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { Api } from '../api';
-import type { ApiKey, Holder, Identity } from '../messages';
+import type { ApiKey, Identity } from '../messages';
+import { storedGrants } from '../parts/closed';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { Choice, NameField, TextField } from '../parts/fields';
 import { keysPath } from '../parts/keys';
@@ -176,10 +177,11 @@ async function readRoles(api: Api, me: Identity): Promise<Map<string, string[]>>
       include_below: true,
       limit: 1000,
     };
-    const { all } = await readAll(listOf<Holder>(api, '/access-service/v1/holders', 'holders', asked), 10_000);
+    const { all } = await readAll(storedGrants(api, 'holders', asked), 10_000);
     for (const holder of all) {
       const id = holder.principal_id.replace(/^key:/, '');
-      roles.set(id, [...(roles.get(id) ?? []), role]);
+      const text = holder.stopped ? `${role} (stopped)` : role;
+      if (!roles.get(id)?.includes(text)) roles.set(id, [...(roles.get(id) ?? []), text]);
     }
   }
   return roles;

@@ -1,12 +1,12 @@
 // What a principal has, everywhere and why.
 import { useState } from 'preact/hooks';
 import { AccessTable } from '../parts/access';
-import { LeftOut, useHolders } from '../parts/closed';
+import { LeftOut, storedGrants, useHolders } from '../parts/closed';
 import { Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Link, Listed, Name, Principal, Until } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
-import { listOf, providerOf, readGroups, some, useRead } from '../reading';
+import { providerOf, readGroups, some, useRead } from '../reading';
 import { useAddress, useKept, useSession } from '../session';
 import { inText } from '../words';
 import { GroupParts } from './groups';
@@ -20,7 +20,7 @@ export function PrincipalView() {
   const id = query.id ?? '';
   const [dialog, setDialog] = useState<'grant' | 'remove'>();
   const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
-  const asked = { project_name: project, principal_id: id, include_sources: true };
+  const asked = { project_name: project, principal_id: id, include_sources: true, stored: true };
   const { pages: access, closed } = useHolders(`access ${id}`, 'resources', asked);
   const groups = useRead(`groups of ${id}`, () => readGroups(api, project, id));
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
@@ -74,6 +74,12 @@ export function PrincipalView() {
           remove them from those groups, or deactivate them there.
         </p>
       )}
+      {access.data?.some((holder) => holder.stopped) && (
+        <p class="banner">
+          <Name>{id}</Name> is stopped or deactivated, so every check is denied. The grants below are still stored, and
+          apply again once that is lifted.
+        </p>
+      )}
       {proof && <ProofOf proof={proof} />}
       {isGroup(id) && <GroupParts name={id} />}
       <section aria-labelledby="has">
@@ -122,8 +128,7 @@ function Elsewhere({ id }: { id: string }) {
     async (signal) => {
       const all: string[] = [];
       for (const other of projects.filter((other) => other !== project)) {
-        const asked = { project_name: other, principal_id: id, accept_closed_resources: true, limit: 1 };
-        const list = listOf<string>(api, '/access-service/v1/resources', 'resource_uris', asked);
+        const list = storedGrants(api, 'resources', { project_name: other, principal_id: id, limit: 1 });
         const { items } = await some(list, '', 1, signal);
         if (items.length > 0) all.push(other);
         setFound([...all]);

@@ -1,6 +1,7 @@
 // Somebody leaves: take all that they have, and prove that nothing is left.
 import { isTooOld, type Api, type Motive } from '../api';
-import type { ApiKey, Assignment } from '../messages';
+import type { ApiKey, Named } from '../messages';
+import { assignmentsOf, type Granted } from '../parts/access';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Resembles } from '../parts/fields';
@@ -12,11 +13,12 @@ import { listOf, providerOf, readAll, readGroups, readProjects, useRead } from '
 import { useSession } from '../session';
 import { sheet, sheetType } from '../sheet';
 import { count, download, fileNameOf, fullTime } from '../words';
+import { roleText } from './accesses';
 
 /** What a principal was granted itself in a project, and the groups that it is in. */
 interface Own {
   project: string;
-  grants: Assignment[];
+  grants: Granted[];
   groups: string[];
 }
 
@@ -30,23 +32,32 @@ export interface Proof {
   isByPerson: boolean;
   /** The provider of the principal, whose groups remit cannot change. */
   provider?: string;
+  /** The provisioned groups that it is still in. */
+  provisioned: string[];
   motive: Motive;
   removed: Own[];
   left: Own[];
   keys: string[];
 }
 
-/** readOwn returns all that a principal has of its own, with every change that was acknowledged. */
-async function readOwn(api: Api, projects: string[], id: string): Promise<Own[]> {
+/**
+ * readOwn returns all that a principal has of its own, with every change that was acknowledged. Its memberships in the groups of its
+ * provider come apart, since only the provider can remove them.
+ */
+async function readOwn(api: Api, projects: string[], id: string, provider?: string) {
   const all: Own[] = [];
+  const provisioned = new Set<string>();
   for (const project of projects) {
     const asked = { project_name: project, consistency: 'FULLY_CONSISTENT', limit: 100 };
-    const path = `/permissions-service/v1/permissions/assignments/principal/${encodeURIComponent(id)}`;
-    const { all: grants } = await readAll(listOf<Assignment>(api, path, 'assignments', asked));
-    const groups = (await readGroups(api, project, id, { consistency: asked.consistency })).map((group) => group.name);
+    const { all: grants } = await readAll(assignmentsOf(api, id, asked));
+    const groups: string[] = [];
+    for (const { name } of await readGroups(api, project, id, { consistency: asked.consistency })) {
+      if (provider && name.startsWith(`group:${provider}/`)) provisioned.add(name);
+      else groups.push(name);
+    }
     if (grants.length + groups.length > 0) all.push({ project, grants, groups });
   }
-  return all;
+  return { all, provisioned: [...provisioned] };
 }
 
 /** keysLike returns the valid keys whose names contain that of a principal: they may be theirs. */
@@ -82,11 +93,17 @@ export function RemoveAll({
       const keys = can('apiKeys.list')
         ? await keysLike(api, me.organisation.id, me.project_name === 'remit' ? ['remit', ...projects] : projects, id)
         : [];
-      return { projects, keys, all: await readOwn(api, projects, id) };
+      const provider = await providerOf(me, id);
+      return { projects, keys, provider, ...(await readOwn(api, projects, id, provider)) };
     },
     { once: true },
   );
-  const { projects, keys, all } = own.data ?? { projects: [], keys: [], all: [] };
+  const { projects, keys, provider, all, provisioned } = own.data ?? {
+    projects: [],
+    keys: [],
+    all: [],
+    provisioned: [],
+  };
   const grants = countOf(all, 'grants');
   const groups = countOf(all, 'groups');
 
@@ -94,8 +111,10 @@ export function RemoveAll({
     return (
       <Dialog title="Nothing to remove" onClose={onClose}>
         <p>
-          <Name>{id}</Name> has no grant and is in no group, in {count(projects.length, 'project')}. Is the name right?
+          <Name>{id}</Name> has no grant and is in no group{provisioned.length > 0 && ' that you can change'}, in{' '}
+          {count(projects.length, 'project')}.{provisioned.length === 0 && ' Is the name right?'}
         </p>
+        <Provisioned groups={provisioned} />
         <Resembles kinds={['principals']} name={id} />
         <Keys names={keys} />
       </Dialog>
@@ -123,7 +142,7 @@ export function RemoveAll({
     await api.all(async () => {
       await end(motive, signal);
       if (signal.aborted) return announce('Stopped. To go on, remove everything again.');
-      const left = await readOwn(api, projects, id);
+      const left = await readOwn(api, projects, id, provider);
       const { token } = await api.get<{ token: string }>('/organisation-service/v1/whoami', {
         consistency: 'FULLY_CONSISTENT',
       });
@@ -134,10 +153,11 @@ export function RemoveAll({
         token,
         key: me.person ? me.principal : me.api_key.name,
         isByPerson: !!me.person,
-        provider: isPerson ? await providerOf(me, id) : undefined,
+        provider: isPerson ? provider : undefined,
+        provisioned: left.provisioned,
         motive,
         removed: all,
-        left,
+        left: left.all,
         keys,
       });
     });
@@ -183,10 +203,25 @@ export function RemoveAll({
         </div>
       ))}
       {own.data && <EffectOf changes={changes} hasMore={!isPerson && changes.length < things.length} />}
+      <Provisioned groups={provisioned} />
       <Keys names={keys} />
     </ChangeDialog>
   );
 }
+
+/** Provisioned warns of memberships that a removal cannot take. */
+function Provisioned({ groups }: { groups: string[] }) {
+  if (groups.length === 0) return null;
+  return (
+    <p class="warning">
+      Still a member of <Names all={groups} />, with all that is granted there. Remove or deactivate the user at the
+      identity provider.
+    </p>
+  );
+}
+
+/** withExpiry adds the expiry to what a report says of a role or a permission. */
+const withExpiry = (text: string, { until }: Named) => (until ? `${text} until ${fullTime(until)}` : text);
 
 /** Keys warns of API keys that may be the person's own. */
 function Keys({ names }: { names: string[] }) {
@@ -208,6 +243,7 @@ const reportOf = ({
   key,
   isByPerson,
   provider,
+  provisioned,
   motive,
   removed,
   left,
@@ -215,7 +251,7 @@ const reportOf = ({
 }: Proof) =>
   sheet([
     ['Everything removed from', principal],
-    ['Result', left.length === 0 ? 'nothing is left' : 'something is left'],
+    ['Result', left.length + provisioned.length === 0 ? 'nothing is left' : 'something is left'],
     ['Asked at', fullTime(time)],
     ['Revision token', token],
     ['Projects', projects],
@@ -224,6 +260,7 @@ const reportOf = ({
     ['Reason', motive.reason ?? ''],
     ['Valid API keys with this name', keys],
     ...(provider ? [['Not changed: groups at the provider', provider]] : []),
+    ...(provisioned.length > 0 ? [['Still a member of', provisioned]] : []),
     [],
     ['Project', 'Removed from', 'Roles', 'Permissions'],
     ...removed.flatMap(({ project, grants, groups }) => [
@@ -231,14 +268,14 @@ const reportOf = ({
       ...grants.map((grant) => [
         project,
         grant.resource_uri,
-        grant.roles.map((role) => role.name),
-        grant.permissions.map((permission) => permission.name),
+        grant.roles.map((role) => withExpiry(roleText(role), role)),
+        grant.permissions.map((permission) => withExpiry(permission.name, permission)),
       ]),
     ]),
   ]);
 
 export function ProofOf({ proof }: { proof: Proof }) {
-  const isClean = proof.left.length === 0;
+  const isClean = proof.left.length + proof.provisioned.length === 0;
   const name = `removed-${fileNameOf(proof.principal)}.xlsx`;
   return (
     <section class={`proof ${isClean ? 'good' : 'bad'}`} aria-labelledby="proof">
@@ -250,6 +287,8 @@ export function ProofOf({ proof }: { proof: Proof }) {
             no grant and is in no group, in {count(proof.projects.length, 'project')}.
             {proof.provider && ` Groups at the provider ${proof.provider} are not changed.`}
           </>
+        ) : proof.left.length === 0 ? (
+          'All grants are removed, and all memberships that remit can change.'
         ) : (
           <>
             Somebody has granted something meanwhile, in <Names all={proof.left.map((one) => one.project)} />. Remove
@@ -257,6 +296,7 @@ export function ProofOf({ proof }: { proof: Proof }) {
           </>
         )}
       </p>
+      <Provisioned groups={proof.provisioned} />
       <dl class="facts">
         <dt>Time</dt>
         <dd>{fullTime(proof.time)}</dd>

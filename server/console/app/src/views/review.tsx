@@ -2,8 +2,8 @@
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import { Problem, newOperation } from '../api';
 import type { Holder, Source } from '../messages';
-import { SourceCells, Unresolved, sourceHeads, unresolvedOf, useDescriptions } from '../parts/access';
-import { LeftOut, type HolderPage } from '../parts/closed';
+import { SourceCells, Stopped, Unresolved, sourceHeads, unresolvedOf, useDescriptions } from '../parts/access';
+import { LeftOut, readStored } from '../parts/closed';
 import { EffectOf } from '../parts/effect';
 import { Checkbox, LookAlikes, NameField, TextField } from '../parts/fields';
 import { Among, Name, Names, Principal, Resource, Trail } from '../parts/names';
@@ -13,7 +13,7 @@ import { providerOf, useDebounced, useRead } from '../reading';
 import { useAddress, useKept, subjectOf, useSession } from '../session';
 import { sheet, sheetType } from '../sheet';
 import { count, cut, download, fullTime, inText, twinsIn } from '../words';
-import { accessesOf, columns, fileOf, fingerprintOf, lineOf, type Access } from './accesses';
+import { accessesOf, columns, contentsOf, fileOf, fingerprintOf, lineOf, type Access } from './accesses';
 
 type Decision = 'keep' | 'remove';
 
@@ -46,15 +46,13 @@ export function ReviewView() {
       permission,
       include_below: below,
       expand_groups: true,
-      accept_closed_resources: true,
-      include_conditional: true,
       limit: 500,
       consistency: 'FULLY_CONSISTENT',
     };
     const holders: Holder[] = [];
     const closed = new Set<string>();
     for (let cursor = ''; ;) {
-      const page = await api.get<HolderPage>('/access-service/v1/holders', { ...asked, cursor }, signal);
+      const page = await readStored(api, 'holders', { ...asked, cursor }, signal);
       holders.push(...page.holders);
       page.closed_resources?.forEach((one) => closed.add(one));
       cursor = page.pagination?.next_cursor ?? '';
@@ -166,7 +164,6 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const removed = accesses.filter(isRemoved);
   const things = removed.map(({ principal, source }) => ({ project, principal, what: source.groups[0] ?? source }));
   const tried = open === 0 && !signed ? changesOf(things) : [];
-  const hidden = holders.filter((holder) => holder.more_sources).map((holder) => holder.principal_id);
   const isBegun = open < accesses.length && !signed;
   useEffect(() => {
     if (!isBegun) return;
@@ -188,14 +185,20 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
     setSigning(true);
     try {
       await fingerprintOf(new Uint8Array()); // before anything changes
-      const known = new Set(accesses.map((access) => access.id));
+      const known = new Set(accesses.flatMap(contentsOf));
       const now = (await read()).holders;
       // A group that this review has emptied stands for itself now.
       const emptied = new Set(holders.flatMap((holder) => holder.sources.flatMap((source) => source.groups)));
-      const given = accessesOf(now).filter((access) => !known.has(access.id) && !emptied.has(access.principal));
+      const given = accessesOf(now).filter(
+        (access) => contentsOf(access).some((one) => !known.has(one)) && !emptied.has(access.principal),
+      );
       if (given.length > 0) {
         onChange({
           ...review,
+          // A decision was about what the grant or the membership gave then.
+          decisions: Object.fromEntries(
+            Object.entries(decisions).filter(([end]) => !given.some((access) => access.end === end)),
+          ),
           holders: [...holders, ...now.filter((one) => given.some((access) => access.principal === one.principal_id))],
         });
         throw new Error(`${count(given.length, 'access', 'accesses')} came meanwhile. Decide about them, too.`);
@@ -221,7 +224,10 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         ['Revision token of the list', token],
         ['Groups of which remit knows no members', unresolvedOf(holders)],
         ['Closed: only what was granted there counts', closed],
-        ['Have access in more ways than are listed', hidden.length > 0 ? hidden : 'nobody'],
+        [
+          'Stopped or deactivated: no access until that is lifted',
+          [...new Set(accesses.filter((one) => one.isStopped).map((one) => one.principal))],
+        ],
         [],
         columns,
         ...lines,
@@ -256,11 +262,6 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   };
   return (
     <>
-      {hidden.length > 0 && (
-        <p class="warning">
-          Some have access in more ways than can be listed: <Names all={hidden} />. Look at their pages.
-        </p>
-      )}
       <Unresolved groups={unresolvedOf(holders)} />
       {pushed.length > 0 && (
         <p class="muted">
@@ -282,11 +283,12 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         <Among list={holders}>
           <tbody>
             {accesses.map((access) => {
-              const { id, end, principal, source } = access;
+              const { id, end, principal, source, isStopped } = access;
               return (
                 <tr key={id} class={decisions[end] ?? ''}>
                   <th scope="row">
                     <Principal id={principal} />
+                    {isStopped && <Stopped />}
                   </th>
                   <SourceCells principal={principal} source={source} uri={uri} described={described} />
                   <td>

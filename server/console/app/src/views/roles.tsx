@@ -183,6 +183,7 @@ export function RoleView() {
     role: name,
     resource_uri: '/',
     include_below: true,
+    stored: true,
   });
   const role = useRead(`role ${name}`, (signal) => api.get<Role>(rolePath(name), { project_name: project }, signal));
   useEffect(() => {

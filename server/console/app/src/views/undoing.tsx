@@ -1,13 +1,13 @@
 // Taking back what the history has: one event, or all that a key did.
 import type { ComponentChildren } from 'preact';
-import { useRef, useState } from 'preact/hooks';
-import { Problem } from '../api';
-import type { Change, Event, Undone } from '../messages';
+import { useState } from 'preact/hooks';
+import { Problem, type Api, type Motive } from '../api';
+import type { Change, Conflict, Event, Undone } from '../messages';
 import { ChangeDialog } from '../parts/dialog';
 import { Tried } from '../parts/effect';
 import { Events, hasEndedByItself } from '../parts/events';
 import { Checkbox } from '../parts/fields';
-import { Link, Listed, Name, Unlinking } from '../parts/names';
+import { Link, Listed, Name, Names, Unlinking } from '../parts/names';
 import { listOf, readAll, useDebounced, useRead } from '../reading';
 import { useSession } from '../session';
 import { count, fullTime, shellWord } from '../words';
@@ -51,49 +51,116 @@ interface UndoProps {
   after: () => void;
 }
 
+const path = '/changes-service/v1/undo';
+
+const shownConflicts = 100;
+
+/** plan looks at all parts of an undo from a cursor on. It leaves out their effect, which can take too long. */
+async function plan(api: Api, values: object, cursor: string, signal: AbortSignal) {
+  const look = (cursor: string) =>
+    api.ask<Undone>(path, { ...values, dry_run: true, skip_effect: true, cursor }, signal);
+  const first = await look(cursor);
+  const conflicts = [...first.conflicts];
+  for (let part = first; part.next_cursor;) {
+    part = await look(part.next_cursor);
+    conflicts.push(...part.conflicts);
+  }
+  return { ...first, conflicts: distinct(conflicts) };
+}
+
+const conflictKey = ({ revision, message }: Conflict) => `${revision} ${message}`;
+
+const distinct = (all: Conflict[]) => [...new Map(all.map((one) => [conflictKey(one), one])).values()];
+
+/** Progress is how far an undo has come. One call undoes so much, the latest first. */
+interface Progress {
+  /** Where it goes on. What is later than this is undone already. */
+  cursor: string;
+  /** The latest revision that is not completely undone. */
+  revision?: string;
+  done: Event[];
+  skipped: Conflict[];
+  otherProjects: string[];
+}
+
+const noProgress: Progress = { cursor: '', done: [], skipped: [], otherProjects: [] };
+
+const advanced = ({ done, skipped, otherProjects }: Progress, part: Undone): Progress => ({
+  cursor: part.next_cursor,
+  revision: Number(part.next_revision ?? 0) > 0 ? part.next_revision : undefined,
+  // What is undone in two parts is in both.
+  done: [...done, ...part.undone.filter((event) => event.revision !== done.at(-1)?.revision)],
+  skipped: distinct([...skipped, ...part.conflicts]),
+  otherProjects: [...new Set([...otherProjects, ...(part.other_projects ?? [])])],
+});
+
+const leftOf = ({ revision }: Progress) =>
+  revision ? `Not undone yet: the changes up to revision ${revision}.` : 'The earlier changes are not undone yet.';
+
 function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps) {
   const { api, project, announce } = useSession();
-  const [answer, setAnswer] = useState<{ about: string; undone: Undone }>();
   const [isRefused, setRefused] = useState(false);
   const [isSkipping, setSkipping] = useState(false);
   const about = useDebounced(JSON.stringify(asked));
-  const tried = answer?.about === about ? answer.undone : undefined;
-  const path = '/changes-service/v1/undo';
-  const isNothing = tried?.undone.length === 0 && !tried.next_cursor;
-  // One call undoes so much, the latest first. What is later than this cursor is undone already.
-  const next = useRef('');
-  const [stoppedAt, setStoppedAt] = useState('');
-  const [done, setDone] = useState<Event[]>([]);
+  const valuesOf = (asked: object) => ({ project_name: project, ...asked, in_parts: true });
+  // A cursor belongs to what was asked: another time begins anew.
+  const [made, setMade] = useState({ about: '', progress: noProgress, stoppedAt: '' });
+  const { progress, stoppedAt } = made.about === JSON.stringify(asked) ? made : { progress: noProgress, stoppedAt: '' };
+  const planned = useRead(
+    `undo ${about} ${stoppedAt}`,
+    (signal) => plan(api, valuesOf(JSON.parse(about)), stoppedAt, signal),
+    { once: true },
+  );
+  const tried = about === JSON.stringify(asked) ? planned.data : undefined;
+  const isNothing = !stoppedAt && tried?.undone.length === 0 && !tried.next_cursor;
+  const conflicts = distinct([...progress.skipped, ...(tried?.conflicts ?? [])]);
+
+  const run = async (motive: Motive, signal: AbortSignal) => {
+    if (isNothing) throw new Error('There is nothing to undo.');
+    // A conflict in a later part should not stop it halfway. If the dry run fails, the undo may still work.
+    const ahead =
+      tried ?? (planned.error ? undefined : await plan(api, valuesOf(asked), stoppedAt, signal).catch(() => undefined));
+    if (signal.aborted) return;
+    if (ahead?.conflicts.length && !isSkipping) {
+      setRefused(true);
+      throw new Error(`${count(ahead.conflicts.length, 'change')} cannot be undone. Decide whether to undo the rest.`);
+    }
+    const values = { ...valuesOf(asked), skip_conflicts: isSkipping, operation: motive.operation };
+    let now = progress;
+    const show = (stoppedAt: string) => setMade({ about: JSON.stringify(asked), progress: now, stoppedAt });
+    try {
+      await api.all(async () => {
+        do {
+          now = advanced(now, await api.write<Undone>('POST', path, { ...values, cursor: now.cursor }, motive));
+          show(stoppedAt);
+        } while (now.cursor && !signal.aborted);
+      });
+    } catch (problem) {
+      show(now.cursor);
+      setRefused(isRefused || (problem instanceof Problem && problem.reason === 'UNDO_CONFLICT'));
+      throw problem;
+    }
+    if (now.cursor) return announce(`Stopped. ${leftOf(now)} To go on, undo it again.`);
+    // The dialog stays if it has to show something that nobody has agreed to leave.
+    const agreed = new Set(conflicts.map(conflictKey));
+    if (now.skipped.some((one) => one.reason === 'HISTORY_INCOMPLETE' || !agreed.has(conflictKey(one))))
+      throw new Error('The undo is incomplete: the changes listed above are left. All others are undone.');
+    announce(
+      <>
+        {now.skipped.length > 0 ? `Undone, except for ${count(now.skipped.length, 'change')}.` : 'Undone.'} The history
+        has it as a new change.
+        {now.otherProjects.length > 0 && (
+          <>
+            {' '}
+            Not undone in <Names all={now.otherProjects} />: undo it there, too.
+          </>
+        )}
+      </>,
+    );
+    after();
+  };
   return (
-    <ChangeDialog
-      title={title}
-      action="Undo"
-      onClose={onClose}
-      run={async (motive, signal) => {
-        if (isNothing) throw new Error('There is nothing to undo.');
-        const { operation } = motive;
-        const values = { project_name: project, ...asked, in_parts: true, skip_conflicts: isSkipping, operation };
-        let cursor = next.current;
-        try {
-          await api.all(async () => {
-            do {
-              const part = await api.write<Undone>('POST', path, { ...values, cursor }, motive);
-              cursor = part.next_cursor;
-              // What is undone in two parts is in both.
-              setDone((all) => [...all, ...part.undone.filter((event) => event.revision !== all.at(-1)?.revision)]);
-            } while (cursor && !signal.aborted);
-          });
-        } catch (problem) {
-          next.current = cursor;
-          setStoppedAt(cursor);
-          setRefused(problem instanceof Problem && problem.reason === 'UNDO_CONFLICT');
-          throw problem;
-        }
-        if (cursor) return announce('Stopped. To go on, undo it again.');
-        announce('Undone. The history has it as a new change.');
-        after();
-      }}
-    >
+    <ChangeDialog title={title} action="Undo" onClose={onClose} run={run}>
       {children}
       <Unlinking>
         <section class={`preview ${known ? '' : 'awaited'}`} aria-label="What was done" tabIndex={0}>
@@ -103,37 +170,45 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
       <Tried
         about={`undo ${about} ${stoppedAt}`}
         read={async (pagination, signal) => {
-          const values = { project_name: project, ...JSON.parse(about), in_parts: true, dry_run: true, pagination };
-          const look = () => api.ask<Undone>(path, { ...values, cursor: next.current }, signal);
-          let undone = await look();
-          while (undone.next_cursor && undone.undone.length + undone.conflicts.length === 0) {
-            next.current = undone.next_cursor;
-            undone = await look();
-          }
-          if (!pagination.cursor) setAnswer({ about, undone });
-          return undone.effect ?? { gaining: '0', losing: '0', more: false, differences: [], pagination: null };
+          const values = { ...valuesOf(JSON.parse(about)), dry_run: true, pagination };
+          let part = await api.ask<Undone>(path, { ...values, cursor: stoppedAt }, signal);
+          while (part.next_cursor && part.undone.length + part.conflicts.length === 0)
+            part = await api.ask<Undone>(path, { ...values, cursor: part.next_cursor }, signal);
+          return part.effect ?? { gaining: '0', losing: '0', more: false, differences: [], pagination: null };
         }}
       />
       {tried?.next_cursor && <p>There is more. It is undone in parts, the latest first.</p>}
-      {done.length > 0 && (
-        <p role="status">
-          Undone so far: {count(done.length, 'call')}, back to {fullTime(done.at(-1)!.time)}.
+      {known && !!tried?.other_projects?.length && (
+        <p class="warning">
+          This also changed <Names all={tried.other_projects} />. Undo that there.
         </p>
       )}
-      {isNothing && <p role="status">There is nothing to undo: no such change holds any more.</p>}
-      {!!tried?.conflicts.length && (
+      {(progress.done.length > 0 || progress.cursor) && (
+        <p role="status">
+          {progress.done.length > 0 &&
+            `Undone so far: ${count(progress.done.length, 'call')}, back to ${fullTime(progress.done.at(-1)!.time)}. `}
+          {progress.cursor && leftOf(progress)}
+        </p>
+      )}
+      {isNothing && conflicts.length === 0 && (
+        <p role="status">There is nothing to undo: no such change holds any more.</p>
+      )}
+      {conflicts.length > 0 && (
         <section class="preview warning" aria-label="What cannot be undone" tabIndex={0}>
-          <p role="status">{count(tried.conflicts.length, 'change')} cannot be undone:</p>
+          <p role="status">{count(conflicts.length, 'change')} cannot be undone:</p>
           <ul>
-            {tried.conflicts.map(({ message }, i) => (
-              <li key={i}>
-                <bdi>{message}</bdi>
+            {conflicts.slice(0, shownConflicts).map((one) => (
+              <li key={conflictKey(one)}>
+                <bdi>{one.message}</bdi>
               </li>
             ))}
+            {conflicts.length > shownConflicts && (
+              <li>… and {count(conflicts.length - shownConflicts, 'more change')}</li>
+            )}
           </ul>
         </section>
       )}
-      {!isNothing && (isRefused || !!tried?.conflicts.length) && (
+      {!isNothing && (isRefused || conflicts.length > 0) && (
         <Checkbox label="Undo the rest" required checked={isSkipping} onChange={setSkipping} />
       )}
     </ChangeDialog>
