@@ -55,6 +55,8 @@ type batch struct {
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool
+	// isTrial says that the results are not stored, so checks may be stricter than the level.
+	isTrial bool
 }
 
 // An organisationDraft is an organisation that the batch may change.

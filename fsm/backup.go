@@ -262,10 +262,7 @@ func (c *CommitRestore) apply(b *batch) Result {
 	case !backup.hasValidOperator():
 		return b.endRestore(backupNoOperator.with())
 	}
-	before := b.finish(b.revision) // with the changes of this batch
-	b.replace(backup, c.Epoch)
-	b.endAllDue(c.Time)
-	b.keepStops(before)
+	b.restore(backup, c.Epoch, c.Time)
 	b.changed(Change{Action: Restored, Type: TypeBackup, ID: c.ID})
 	return Result{}
 }

@@ -50,6 +50,9 @@ func (c *CloseResource) apply(b *batch) Result {
 		return failed(rootNotClosed.with())
 	}
 	if c.Opened {
+		if err := b.mayOpen(o, p, uri); err != nil {
+			return failed(err)
+		}
 		b.open(o, p, uri)
 		return Result{}
 	}
@@ -95,6 +98,9 @@ const maxMovedClosed = 500
 // moveClosed closes on a resource and below it what is closed on another one and below that. Those are opened once all grants are gone
 // from there, so that nobody has access between two calls.
 func (b *batch) moveClosed(o *organisationDraft, p *projectDraft, from, to string, more bool) *Error {
+	if err := b.mayMoveOut(o, p, from, to); err != nil {
+		return err
+	}
 	var left, moved []string
 	for uri := range p.ClosedBelow(from, "") {
 		if len(moved) == maxMovedClosed {
@@ -102,7 +108,7 @@ func (b *batch) moveClosed(o *organisationDraft, p *projectDraft, from, to strin
 		}
 		there, err := index.ParseURI(to + strings.TrimPrefix(uri, from))
 		if err != nil {
-			return invalidURI(err)
+			return b.hideMoved(o, p, invalidURI(err), from)
 		}
 		left, moved = append(left, uri), append(moved, there)
 	}

@@ -72,7 +72,7 @@ func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, 
 	}
 	others, err := d.recompose(role)
 	if err != nil {
-		return nil, err
+		return nil, b.hideRole(o, d, err, "role_name", role.Name)
 	}
 	growth := int64(0)
 	for _, r := range append(others, role) {

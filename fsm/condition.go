@@ -213,10 +213,10 @@ func (c *SetConditions) apply(b *batch) Result {
 	}
 	if len(role.conditions) > 0 {
 		if including := p.including(role.number); including != nil {
-			return failed(conditionIncluded.with(role.Name, including.Name))
+			return failed(b.hideRole(o, p, conditionIncluded.with(role.Name, including.Name), "including_role", role.Name))
 		}
 	}
-	if err := b.checkQuotas(o, Usage{Bytes: p.roles.growth(&role)}); err != nil {
+	if err := firstOf(b.maySetConditions(o, p, old, &role), b.checkQuotas(o, Usage{Bytes: p.roles.growth(&role)})); err != nil {
 		return failed(err)
 	}
 	p.storeRole(&role)

@@ -10,13 +10,16 @@ import (
 	"github.com/remit-io/remit/fsm/history"
 )
 
+// levelOfWideDigest is the level from which on the digest has rate limits, what roles include, and the other fields of digest.rest.
+const levelOfWideDigest = 17
+
 // Digest returns a SHA-256 of the state's content. Two nodes that give the same answers have the
 // same digest, whatever batches and snapshots they went through.
 //
 // Deleted permissions and roles do not count, whether or not they were swept. Grants that a
 // deletion left in the built-in project count until they are swept, since lists show them.
 // Remembered requests count, and so does the size of an upload, but not its bytes, which have a
-// SHA-256 of their own. The history counts, with its limits.
+// SHA-256 of their own. The history counts, with its limits. TestDigestCoversSnapshots lists all that does not.
 //
 // It reads the whole state.
 func (s *State) Digest() [32]byte {
@@ -48,7 +51,35 @@ func (s *State) Digest() [32]byte {
 			d.add("entry", r.Epoch[:], number64(int64(r.Revision)), r.Data)
 		}
 	}
+	if s.Level >= levelOfWideDigest {
+		d.rest(s)
+	}
 	return [32]byte(d.h.Sum(nil))
+}
+
+// rest adds what the digest of lower levels omits.
+func (d digest) rest(s *State) {
+	start := s.history.Start()
+	d.add("history start", start.Epoch[:], number64(int64(start.Revision)))
+	d.rateLimits(s.rateLimits)
+	for o := range s.organisations.from("") {
+		d.rateLimits(o.rateLimits)
+		for p := range o.Projects("") {
+			for k := range p.Keys("") {
+				d.rateLimits(k.RateLimits)
+				d.add("until", number64(k.Until))
+			}
+			for r := range p.Roles("") {
+				if included := p.IncludedRoles(r); len(included) > 0 {
+					d.add("includes", slices.Concat([][]byte{r.ID[:]}, ids(included), ids(p.InheritedPermissions(r)))...)
+				}
+			}
+		}
+	}
+}
+
+func (d digest) rateLimits(l RateLimits) {
+	d.add("rate limits", number64(int64(l.Checks)), number64(int64(l.Management)), number64(int64(l.Bulk)))
 }
 
 func number64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }

@@ -224,7 +224,7 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if level == 16 {
 		return log
 	}
-	return append(log, byCluster(&RaiseLevel{17}))
+	return append(log, goldenLogOfLevel17(t)...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -465,7 +465,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_5": goldenStateOfLevel5(t), "_of_level_6": goldenStateOfLevel6(t), "_of_level_7": goldenStateOfLevel7(t),
 		"_of_level_9": goldenStateOfLevel9(t), "_of_level_10": goldenStateOfLevel10(t), "_of_level_11": goldenStateOfLevel11(t),
 		"_of_level_12": goldenStateOfLevel12(t), "_of_level_13": goldenStateOfLevel13(t), "_of_level_14": goldenStateOfLevel14(t),
-		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t),
+		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
 	} {
 		written := snapshotOf(t, want)
 		got, err := ReadSnapshot(bytes.NewReader(golden(t, "snapshot"+suffix, written)))
@@ -670,6 +670,13 @@ func TestGoldenLogs(t *testing.T) {
 		}
 		if level >= levelOfEnds {
 			epoch = goldenID(0xe4)
+		}
+		if level >= levelOfKeptRestrictions {
+			epoch = goldenID(0xe6)
+			if p := must(must(restored.Organisation(goldenScope.Organisation)).projectWith(goldenScope.Project)); !p.hasStop("corp/id of Anna") ||
+				!p.providers.hasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
+				t.Errorf("at level %d, a restriction was lifted: %v", level, outcomes)
+			}
 		}
 		if level > 1 && (store.State().Epoch != epoch || !bytes.Contains(outcomes, []byte{5, 5})) {
 			t.Errorf("the log came to %v in epoch %s", outcomes, store.State().Epoch)

@@ -159,7 +159,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	if c.Created {
 		return b.uncreateGroup(c.Scope, p, group)
 	}
-	if err := b.mayRevoke(o, p, p.grantsTogether([]string{c.Name})); err != nil {
+	if err := b.mayRevoke(o, p, c.Name); err != nil {
 		return failed(err)
 	}
 	kept := b.keep(p, c.Name)
@@ -182,6 +182,9 @@ func (b *batch) uncreateGroup(scope Scope, p *projectDraft, group *Group) Result
 		return failed(groupHasMembers.with(group.Name))
 	}
 	for other := range p.GroupsOf(group.Name, "") {
+		if !b.mayRead("principal.list", ManagementURI(scope.Organisation)) {
+			other = hiddenValue
+		}
 		return failed(groupIsMember.with(group.Name, other))
 	}
 	next := p.editGroups()

@@ -215,13 +215,19 @@ func (d *projectDraft) grantsTogether(principals []string) (g grants) {
 	return g
 }
 
-// mayRevoke fails unless the caller may revoke all of this.
-func (b *batch) mayRevoke(o *organisationDraft, p *projectDraft, what grants) *Error {
+// mayRevoke fails unless the caller may revoke all that a group has. The denial names a resource only to a caller who may list the
+// group's grants.
+func (b *batch) mayRevoke(o *organisationDraft, p *projectDraft, group string) *Error {
+	const revoke = "principal.assignment.delete"
+	what := p.grantsTogether([]string{group})
 	if what.more {
-		return b.require("principal.assignment.delete", resourceURI(o, p, "/"))
+		return b.requireOn(revoke, o, p, "/")
 	}
 	for _, pattern := range what.patterns {
-		if err := b.require("principal.assignment.delete", resourceURI(o, p, pattern)); err != nil {
+		if err := b.requireOn(revoke, o, p, pattern); err != nil {
+			if !b.mayRead("principal.assignment.list", ManagementURI(o.ID, "principal", group)) {
+				return Denied(revoke, resourceURI(o, p, "/"))
+			}
 			return err
 		}
 	}
@@ -254,7 +260,7 @@ func (b *batch) mayGive(o *organisationDraft, p *projectDraft, principals []stri
 		break // the others need no more than this
 	}
 	if what.more {
-		return firstOf(b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role")))
+		return b.mayNameAny(o)
 	}
 	return b.mayName(o, p, what.numbers)
 }

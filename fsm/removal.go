@@ -57,7 +57,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 		}
 	}
 	for _, group := range groups {
-		if err := b.require("group.update", ManagementURI(o.ID, "group", group)); err != nil {
+		if err := b.requireMembership(o, group); err != nil {
 			return failed(err)
 		}
 	}
@@ -177,11 +177,11 @@ func (b *batch) mayMove(o *organisationDraft, p *projectDraft, found []share, fr
 	for _, g := range found {
 		pattern := to + strings.TrimPrefix(g.Pattern, from)
 		if _, err := index.ParsePattern(pattern); err != nil {
-			return invalidURI(err)
+			return b.hideMoved(o, p, invalidURI(err), from)
 		}
 		all, _, more := p.union(g.Principal, pattern, slices.Clone(g.numbers))
 		if err := p.checkSize(g.Principal, pattern, all); err != nil {
-			return err
+			return b.hideMoved(o, p, err, from)
 		}
 		if growth = growth.plus(more); len(g.numbers) == packed.Set(g.Value).Len() {
 			growth = growth.minus(Usage{Grants: 1, Bytes: g.Bytes()})

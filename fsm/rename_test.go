@@ -75,7 +75,7 @@ func TestRightsOnNames(t *testing.T) {
 	m.mustBy(by(caller, &DeletePermission{m.scope, ID{77}})) // any number of times
 	// Revoking, and describing a role, need no rights on permissions.
 	m.mustBy(by(caller, &Revoke{m.scope, "u", "/a", []ID{writeID}, nil}))
-	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", []ID{shareID}, nil}))
+	m.mustBy(by(caller, &UpdateRole{m.scope, editorID, "", "again", []ID{writeID}, nil}))
 
 	// The cluster itself needs no rights, and the built-in project has another rule.
 	m.must(&PutGrant{m.scope, "u", "/b", []ID{writeID, shareID}, nil})

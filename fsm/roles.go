@@ -160,6 +160,9 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if other, ok := p.roles.names.get(role.Name); ok && other.ID != c.ID {
 		return failed(roleExists.with(role.Name))
 	}
+	if err := b.mayAddToRole(c.Scope, p, old, c.Permissions); err != nil {
+		return failed(err)
+	}
 	others, err := b.compose(o, p, role, old, c.Permissions, c.Includes)
 	if err != nil {
 		return failed(err)

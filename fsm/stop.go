@@ -51,6 +51,9 @@ func (c *Stop) apply(b *batch) Result {
 	} else if !isKey && (p.IsBuiltIn() || IsKeyPrincipal(c.Principal)) && !c.Started {
 		err = firstOf(err, principalNoKey.with(excerpt(c.Principal), keyPrincipalPrefix))
 	}
+	if err == nil && c.Started {
+		err = b.mayStart(o, p, c.Principal)
+	}
 	if err != nil {
 		return failed(err)
 	}
@@ -106,31 +109,6 @@ func (b *batch) requireOtherKey(o *organisationDraft, key *Key) *Error {
 		return lastOwner.with(BuiltInProject)
 	}
 	return nil
-}
-
-// keepStops stops whoever was stopped before a backup replaced the state: nobody notices who goes on. The last key that runs the cluster
-// or owns an organisation works again, as in the backup.
-func (b *batch) keepStops(before *State) {
-	for o := range before.Organisations(ID{}) {
-		for was := range o.Projects("") {
-			for principal := range was.Stopped("") {
-				b.keepStop(Scope{o.ID, was.ID}, principal)
-			}
-		}
-	}
-}
-
-func (b *batch) keepStop(scope Scope, principal string) {
-	o, p, err := b.project(scope)
-	if err != nil || p.IsStopped(principal) {
-		return
-	}
-	if id, isKey := keyOfPrincipal(principal); isKey {
-		if key, ok := b.validKey(id); ok && key.ProjectID == p.ID && key.Organisation == o.ID && b.requireOtherKey(o, key) != nil {
-			return
-		}
-	}
-	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.stopped = p.stopped.with(principal, true) })
 }
 
 // with returns the stops with one more, or one less.

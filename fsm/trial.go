@@ -14,6 +14,7 @@ type Trial struct {
 // the command would, except where the command has to fail in the log.
 func (s *State) Try(commands ...*Command) (*Trial, error) {
 	t := &Trial{Before: s, batch: newBatch(s)}
+	t.batch.isTrial = true
 	t.batch.revision = s.Revision + 1 // as if they came next
 	for _, c := range commands {
 		if _, err := t.Add(c); err != nil {

@@ -1,0 +1,181 @@
+package fsm
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"hash/crc32"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/vmihailenco/msgpack/v5"
+)
+
+// recordTypes has the type of each kind of record in a snapshot.
+var recordTypes = map[recordKind]any{
+	recordCluster: clusterRecord{}, recordKey: keyRecord{}, recordOrganisation: organisationRecord{}, recordProject: projectRecord{},
+	recordPermission: permissionRecord{}, recordRole: roleRecord{}, recordGrant: grantRecord{}, recordRequests: requestsRecord{},
+	recordUpload: uploadRecord{}, recordChunk: chunkRecord{}, recordHistory: historyRecord{}, recordEntries: entriesRecord{},
+	recordGroup: groupRecord{}, recordMembership: membershipRecord{}, recordClosed: closedRecord{}, recordStopped: stoppedRecord{},
+	recordProvider: ProviderSettings{}, recordPushed: Pushed{}, recordPushedMembership: membershipRecord{},
+}
+
+// notInDigest has the fields of snapshots that the digest omits on purpose, and why.
+var notInDigest = map[string]string{
+	"clusterRecord.Sum":                  "nodes compare it all the time",
+	"clusterRecord.KeySweep":             "what was deleted does not count, swept or not",
+	"organisationRecord.DeletedProjects": "the same",
+	"projectRecord.Sweep":                "the same",
+	"projectRecord.DeletedGroups":        "the same",
+	"projectRecord.Deletions":            "the same",
+	"projectRecord.NextNumber":           "numbers are internal: the digest has ids",
+	"chunkRecord.Data":                   "an upload has a SHA-256 of its own",
+	"entriesRecord.First":                "the entries have their times",
+	"entriesRecord.Last":                 "the same",
+}
+
+type storedRecord struct {
+	kind recordKind
+	data []byte
+}
+
+func recordsOf(t *testing.T, s *State) (all []storedRecord) {
+	in := &snapshotReader{r: bufio.NewReader(bytes.NewReader(snapshotOf(t, s))), sum: crc32.New(castagnoli)}
+	if err := in.header(new(State)); err != nil {
+		t.Fatal(err)
+	}
+	for {
+		kind, data, err := in.record()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if kind == recordTrailer {
+			return all
+		}
+		all = append(all, storedRecord{kind, bytes.Clone(data)})
+	}
+}
+
+// loadRecords returns the state of records, or nil if the loader rejects them.
+func loadRecords(header *State, records []storedRecord) *State {
+	loader := &snapshotLoader{state: State{Level: header.Level, Epoch: header.Epoch, Revision: header.Revision}}
+	for _, r := range records {
+		if loader.add(r.kind, r.data) != nil {
+			return nil
+		}
+	}
+	s, _ := loader.finish()
+	return s
+}
+
+// leafFields returns the paths of the fields of a type, down to those that are not structs.
+func leafFields(t reflect.Type) (paths []string) {
+	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct {
+		return []string{""}
+	}
+	for i := range t.NumField() {
+		for _, rest := range leafFields(t.Field(i).Type) {
+			paths = append(paths, "."+t.Field(i).Name+rest)
+		}
+	}
+	return paths
+}
+
+// alter changes the field at a path a little, and reports whether the value has it.
+func alter(v reflect.Value, path []string) bool {
+	switch kind := v.Kind(); {
+	case kind == reflect.Pointer:
+		if v.IsNil() {
+			v.Set(reflect.New(v.Type().Elem()))
+		}
+		return alter(v.Elem(), path)
+	case kind == reflect.Struct:
+		return alter(v.FieldByName(path[0]), path[1:])
+	case kind == reflect.Slice && v.Len() == 0 && v.Type().Elem().Kind() == reflect.String:
+		v.Set(reflect.ValueOf([]string{"group:eng"}))
+	case kind == reflect.Slice || kind == reflect.Array:
+		return v.Len() > 0 && alter(v.Index(v.Len()-1), path)
+	case kind == reflect.String:
+		v.SetString(v.String() + "1")
+	case kind == reflect.Bool:
+		v.SetBool(!v.Bool())
+	case v.CanInt():
+		v.SetInt(v.Int() + 1)
+	default:
+		v.SetUint(v.Uint() ^ 2) // a role's number stays a role's
+	}
+	return true
+}
+
+// TestDigestCoversSnapshots alters each field of each kind of record. Either the digest changes, or the loader rejects it every time,
+// because other fields imply it.
+func TestDigestCoversSnapshots(t *testing.T) {
+	t.Parallel()
+	m := &machine{t: t, store: newStore(t), scope: goldenScope}
+	m.store.publish(goldenStateOfLevel17(t))
+	m.index = m.store.Revision()
+	m.must(&BeginRestore{backupID, 10})
+	m.must(&RestoreChunk{backupID, 0, []byte("abc")})
+	state := m.store.State()
+	records, digest := recordsOf(t, state), state.Digest()
+	if next := slices.Max(slices.Collect(maps.Keys(recordTypes))) + 1; !errors.Is(new(snapshotLoader).add(next, nil), ErrUpgrade) {
+		t.Fatalf("recordTypes lacks kind %d", next)
+	}
+	for kind, example := range recordTypes {
+		recordType := reflect.TypeOf(example)
+		for _, path := range leafFields(recordType) {
+			fields := strings.Split(path, ".")[1:]
+			if notInDigest[recordType.Name()+"."+fields[0]] != "" {
+				continue
+			}
+			altered, loaded, isCovered := 0, 0, false
+			for i := 0; i < len(records) && !isCovered && altered < 8; i++ {
+				record := reflect.New(recordType)
+				if records[i].kind != kind || decode(records[i].data, record.Interface()) != nil || !alter(record, fields) {
+					continue
+				}
+				data, err := msgpack.Marshal(record.Interface())
+				if err != nil {
+					t.Fatal(err)
+				}
+				altered++
+				if other := loadRecords(state, slices.Replace(slices.Clone(records), i, i+1, storedRecord{kind, data})); other != nil {
+					loaded, isCovered = loaded+1, other.Digest() != digest
+				}
+			}
+			if altered == 0 {
+				t.Errorf("the golden state has no %s%s", recordType.Name(), path)
+			} else if loaded > 0 && !isCovered {
+				t.Errorf("the digest omits %s%s", recordType.Name(), path)
+			}
+		}
+	}
+}
+
+// These roles give the same until the included one changes.
+func TestDigestHasWhatRolesInclude(t *testing.T) {
+	digests := map[[32]byte]bool{}
+	for _, c := range []struct {
+		includes  bool
+		inherited int // how many of its permissions
+	}{{false, 0}, {true, 0}, {true, 1}} {
+		state := newFixture(t).store.State()
+		b := newBatch(state)
+		_, p, _ := b.project(Scope{ID{1}, ID{2}})
+		viewer, changed := must(p.roles.byID(viewerID)), *must(p.roles.byID(editorID))
+		if c.includes {
+			changed.includes, changed.own = []number{viewer.number}, changed.permissions[c.inherited:]
+		}
+		p.storeRole(&changed)
+		digests[b.finish(state.Revision).Digest()] = true
+	}
+	if len(digests) != 3 {
+		t.Errorf("three states have %d digests", len(digests))
+	}
+}

@@ -1,0 +1,188 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
+
+// A Restriction takes access away. LiftedSince reports those that a restore ends.
+type Restriction struct {
+	Kind         RestrictionKind
+	Organisation ID
+	Project      string // empty for users and providers
+	Name         string // of the principal, key, provider, project, resource or role
+	Detail       string // the id of a key, or what expires
+}
+
+// A RestrictionKind is a kind of restriction. The API uses these names.
+type RestrictionKind string
+
+// These are the kinds of restrictions.
+const (
+	RestrictionStop            RestrictionKind = "stop"
+	RestrictionInvalidatedKey  RestrictionKind = "invalidated_key"
+	RestrictionDeactivatedUser RestrictionKind = "deactivated_user"
+	RestrictionDeletedUser     RestrictionKind = "deleted_user"
+	RestrictionProvider        RestrictionKind = "provider"
+	RestrictionDeletedProject  RestrictionKind = "deleted_project"
+	RestrictionClosedResource  RestrictionKind = "closed_resource"
+	RestrictionRoleConditions  RestrictionKind = "role_conditions"
+	RestrictionExpiry          RestrictionKind = "expiry"
+)
+
+// maxLifted limits how many restrictions of one kind LiftedSince lists.
+const maxLifted = 200
+
+// Lifted are restrictions that one state has, and a later one does not.
+type Lifted struct {
+	Restrictions []Restriction // up to maxLifted of each kind
+	Totals       map[RestrictionKind]int
+}
+
+func (l *Lifted) add(r Restriction) {
+	if l.Totals[r.Kind]++; l.Totals[r.Kind] <= maxLifted {
+		l.Restrictions = append(l.Restrictions, r)
+	}
+}
+
+// LiftedSince returns the restrictions of the state before a restore that this state, the one after it, does not have. It reads
+// restrictions, keys and users, but not all grants: those that were revoked and come back are not among them.
+//
+// What the earlier state lacks counts as deleted only if the two share an organisation. Otherwise the backup is of another cluster.
+func (s *State) LiftedSince(before *State) Lifted {
+	l, isRelated := Lifted{Totals: map[RestrictionKind]int{}}, false
+	for was, o := range matchOrganisations(before, s) {
+		isRelated = isRelated || was.ID == o.ID
+		for p := range o.Projects("") {
+			if old, ok := was.Project(p.Name); ok {
+				l.addStops(was, o, old, p)
+				l.addOfProject(o, old, p)
+			}
+		}
+	}
+	if !isRelated {
+		return l
+	}
+	for o := range s.Organisations(ID{}) {
+		was, ok := before.Organisation(o.ID)
+		if !ok {
+			was = &Organisation{}
+		}
+		for _, provider := range o.providers {
+			l.addOfProvider(was.providers.named(provider.Name), provider)
+		}
+		for p := range o.Projects("") {
+			if _, ok := was.projectWith(p.ID); !ok {
+				l.add(Restriction{RestrictionDeletedProject, o.ID, p.Name, p.Name, ""})
+			}
+			for k := range p.Keys("") {
+				_, _, worked := before.Key(k.Hash)
+				if !k.Invalidated && !p.isStoppedKey(k) && !worked && !before.IsStoppedKey(k.Hash) {
+					l.add(Restriction{RestrictionInvalidatedKey, o.ID, p.Name, k.Name, k.ID.String()})
+				}
+			}
+		}
+	}
+	return l
+}
+
+func (l *Lifted) addStops(was, o *Organisation, old, p *Project) {
+	for principal := range old.Stopped("") {
+		for _, name := range restoredNames(was, o, principal) {
+			if !p.hasStop(name) {
+				l.add(Restriction{RestrictionStop, o.ID, p.Name, name, ""})
+			}
+		}
+	}
+}
+
+// addOfProvider compares a provider with the earlier one of its name, which may be nil.
+func (l *Lifted) addOfProvider(old, p *Provider) {
+	if old == nil || old.Fingerprint != p.Fingerprint {
+		l.add(Restriction{RestrictionProvider, p.Organisation, "", p.Name, ""})
+	}
+	if old == nil {
+		old = &Provider{}
+	}
+	for user := range p.Pushed(false, 0) {
+		if user.Deactivated {
+			continue
+		}
+		if same := old.matchUser(user); len(same) == 0 {
+			l.add(Restriction{RestrictionDeletedUser, p.Organisation, "", p.Principal(user), ""})
+		} else if slices.ContainsFunc(same, func(e *Pushed) bool { return e.Deactivated }) {
+			l.add(Restriction{RestrictionDeactivatedUser, p.Organisation, "", p.Principal(user), ""})
+		}
+	}
+}
+
+func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
+	for uri := range old.ClosedBelow("/", "") {
+		if !p.IsClosed(uri) {
+			l.add(Restriction{RestrictionClosedResource, o.ID, p.Name, uri, ""})
+		}
+	}
+	for _, n := range old.conditional {
+		was := must(old.roles.byNumber(n))
+		if role, ok := sameRecord(p.roles, was); ok && role.allowsMoreThan(was) {
+			l.add(Restriction{RestrictionRoleConditions, o.ID, p.Name, role.Name, ""})
+		}
+	}
+	for e := range old.Endings("", latestEnd) {
+		if until, ok := p.endOfSame(e); ok && isLater(until, e.Time) {
+			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, InWords(e.Principal), e.what()})
+		}
+	}
+}
+
+// sameRecord finds a permission or role of another state by its id, or else by its name.
+func sameRecord[T catalogueRecord](c catalogue[T], other T) (T, bool) {
+	id, name, _ := other.identity()
+	if same, ok := c.byID(id); ok {
+		return same, true
+	}
+	return c.byName(name)
+}
+
+// endOfSame returns when something expires here that expires in another state, or 0 if it does not, and whether the project has it.
+func (p *Project) endOfSame(e Ending) (until int64, ok bool) {
+	var n number
+	switch {
+	case e.Key != nil:
+		key, ok := p.keys.get(e.Key.place())
+		if !ok || key.Invalidated {
+			return 0, false
+		}
+		return key.Until, true
+	case e.Group != "":
+		return p.MembershipEnd(e.Principal, e.Group), p.IsMember(e.Principal, e.Group)
+	case e.Role != nil:
+		role, ok := sameRecord(p.roles, e.Role)
+		if !ok {
+			return 0, false
+		}
+		n = role.number
+	default:
+		permission, ok := sameRecord(p.permissions, e.Permission)
+		if !ok {
+			return 0, false
+		}
+		n = permission.number
+	}
+	value, _ := p.grantsOf(e.Principal).Get(e.Principal, e.URI)
+	return p.ends.of(endingGrant(e.Principal, e.URI, n)), slices.Contains(packed.Set(value).Numbers(), n)
+}
+
+// what describes what expires, without the principal.
+func (e Ending) what() string {
+	switch {
+	case e.Key != nil:
+		return "key " + e.Key.Name
+	case e.Group != "":
+		return "membership of " + e.Group
+	case e.Role != nil:
+		return "role " + e.Role.Name + " on " + e.URI
+	}
+	return "permission " + e.Permission.Name + " on " + e.URI
+}

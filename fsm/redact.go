@@ -1,0 +1,53 @@
+package fsm
+
+import "slices"
+
+// Errors must not tell a caller a path, principal or name that it may not read. The state keeps the values of errors, so what is hidden
+// depends on the level, like the checks in lifting.go.
+
+// hiddenValue replaces such a value.
+const hiddenValue = "(hidden)"
+
+// mayRead reports whether errors may name what takes an admin permission on a URI to read.
+func (b *batch) mayRead(permission, uri string) bool {
+	return !b.checksLifting() || b.require(permission, uri) == nil
+}
+
+// hiding returns the error without the values of these names.
+func (e *Error) hiding(names ...string) *Error {
+	values := slices.Clone(e.values)
+	for i, name := range e.problem.values {
+		if slices.Contains(names, name) {
+			values[i] = hiddenValue
+		}
+	}
+	return e.problem.message(values)
+}
+
+// hideRole hides a value of an error that names another role than the one that the caller sent, unless the caller may read that role.
+func (b *batch) hideRole(o *organisationDraft, p *projectDraft, err *Error, value, sent string) *Error {
+	name := err.Metadata()[value]
+	role, ok := p.roles.byName(name)
+	if !ok || name == sent || b.mayRead("role.list", ManagementURI(o.ID)) || b.mayRead("role.get", ManagementURI(o.ID, "role", role.ID.String())) {
+		return err
+	}
+	return err.hiding(value)
+}
+
+// hideMoved hides whose grant below a resource cannot move, and where it is, unless the caller may read the grants there.
+func (b *batch) hideMoved(o *organisationDraft, p *projectDraft, err *Error, from string) *Error {
+	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayRead("principal.list", ManagementURI(o.ID)) {
+		return err
+	}
+	return err.hiding("principal", "resource")
+}
+
+// requireMembership fails unless the caller may change a group that it did not name. The denial names the group only to a caller who
+// may list groups.
+func (b *batch) requireMembership(o *organisationDraft, group string) *Error {
+	err := b.require("group.update", ManagementURI(o.ID, "group", group))
+	if err == nil || b.mayRead("principal.list", ManagementURI(o.ID)) {
+		return err
+	}
+	return Denied("group.update", ManagementURI(o.ID, "group"))
+}

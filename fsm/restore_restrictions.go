@@ -1,0 +1,159 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+)
+
+// A restore replaces all data, but keeps stops and deactivations: whoever made them does not expect to have to make them again.
+
+// levelOfKeptRestrictions is the level from which on a restore keeps deactivations, and follows stops to renamed users and to projects
+// that were created again.
+const levelOfKeptRestrictions = 17
+
+// restore replaces the state by a backup, at a time in Unix milliseconds.
+func (b *batch) restore(backup *State, epoch Epoch, time int64) {
+	before := b.finish(b.revision) // with the changes of this batch
+	b.replace(backup, epoch)
+	b.endAllDue(time)
+	if b.state.Level < levelOfKeptRestrictions {
+		b.keepStopsByID(before)
+		return
+	}
+	for was, restored := range matchOrganisations(before, backup) {
+		b.keepStops(was, restored)
+		b.keepDeactivations(was, restored)
+	}
+}
+
+// AfterRestore returns the state that a restore of a backup would lead to, at a time in Unix milliseconds.
+func (s *State) AfterRestore(backup *State, time int64) *State {
+	b := newBatch(s)
+	b.byCluster, b.revision = true, s.Revision+1
+	epoch := s.Epoch
+	epoch[0]++ // any other one
+	b.restore(backup, epoch, time)
+	return b.finish(b.revision)
+}
+
+// matchOrganisations yields the organisations of one state with their counterparts in another: the one with the same id or, as in the
+// backup of another cluster, the only unmatched one with the same name.
+func matchOrganisations(before, after *State) iter.Seq2[*Organisation, *Organisation] {
+	return func(yield func(was, restored *Organisation) bool) {
+		named := map[string][]*Organisation{}
+		for o := range after.Organisations(ID{}) {
+			if _, ok := before.Organisation(o.ID); !ok {
+				named[o.Name] = append(named[o.Name], o)
+			}
+		}
+		for was := range before.Organisations(ID{}) {
+			restored, ok := after.Organisation(was.ID)
+			if same := named[was.Name]; !ok && len(same) == 1 {
+				restored, ok = same[0], true
+			}
+			if ok && !yield(was, restored) {
+				return
+			}
+		}
+	}
+}
+
+// matchUser returns the provider's counterparts of a user of another state: the same user, whatever its name is, and whoever has its
+// external id or its name.
+func (p *Provider) matchUser(user *Pushed) (same []*Pushed) {
+	add := func(e *Pushed, ok bool) {
+		if ok && !slices.Contains(same, e) {
+			same = append(same, e)
+		}
+	}
+	add(p.PushedWithID(false, user.ID))
+	add(p.PushedWithExternalID(false, user.ExternalID))
+	if len(same) == 0 {
+		add(p.PushedNamed(false, user.Name))
+	}
+	return same
+}
+
+// restoredNames returns the names that a principal has in a restored organisation: its own and, for a provisioned user, earlier ones.
+func restoredNames(was, restored *Organisation, principal string) []string {
+	names := []string{principal}
+	from, to := was.providers.of(principal), restored.providers.of(principal)
+	if from == nil || to == nil {
+		return names
+	}
+	if user, ok := from.PushedAs(principal); ok && from.Principal(user) == principal {
+		for _, e := range to.matchUser(user) {
+			if names = append(names, to.Principal(e)); e.Becoming != nil { // some of its grants have moved there
+				names = append(names, to.Principal(&Pushed{PushedFields: *e.Becoming}))
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// keepStops stops whoever was stopped in an organisation, in the restored project of the same name.
+func (b *batch) keepStops(was, restored *Organisation) {
+	for p := range was.Projects("") {
+		same, ok := restored.Project(p.Name)
+		if !ok {
+			continue
+		}
+		for principal := range p.Stopped("") {
+			for _, name := range restoredNames(was, restored, principal) {
+				b.keepStop(Scope{restored.ID, same.ID}, name)
+			}
+		}
+	}
+}
+
+// keepStopsByID is keepStops below levelOfKeptRestrictions.
+func (b *batch) keepStopsByID(before *State) {
+	for o := range before.Organisations(ID{}) {
+		for was := range o.Projects("") {
+			for principal := range was.Stopped("") {
+				b.keepStop(Scope{o.ID, was.ID}, principal)
+			}
+		}
+	}
+}
+
+// keepStop stops a principal, unless it is the last key that runs the cluster or owns an organisation.
+func (b *batch) keepStop(scope Scope, principal string) {
+	o, p, err := b.project(scope)
+	if err != nil || p.IsStopped(principal) {
+		return
+	}
+	if id, isKey := keyOfPrincipal(principal); isKey {
+		if key, ok := b.validKey(id); ok && key.ProjectID == p.ID && key.Organisation == o.ID && b.requireOtherKey(o, key) != nil {
+			return
+		}
+	}
+	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.stopped = p.stopped.with(principal, true) })
+}
+
+// keepDeactivations deactivates the users who were deactivated in an organisation. Their provider will not send that again.
+func (b *batch) keepDeactivations(was, restored *Organisation) {
+	for _, from := range was.providers {
+		o, _ := b.organisationDraft(restored.ID) // which the backup has
+		to := o.providers.named(from.Name)
+		if to == nil || from.deactivated.tree == nil {
+			continue
+		}
+		next := *to
+		for principal := range from.deactivated.from("") {
+			for _, old := range next.matchUser(must(from.PushedAs(principal))) {
+				user := *old
+				if user.Deactivated = true; old.Becoming != nil {
+					user.Becoming = new(*old.Becoming)
+					user.Becoming.Deactivated = true
+				}
+				if !old.Deactivated {
+					user.Version++
+				}
+				next.replace(old, &user)
+			}
+		}
+		o.replaceProvider(to, &next)
+	}
+}
