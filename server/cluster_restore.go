@@ -74,14 +74,32 @@ func (s *clusterService) CommitRestore(ctx context.Context, req *clusterv1.Commi
 		return nil, err
 	}
 	// A repetition began no epoch of its own, so the state says which it is.
-	epoch := s.store.State().Epoch
+	after := s.store.State()
+	epoch := after.Epoch
 	for _, command := range s.store.State().RestoredRateLimits(before) {
 		if err := s.propose(ctx, command); err != nil {
 			s.logger.Warn("the organisation of the operators has rate limits now; remit limits changes them", "organisation", command.Organisation, "reason", err)
 		}
 	}
 	s.logger.Info("the state was replaced by a backup", "id", id, "revision", revision, "epoch", epoch)
-	return &clusterv1.CommitRestoreResponse{Revision: revision, Epoch: epoch.String()}, nil
+	resp := &clusterv1.CommitRestoreResponse{Revision: revision, Epoch: epoch.String()}
+	if before.Epoch != epoch { // a repetition does not have the state before the restore
+		resp.Lifted = DescribeLifted(before, after)
+	}
+	return resp, nil
+}
+
+// DescribeLifted returns the restrictions that a restore from one state to another lifts.
+func DescribeLifted(before, after *fsm.State) *clusterv1.LiftedRestrictions {
+	lifted := after.LiftedSince(before)
+	message := &clusterv1.LiftedRestrictions{Totals: map[string]int32{}}
+	for _, r := range lifted.Restrictions {
+		message.Totals[string(r.Kind)] = int32(lifted.Totals[r.Kind])
+		message.Restrictions = append(message.Restrictions, &clusterv1.LiftedRestriction{
+			Kind: string(r.Kind), OrganisationId: r.Organisation.String(), ProjectName: r.Project, Name: r.Name, Detail: r.Detail,
+		})
+	}
+	return message
 }
 
 // awaitParsed waits until the backup has been parsed. To try its commit on a state

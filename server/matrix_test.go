@@ -30,7 +30,7 @@ var documented = map[string]string{
 	"PermissionsService/ListPermissions":  "project; permission.list /organisation/{org}",
 	"PermissionsService/CreateRole":       "project; role.create /organisation/{org}; permission.get /organisation/{org}/permission/{permission_name}; role.get /organisation/{org}/role/{role_id}; role.update /organisation/{org}/role/{id}",
 	"PermissionsService/GetRole":          "project; role.get /organisation/{org}/role/{id}",
-	"PermissionsService/UpdateRole":       "project; role.update /organisation/{org}/role/{id}; role.update /organisation/{org}/role/{name}; role.get /organisation/{org}/role/{role_id}",
+	"PermissionsService/UpdateRole":       "project; role.update /organisation/{org}/role/{id}; role.update /organisation/{org}/role/{name}; permission.get /organisation/{org}/permission/{permission_name}; role.get /organisation/{org}/role/{role_id}",
 	"PermissionsService/DeleteRole":       "project; role.delete /organisation/{org}/role/{id}",
 	"PermissionsService/ListRoles":        "project; role.list /organisation/{org}",
 	"PermissionsService/GrantUserPermissionsAndRolesOnResource": "project; permission.get /organisation/{org}/permission/{permission_name}; role.get /organisation/{org}/role/{role_id}; " +

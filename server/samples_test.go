@@ -57,8 +57,8 @@ var samples = map[string][]sample{
 	"PermissionsService/UpdateRole": {
 		{name: "describe", request: &permissionsv1.UpdateRoleRequest{ProjectName: project, Id: "{viewer}", Description: "anew"},
 			needs: on("role.update " + orgURI + "/role/{viewer}")},
-		{name: "fill", request: &permissionsv1.UpdateRoleRequest{ProjectName: project, Id: "viewer", Name: "viewer", Permissions: []string{"write"}},
-			needs: on("role.update " + orgURI + "/role/{viewer} as " + orgURI + "/role/viewer")},
+		{name: "fill", request: &permissionsv1.UpdateRoleRequest{ProjectName: project, Id: "viewer", Name: "viewer", Permissions: []string{"read", "write"}},
+			needs: on("role.update "+orgURI+"/role/{viewer} as "+orgURI+"/role/viewer", "permission.get "+orgURI+"/permission/write")},
 		{name: "rename", request: &permissionsv1.UpdateRoleRequest{ProjectName: project, Id: "{viewer}", Name: "a/b"},
 			needs: on("role.update "+orgURI+"/role/{viewer}", "role.update "+orgURI+"/role/a%2Fb")},
 	},

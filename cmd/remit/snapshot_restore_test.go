@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"os"
 	"path/filepath"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 )
 
 // A restore that is broken off says what becomes of what has arrived; one that the
@@ -66,5 +68,45 @@ func TestRestoreBrokenOff(t *testing.T) {
 		if got.code != cli.ExitError || "remit: "+told != test.want {
 			t.Errorf("%s: %+v, want %q", name, got, test.want)
 		}
+	}
+}
+
+// The command names what a restore lifts before it asks, and in its result, also if the node is too old to say.
+func TestRestoreNamesWhatItLifts(t *testing.T) {
+	f := startFake(t)
+	sample, err := fsm.ReadSnapshot(bytes.NewReader(sampleSnapshot(t)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	scope, key := fsm.Scope{Organisation: fsm.ID{3, 15: 3}, Project: fsm.ID{5, 15: 5}}, fsm.ID{77}
+	create := &fsm.Command{Body: &fsm.CreateKey{Scope: scope, ID: key, Name: "leaked", Hash: [32]byte{1}}}
+	after := func(commands ...*fsm.Command) []byte {
+		trial, err := sample.Try(commands...)
+		var b bytes.Buffer
+		if err != nil || trial.Next().WriteSnapshot(&b) != nil {
+			t.Fatal(err)
+		}
+		return b.Bytes()
+	}
+	path, backup := filepath.Join(t.TempDir(), "backup"), after(create)
+	if err := os.WriteFile(path, backup, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	f.cluster.snapshot = after(create, &fsm.Command{Body: &fsm.InvalidateKey{Scope: scope, ID: key}})
+	f.cluster.chunk = func(context.Context) error { return nil }
+
+	named := "  invalidated or deleted keys work again (1):\n    leaked (" + key.String() + ") in project production of organisation default\n"
+	if got := remit(t, "snapshot", "restore", path); got.code != cli.ExitError || !strings.Contains(got.stderr, named) || len(f.requests) > 0 {
+		t.Errorf("not confirmed: %+v", got)
+	}
+	if got := remit(t, "snapshot", "restore", path, "--yes"); got.code != cli.ExitOK || strings.Count(got.stderr, named) != 2 {
+		t.Errorf("confirmed: %+v", got)
+	}
+	if got := remit(t, "snapshot", "restore", path, "--yes", "-o", "json"); got.code != cli.ExitOK || !strings.Contains(got.stdout, `"name": "leaked"`) {
+		t.Errorf("as JSON: %+v", got)
+	}
+	f.cluster.snapshot = nil
+	if got := remit(t, "snapshot", "restore", path, "--yes"); got.code != cli.ExitOK || !strings.Contains(got.stderr, "warning: invalidated keys") {
+		t.Errorf("without the current data: %+v", got)
 	}
 }

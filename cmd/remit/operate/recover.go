@@ -34,8 +34,9 @@ lost for good: then the cluster takes no writes and cannot repair itself.
 3. Run this without --dry-run on that node, and start it again.
 4. Remove the data folders of all other nodes, start them, and add them with remit join.
 
-Changes that only the lost nodes had are lost. Keys keep working. Revision tokens from before
-are not valid any more. It asks first. In scripts, add --yes.`,
+Changes that only the lost nodes had are lost: repeat the latest revokes, stops and key
+invalidations. Keys keep working. Revision tokens from before are not valid any more. It asks
+first. In scripts, add --yes.`,
 		Example: `  remit recover --data-dir /var/lib/remit --dry-run
   remit recover --data-dir /var/lib/remit
   remit recover --data-dir /var/lib/remit --yes`,

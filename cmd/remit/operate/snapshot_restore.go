@@ -54,6 +54,10 @@ that were invalidated after it work again. Your own key keeps working: if the sn
 not have it, it is added as a cluster key with the admin role owner. Revision tokens from
 before are not valid any more.
 
+Stopped principals stay stopped, and deactivated users stay deactivated. Before it asks, and
+again in its result, the command lists the restrictions that the restore lifts, such as
+invalidated keys and closed resources. Revoked grants come back, and are not listed.
+
 If FILE is -, the snapshot comes from standard input.
 
 It asks first. In scripts, add --yes. This needs a cluster key.`,
@@ -83,6 +87,14 @@ It asks first. In scripts, add --yes. This needs a cluster key.`,
 				fmt.Fprintln(cmd.ErrOrStderr(), "Your key is not one of them. It is added, so that you can still use it.")
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "Any other key of the cluster stops working if the snapshot does not have it.")
+			client := clusterv1.NewClusterServiceClient(conn)
+			preview, err := previewLifted(cmd.Context(), client, b.state, hash)
+			if err != nil { // a cluster that needs a restore may be unable to give a snapshot
+				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, and other restrictions may be lifted: "+
+					"the snapshot cannot be compared with the current data: %v\n", err)
+			}
+			organisations := organisationNames(b.state)
+			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", preview, organisations)
 			file := cli.Name(args[0])
 			if isStandardInput(args[0]) {
 				file = "standard input"
@@ -99,11 +111,15 @@ It asks first. In scripts, add --yes. This needs a cluster key.`,
 				}
 				defer os.Remove(b.File)
 			}
-			restored, err := sendBackup(cmd, clusterv1.NewClusterServiceClient(conn), b)
+			restored, err := sendBackup(cmd, client, b)
 			if err != nil {
 				return err
 			}
+			if restored.Lifted == nil { // from an older node, or for a repeated request
+				restored.Lifted = preview
+			}
 			return c.Print(cmd, restored, func() error {
+				printLifted(cmd.ErrOrStderr(), "The restore has lifted these restrictions. Make them again if you still need them:", restored.Lifted, organisations)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Revision tokens from before are not valid any more. The keys are those of the snapshot, and yours.")
 				_, err := fmt.Fprintf(cmd.OutOrStdout(), "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())

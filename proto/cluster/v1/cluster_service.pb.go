@@ -1675,7 +1675,9 @@ type CommitRestoreResponse struct {
 	// The revision at which the data was replaced.
 	Revision uint64 `protobuf:"varint,1,opt,name=revision,proto3" json:"revision,omitempty"`
 	// The new epoch.
-	Epoch         string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	Epoch string `protobuf:"bytes,2,opt,name=epoch,proto3" json:"epoch,omitempty"`
+	// The restrictions that the restore lifted. Not set by older nodes, or if the request repeats an earlier one.
+	Lifted        *LiftedRestrictions `protobuf:"bytes,3,opt,name=lifted,proto3" json:"lifted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1724,6 +1726,151 @@ func (x *CommitRestoreResponse) GetEpoch() string {
 	return ""
 }
 
+func (x *CommitRestoreResponse) GetLifted() *LiftedRestrictions {
+	if x != nil {
+		return x.Lifted
+	}
+	return nil
+}
+
+// LiftedRestrictions are restrictions that were in force before a restore, and are not after it. Grants and memberships that were
+// revoked after the snapshot come back too, and are not listed.
+type LiftedRestrictions struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Up to 200 of each kind.
+	Restrictions []*LiftedRestriction `protobuf:"bytes,1,rep,name=restrictions,proto3" json:"restrictions,omitempty"`
+	// How many there are of each kind, including those that are not listed.
+	Totals        map[string]int32 `protobuf:"bytes,2,rep,name=totals,proto3" json:"totals,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LiftedRestrictions) Reset() {
+	*x = LiftedRestrictions{}
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LiftedRestrictions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LiftedRestrictions) ProtoMessage() {}
+
+func (x *LiftedRestrictions) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LiftedRestrictions.ProtoReflect.Descriptor instead.
+func (*LiftedRestrictions) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *LiftedRestrictions) GetRestrictions() []*LiftedRestriction {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
+func (x *LiftedRestrictions) GetTotals() map[string]int32 {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
+// LiftedRestriction is one of them.
+type LiftedRestriction struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One of stop, invalidated_key, deactivated_user, deleted_user, provider, deleted_project, closed_resource, role_conditions and expiry.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The id of the organisation.
+	OrganisationId string `protobuf:"bytes,2,opt,name=organisation_id,json=organisationId,proto3" json:"organisation_id,omitempty"`
+	// The project. Empty for users and providers.
+	ProjectName string `protobuf:"bytes,3,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The principal, key, provider, project, resource or role, as it is named after the restore.
+	Name string `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`
+	// For a key, its id. For an expiry, what expires.
+	Detail        string `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LiftedRestriction) Reset() {
+	*x = LiftedRestriction{}
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LiftedRestriction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LiftedRestriction) ProtoMessage() {}
+
+func (x *LiftedRestriction) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LiftedRestriction.ProtoReflect.Descriptor instead.
+func (*LiftedRestriction) Descriptor() ([]byte, []int) {
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *LiftedRestriction) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *LiftedRestriction) GetOrganisationId() string {
+	if x != nil {
+		return x.OrganisationId
+	}
+	return ""
+}
+
+func (x *LiftedRestriction) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *LiftedRestriction) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *LiftedRestriction) GetDetail() string {
+	if x != nil {
+		return x.Detail
+	}
+	return ""
+}
+
 // VerifyRequest asks for a comparison.
 type VerifyRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1733,7 +1880,7 @@ type VerifyRequest struct {
 
 func (x *VerifyRequest) Reset() {
 	*x = VerifyRequest{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[27]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1745,7 +1892,7 @@ func (x *VerifyRequest) String() string {
 func (*VerifyRequest) ProtoMessage() {}
 
 func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[27]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1758,7 +1905,7 @@ func (x *VerifyRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyRequest.ProtoReflect.Descriptor instead.
 func (*VerifyRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{29}
 }
 
 // VerifyResponse is the result of a comparison.
@@ -1776,7 +1923,7 @@ type VerifyResponse struct {
 
 func (x *VerifyResponse) Reset() {
 	*x = VerifyResponse{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[28]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1788,7 +1935,7 @@ func (x *VerifyResponse) String() string {
 func (*VerifyResponse) ProtoMessage() {}
 
 func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[28]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1801,7 +1948,7 @@ func (x *VerifyResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyResponse.ProtoReflect.Descriptor instead.
 func (*VerifyResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *VerifyResponse) GetRevision() uint64 {
@@ -1842,7 +1989,7 @@ type MemberDigest struct {
 
 func (x *MemberDigest) Reset() {
 	*x = MemberDigest{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[29]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1854,7 +2001,7 @@ func (x *MemberDigest) String() string {
 func (*MemberDigest) ProtoMessage() {}
 
 func (x *MemberDigest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[29]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1867,7 +2014,7 @@ func (x *MemberDigest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberDigest.ProtoReflect.Descriptor instead.
 func (*MemberDigest) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *MemberDigest) GetId() string {
@@ -1911,7 +2058,7 @@ type HistoryLimits struct {
 
 func (x *HistoryLimits) Reset() {
 	*x = HistoryLimits{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[30]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1923,7 +2070,7 @@ func (x *HistoryLimits) String() string {
 func (*HistoryLimits) ProtoMessage() {}
 
 func (x *HistoryLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[30]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1936,7 +2083,7 @@ func (x *HistoryLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HistoryLimits.ProtoReflect.Descriptor instead.
 func (*HistoryLimits) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *HistoryLimits) GetMaxBytes() int64 {
@@ -1962,7 +2109,7 @@ type GetHistoryLimitsRequest struct {
 
 func (x *GetHistoryLimitsRequest) Reset() {
 	*x = GetHistoryLimitsRequest{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[31]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1974,7 +2121,7 @@ func (x *GetHistoryLimitsRequest) String() string {
 func (*GetHistoryLimitsRequest) ProtoMessage() {}
 
 func (x *GetHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[31]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1987,7 +2134,7 @@ func (x *GetHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetHistoryLimitsRequest.ProtoReflect.Descriptor instead.
 func (*GetHistoryLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{33}
 }
 
 // GetHistoryLimitsResponse has the limits of the history.
@@ -2005,7 +2152,7 @@ type GetHistoryLimitsResponse struct {
 
 func (x *GetHistoryLimitsResponse) Reset() {
 	*x = GetHistoryLimitsResponse{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[32]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2017,7 +2164,7 @@ func (x *GetHistoryLimitsResponse) String() string {
 func (*GetHistoryLimitsResponse) ProtoMessage() {}
 
 func (x *GetHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[32]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2030,7 +2177,7 @@ func (x *GetHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetHistoryLimitsResponse.ProtoReflect.Descriptor instead.
 func (*GetHistoryLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *GetHistoryLimitsResponse) GetLimits() *HistoryLimits {
@@ -2069,7 +2216,7 @@ type UpdateHistoryLimitsRequest struct {
 
 func (x *UpdateHistoryLimitsRequest) Reset() {
 	*x = UpdateHistoryLimitsRequest{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[33]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2081,7 +2228,7 @@ func (x *UpdateHistoryLimitsRequest) String() string {
 func (*UpdateHistoryLimitsRequest) ProtoMessage() {}
 
 func (x *UpdateHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[33]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2094,7 +2241,7 @@ func (x *UpdateHistoryLimitsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateHistoryLimitsRequest.ProtoReflect.Descriptor instead.
 func (*UpdateHistoryLimitsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *UpdateHistoryLimitsRequest) GetLimits() *HistoryLimits {
@@ -2129,7 +2276,7 @@ type UpdateHistoryLimitsResponse struct {
 
 func (x *UpdateHistoryLimitsResponse) Reset() {
 	*x = UpdateHistoryLimitsResponse{}
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[34]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2288,7 @@ func (x *UpdateHistoryLimitsResponse) String() string {
 func (*UpdateHistoryLimitsResponse) ProtoMessage() {}
 
 func (x *UpdateHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[34]
+	mi := &file_proto_cluster_v1_cluster_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2301,7 @@ func (x *UpdateHistoryLimitsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UpdateHistoryLimitsResponse.ProtoReflect.Descriptor instead.
 func (*UpdateHistoryLimitsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_cluster_v1_cluster_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *UpdateHistoryLimitsResponse) GetLimits() *HistoryLimits {
@@ -2282,10 +2429,23 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x14CommitRestoreRequest\x12\x1d\n" +
 	"\n" +
 	"restore_id\x18\x01 \x01(\tR\trestoreId\x12\x16\n" +
-	"\x06sha256\x18\x02 \x01(\fR\x06sha256\"I\n" +
+	"\x06sha256\x18\x02 \x01(\fR\x06sha256\"\x81\x01\n" +
 	"\x15CommitRestoreResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x12\x14\n" +
-	"\x05epoch\x18\x02 \x01(\tR\x05epoch\"\x0f\n" +
+	"\x05epoch\x18\x02 \x01(\tR\x05epoch\x126\n" +
+	"\x06lifted\x18\x03 \x01(\v2\x1e.cluster.v1.LiftedRestrictionsR\x06lifted\"\xd6\x01\n" +
+	"\x12LiftedRestrictions\x12A\n" +
+	"\frestrictions\x18\x01 \x03(\v2\x1d.cluster.v1.LiftedRestrictionR\frestrictions\x12B\n" +
+	"\x06totals\x18\x02 \x03(\v2*.cluster.v1.LiftedRestrictions.TotalsEntryR\x06totals\x1a9\n" +
+	"\vTotalsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x05R\x05value:\x028\x01\"\x9f\x01\n" +
+	"\x11LiftedRestriction\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12'\n" +
+	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12!\n" +
+	"\fproject_name\x18\x03 \x01(\tR\vprojectName\x12\x12\n" +
+	"\x04name\x18\x04 \x01(\tR\x04name\x12\x16\n" +
+	"\x06detail\x18\x05 \x01(\tR\x06detail\"\x0f\n" +
 	"\rVerifyRequest\"v\n" +
 	"\x0eVerifyResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\x122\n" +
@@ -2343,7 +2503,7 @@ func file_proto_cluster_v1_cluster_service_proto_rawDescGZIP() []byte {
 	return file_proto_cluster_v1_cluster_service_proto_rawDescData
 }
 
-var file_proto_cluster_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_proto_cluster_v1_cluster_service_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_proto_cluster_v1_cluster_service_proto_goTypes = []any{
 	(*Member)(nil),                      // 0: cluster.v1.Member
 	(*ListMembersRequest)(nil),          // 1: cluster.v1.ListMembersRequest
@@ -2372,63 +2532,69 @@ var file_proto_cluster_v1_cluster_service_proto_goTypes = []any{
 	(*RestoreChunkResponse)(nil),        // 24: cluster.v1.RestoreChunkResponse
 	(*CommitRestoreRequest)(nil),        // 25: cluster.v1.CommitRestoreRequest
 	(*CommitRestoreResponse)(nil),       // 26: cluster.v1.CommitRestoreResponse
-	(*VerifyRequest)(nil),               // 27: cluster.v1.VerifyRequest
-	(*VerifyResponse)(nil),              // 28: cluster.v1.VerifyResponse
-	(*MemberDigest)(nil),                // 29: cluster.v1.MemberDigest
-	(*HistoryLimits)(nil),               // 30: cluster.v1.HistoryLimits
-	(*GetHistoryLimitsRequest)(nil),     // 31: cluster.v1.GetHistoryLimitsRequest
-	(*GetHistoryLimitsResponse)(nil),    // 32: cluster.v1.GetHistoryLimitsResponse
-	(*UpdateHistoryLimitsRequest)(nil),  // 33: cluster.v1.UpdateHistoryLimitsRequest
-	(*UpdateHistoryLimitsResponse)(nil), // 34: cluster.v1.UpdateHistoryLimitsResponse
-	(*durationpb.Duration)(nil),         // 35: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),       // 36: google.protobuf.Timestamp
+	(*LiftedRestrictions)(nil),          // 27: cluster.v1.LiftedRestrictions
+	(*LiftedRestriction)(nil),           // 28: cluster.v1.LiftedRestriction
+	(*VerifyRequest)(nil),               // 29: cluster.v1.VerifyRequest
+	(*VerifyResponse)(nil),              // 30: cluster.v1.VerifyResponse
+	(*MemberDigest)(nil),                // 31: cluster.v1.MemberDigest
+	(*HistoryLimits)(nil),               // 32: cluster.v1.HistoryLimits
+	(*GetHistoryLimitsRequest)(nil),     // 33: cluster.v1.GetHistoryLimitsRequest
+	(*GetHistoryLimitsResponse)(nil),    // 34: cluster.v1.GetHistoryLimitsResponse
+	(*UpdateHistoryLimitsRequest)(nil),  // 35: cluster.v1.UpdateHistoryLimitsRequest
+	(*UpdateHistoryLimitsResponse)(nil), // 36: cluster.v1.UpdateHistoryLimitsResponse
+	nil,                                 // 37: cluster.v1.LiftedRestrictions.TotalsEntry
+	(*durationpb.Duration)(nil),         // 38: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),       // 39: google.protobuf.Timestamp
 }
 var file_proto_cluster_v1_cluster_service_proto_depIdxs = []int32{
 	0,  // 0: cluster.v1.ListMembersResponse.members:type_name -> cluster.v1.Member
 	0,  // 1: cluster.v1.GetStatusResponse.node:type_name -> cluster.v1.Member
-	29, // 2: cluster.v1.VerifyResponse.members:type_name -> cluster.v1.MemberDigest
-	35, // 3: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
-	30, // 4: cluster.v1.GetHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	36, // 5: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
-	30, // 6: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
-	30, // 7: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
-	1,  // 8: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
-	3,  // 9: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
-	5,  // 10: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
-	7,  // 11: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
-	9,  // 12: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
-	11, // 13: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
-	13, // 14: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
-	15, // 15: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
-	17, // 16: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
-	19, // 17: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
-	21, // 18: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
-	23, // 19: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
-	25, // 20: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
-	27, // 21: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
-	31, // 22: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
-	33, // 23: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
-	2,  // 24: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
-	4,  // 25: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
-	6,  // 26: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
-	8,  // 27: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
-	10, // 28: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
-	12, // 29: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
-	14, // 30: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
-	16, // 31: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
-	18, // 32: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
-	20, // 33: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
-	22, // 34: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
-	24, // 35: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
-	26, // 36: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
-	28, // 37: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
-	32, // 38: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
-	34, // 39: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
-	24, // [24:40] is the sub-list for method output_type
-	8,  // [8:24] is the sub-list for method input_type
-	8,  // [8:8] is the sub-list for extension type_name
-	8,  // [8:8] is the sub-list for extension extendee
-	0,  // [0:8] is the sub-list for field type_name
+	27, // 2: cluster.v1.CommitRestoreResponse.lifted:type_name -> cluster.v1.LiftedRestrictions
+	28, // 3: cluster.v1.LiftedRestrictions.restrictions:type_name -> cluster.v1.LiftedRestriction
+	37, // 4: cluster.v1.LiftedRestrictions.totals:type_name -> cluster.v1.LiftedRestrictions.TotalsEntry
+	31, // 5: cluster.v1.VerifyResponse.members:type_name -> cluster.v1.MemberDigest
+	38, // 6: cluster.v1.HistoryLimits.max_age:type_name -> google.protobuf.Duration
+	32, // 7: cluster.v1.GetHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
+	39, // 8: cluster.v1.GetHistoryLimitsResponse.oldest:type_name -> google.protobuf.Timestamp
+	32, // 9: cluster.v1.UpdateHistoryLimitsRequest.limits:type_name -> cluster.v1.HistoryLimits
+	32, // 10: cluster.v1.UpdateHistoryLimitsResponse.limits:type_name -> cluster.v1.HistoryLimits
+	1,  // 11: cluster.v1.ClusterService.ListMembers:input_type -> cluster.v1.ListMembersRequest
+	3,  // 12: cluster.v1.ClusterService.GetStatus:input_type -> cluster.v1.GetStatusRequest
+	5,  // 13: cluster.v1.ClusterService.Join:input_type -> cluster.v1.JoinRequest
+	7,  // 14: cluster.v1.ClusterService.AddMember:input_type -> cluster.v1.AddMemberRequest
+	9,  // 15: cluster.v1.ClusterService.Leave:input_type -> cluster.v1.LeaveRequest
+	11, // 16: cluster.v1.ClusterService.RemoveMember:input_type -> cluster.v1.RemoveMemberRequest
+	13, // 17: cluster.v1.ClusterService.TransferLeadership:input_type -> cluster.v1.TransferLeadershipRequest
+	15, // 18: cluster.v1.ClusterService.Promote:input_type -> cluster.v1.PromoteRequest
+	17, // 19: cluster.v1.ClusterService.Demote:input_type -> cluster.v1.DemoteRequest
+	19, // 20: cluster.v1.ClusterService.SaveSnapshot:input_type -> cluster.v1.SaveSnapshotRequest
+	21, // 21: cluster.v1.ClusterService.BeginRestore:input_type -> cluster.v1.BeginRestoreRequest
+	23, // 22: cluster.v1.ClusterService.RestoreChunk:input_type -> cluster.v1.RestoreChunkRequest
+	25, // 23: cluster.v1.ClusterService.CommitRestore:input_type -> cluster.v1.CommitRestoreRequest
+	29, // 24: cluster.v1.ClusterService.Verify:input_type -> cluster.v1.VerifyRequest
+	33, // 25: cluster.v1.ClusterService.GetHistoryLimits:input_type -> cluster.v1.GetHistoryLimitsRequest
+	35, // 26: cluster.v1.ClusterService.UpdateHistoryLimits:input_type -> cluster.v1.UpdateHistoryLimitsRequest
+	2,  // 27: cluster.v1.ClusterService.ListMembers:output_type -> cluster.v1.ListMembersResponse
+	4,  // 28: cluster.v1.ClusterService.GetStatus:output_type -> cluster.v1.GetStatusResponse
+	6,  // 29: cluster.v1.ClusterService.Join:output_type -> cluster.v1.JoinResponse
+	8,  // 30: cluster.v1.ClusterService.AddMember:output_type -> cluster.v1.AddMemberResponse
+	10, // 31: cluster.v1.ClusterService.Leave:output_type -> cluster.v1.LeaveResponse
+	12, // 32: cluster.v1.ClusterService.RemoveMember:output_type -> cluster.v1.RemoveMemberResponse
+	14, // 33: cluster.v1.ClusterService.TransferLeadership:output_type -> cluster.v1.TransferLeadershipResponse
+	16, // 34: cluster.v1.ClusterService.Promote:output_type -> cluster.v1.PromoteResponse
+	18, // 35: cluster.v1.ClusterService.Demote:output_type -> cluster.v1.DemoteResponse
+	20, // 36: cluster.v1.ClusterService.SaveSnapshot:output_type -> cluster.v1.SaveSnapshotResponse
+	22, // 37: cluster.v1.ClusterService.BeginRestore:output_type -> cluster.v1.BeginRestoreResponse
+	24, // 38: cluster.v1.ClusterService.RestoreChunk:output_type -> cluster.v1.RestoreChunkResponse
+	26, // 39: cluster.v1.ClusterService.CommitRestore:output_type -> cluster.v1.CommitRestoreResponse
+	30, // 40: cluster.v1.ClusterService.Verify:output_type -> cluster.v1.VerifyResponse
+	34, // 41: cluster.v1.ClusterService.GetHistoryLimits:output_type -> cluster.v1.GetHistoryLimitsResponse
+	36, // 42: cluster.v1.ClusterService.UpdateHistoryLimits:output_type -> cluster.v1.UpdateHistoryLimitsResponse
+	27, // [27:43] is the sub-list for method output_type
+	11, // [11:27] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_proto_cluster_v1_cluster_service_proto_init() }
@@ -2443,7 +2609,7 @@ func file_proto_cluster_v1_cluster_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_cluster_v1_cluster_service_proto_rawDesc), len(file_proto_cluster_v1_cluster_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   35,
+			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

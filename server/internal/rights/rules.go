@@ -7,6 +7,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 )
 
 // A Rule is what a method asks of its caller.
@@ -17,7 +18,9 @@ type Rule struct {
 	Owner  bool // the caller has to be one
 	// Question says that people who have signed in may ask it about themselves without rights, and about others only with.
 	Question bool
-	Note     string // what a command's apply decides beside that, for documentation
+	// Provisioning says that a provider's SCIM key may call it. That key may call nothing else.
+	Provisioning bool
+	Note         string // what a command's apply decides beside that, for documentation
 }
 
 // A Reach says where the caller's key has to act.
@@ -75,7 +78,7 @@ var Rules = map[string]Rule{
 		{"role.create", organisation}, {"permission.get", permissionsInBody}, {"role.get", includedRoles}, {"role.update", existingRole},
 	}},
 	"PermissionsService/GetRole":    {Reach: InProject, Rights: []Right{{"role.get", roleInPath}}},
-	"PermissionsService/UpdateRole": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"role.update", roleInPath}, {"role.update", newRoleName}, {"role.get", includedRoles}}},
+	"PermissionsService/UpdateRole": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"role.update", roleInPath}, {"role.update", newRoleName}, {"permission.get", addedPermissions}, {"role.get", includedRoles}}},
 	"PermissionsService/DeleteRole": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"role.delete", roleInPath}}},
 	"PermissionsService/ListRoles":  {Reach: InProject, Rights: []Right{{"role.list", organisation}}},
 	"PermissionsService/GrantUserPermissionsAndRolesOnResource": {Runs: AsWrite, Reach: InProject, Rights: []Right{
@@ -107,7 +110,7 @@ var Rules = map[string]Rule{
 	"OrganisationService/ListAPIKeys":    {Reach: InProject, Rights: []Right{{"apiKeys.list", projectInPath}}},
 	"OrganisationService/InvalidateAPIKey": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"apiKeys.invalidate", projectInPath}},
 		Note: "only a cluster key can invalidate a cluster key, and only an owner can invalidate an owner; the last of each stays"},
-	"OrganisationService/WhoAmI": {},
+	"OrganisationService/WhoAmI": {Provisioning: true},
 
 	"HistoryService/ListEvents":   {Reach: InProject, Note: seen},
 	"HistoryService/WatchEvents":  {Reach: InProject, Note: seen},
@@ -135,9 +138,11 @@ var Rules = map[string]Rule{
 
 	"AccessService/SignReview": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
 
-	"AccessService/SetRoleConditions":     {Runs: AsWrite, Reach: InProject, Rights: []Right{{"role.update", roleInBody}}},
-	"AccessService/StopPrincipal":         {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", principal}, {"apiKeys.invalidate", projectOfKey}}},
-	"AccessService/StartPrincipal":        {Runs: AsWrite, Reach: InProject, Rights: []Right{{grant, principal}, {"apiKeys.create", projectOfKey}}},
+	"AccessService/SetRoleConditions": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"role.update", roleInBody}},
+		Note: "to loosen or remove a condition, also `permission.get` on the role's permissions"},
+	"AccessService/StopPrincipal": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", principal}, {"apiKeys.invalidate", projectOfKey}}},
+	"AccessService/StartPrincipal": {Runs: AsWrite, Reach: InProject, Rights: []Right{{grant, principal}, {"apiKeys.create", projectOfKey}},
+		Note: "also the admin permissions to grant [all that the principal gets back](#lift-a-restriction)"},
 	"AccessService/ListStoppedPrincipals": {Reach: InProject, Rights: []Right{{"principal.list", organisation}}},
 
 	"AccessService/CreateGroup": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"group.update", group}}},
@@ -156,8 +161,9 @@ var Rules = map[string]Rule{
 		Note: "also the rights to revoke each grant, and to change each group"},
 	"ChangesService/RemoveResource": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
 	"ChangesService/CloseResource":  {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
-	"ChangesService/OpenResource":   {Runs: AsWrite, Reach: InProject, Rights: []Right{{grant, resource}}},
-	"ChangesService/Undo":           {Runs: AsWrite, Reach: InProject, Note: "it undoes events that you may see, and each opposite needs what it needs alone"},
+	"ChangesService/OpenResource": {Runs: AsWrite, Reach: InProject, Rights: []Right{{grant, resource}},
+		Note: "also the admin permissions to grant [all that the resource inherits](#lift-a-restriction)"},
+	"ChangesService/Undo": {Runs: AsWrite, Reach: InProject, Note: "it undoes events that you may see, and each opposite needs what it needs alone"},
 	"ChangesService/Undelete": {Runs: AsWrite, Reach: InProject, Rights: []Right{
 		{"permission.create", organisation}, {"permission.get", organisation}, {"role.create", organisation}, {"role.get", organisation}, {grant, allResources},
 	}},
@@ -166,15 +172,15 @@ var Rules = map[string]Rule{
 	}, Note: "with `grants_only`, `principal.assignment.get` on the resource can replace the last three"},
 	"ChangesService/Import": {Runs: InParts, Reach: InProject, Note: "each row needs what it needs alone"},
 	"ChangesService/MoveResource": {Runs: AsWrite, Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}, {grant, newResource}},
-		Note: "also the rights to read the permissions and roles that it moves"},
+		Note: "also the rights to read the permissions and roles that it moves, and [those that a closed resource held back](#lift-a-restriction)"},
 
 	"IdentityService/ConfigureProvider": {Runs: AsWrite, Reach: InOrganisation, Owner: true, Note: "the role `owner`"},
 	"IdentityService/DeleteProvider":    {Runs: AsWrite, Reach: InOrganisation, Owner: true, Note: "the role `owner`"},
 	"IdentityService/TryToken":          {Reach: InOrganisation, Owner: true, Note: "the role `owner`"},
 	"IdentityService/ListProviders":     {Reach: InOrganisation, Rights: []Right{{"organisation.get", organisation}}},
-	"IdentityService/PushEntry":         {Runs: AsWrite, Reach: InOrganisation, Note: "only a provider's key for SCIM"},
-	"IdentityService/DeleteEntry":       {Runs: AsWrite, Reach: InOrganisation, Note: "only a provider's key for SCIM"},
-	"IdentityService/ListEntries":       {Reach: InOrganisation, Rights: []Right{{"principal.list", unlessPushing}, {"principal.assignment.list", unlessPushing}}},
+	"IdentityService/PushEntry":         {Runs: AsWrite, Reach: InOrganisation, Provisioning: true, Note: "only a provider's key for SCIM"},
+	"IdentityService/DeleteEntry":       {Runs: AsWrite, Reach: InOrganisation, Provisioning: true, Note: "only a provider's key for SCIM"},
+	"IdentityService/ListEntries":       {Reach: InOrganisation, Provisioning: true, Rights: []Right{{"principal.list", unlessPushing}, {"principal.assignment.list", unlessPushing}}},
 
 	"ClusterService/ListMembers":        {Reach: InCluster},
 	"ClusterService/GetStatus":          {Reach: InCluster},
@@ -232,6 +238,9 @@ func (c Call) Authorize() ([]fsm.Requirement, error) {
 	if err := c.Reaches(r.Reach); err != nil {
 		return nil, err
 	}
+	if err := c.confineSCIMKey(r); err != nil {
+		return nil, err
+	}
 	if r.Owner {
 		if err := c.Caller.RequireOwnership(); err != nil {
 			return nil, err
@@ -264,6 +273,20 @@ func (c Call) Authorize() ([]fsm.Requirement, error) {
 		}
 	}
 	return requires, nil
+}
+
+// confineSCIMKey denies a provider's SCIM key everything but provisioning for that provider, whatever it was granted. A cluster key or an
+// owner that was made the SCIM key is exempt: it may be the only one that can change that.
+func (c Call) confineSCIMKey(r Rule) error {
+	provider, ok := c.Caller.Organisation.PushingProvider(c.Caller.ID())
+	if !ok || c.Caller.IsOperator() || c.Caller.IsOwner() {
+		return nil
+	}
+	list, isList := c.Request.(*identityv1.ListEntriesRequest)
+	if !r.Provisioning || isList && list.Provider != "" && list.Provider != provider.Name {
+		return scimKeyConfined.With(Method(c.Method))
+	}
+	return nil
 }
 
 // Reaches fails unless the caller may call where the method does. What it says

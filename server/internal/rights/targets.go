@@ -79,6 +79,24 @@ var (
 		return c.each("/permission", c.Request.(interface{ GetPermissions() []string }).GetPermissions(), permissionName)
 	}}
 
+	addedPermissions = Target{Path: "/organisation/{org}/permission/{permission_name}", When: "for each permission that it adds", expand: func(c Call) []path {
+		r := c.Request.(*permissionsv1.UpdateRoleRequest)
+		added := r.Permissions[:min(len(r.Permissions), fsm.MaxCallRights)]
+		if p, ok := c.named(); ok {
+			if role, ok := p.Role(r.Id); ok {
+				has := map[fsm.ID]bool{}
+				for _, permission := range p.RolePermissions(role) {
+					has[permission.ID] = true
+				}
+				added = slices.DeleteFunc(slices.Clone(added), func(name string) bool {
+					permission, ok := p.Permission(name)
+					return ok && has[permission.ID]
+				})
+			}
+		}
+		return c.each("/permission", added, permissionName)
+	}}
+
 	roleInPath = Target{Path: "/organisation/{org}/role/{id}", expand: func(c Call) []path {
 		return c.each("/role", []string{c.Request.(interface{ GetId() string }).GetId()}, roleID)
 	}}
