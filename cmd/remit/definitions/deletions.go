@@ -53,8 +53,8 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 	}
 	return &cli.Failure{
 		Message: fmt.Sprintf("nothing was changed: %s, more than --max-deletions %d: %s", cli.Count(total, "deletion"), most, strings.Join(kinds, ", ")),
-		Hint: "remit diff --prune lists them. If others created them, narrow owns in the file\n" +
-			"raise --max-deletions only if all of them are meant to go",
+		Hint: "remit diff --prune shows the changes; a deleted role, permission or group takes its grants with it\n" +
+			"if others created them, narrow owns in the file; raise --max-deletions only if all of them are meant to go",
 	}
 }
 

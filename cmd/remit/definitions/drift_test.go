@@ -213,6 +213,7 @@ func TestWarnsAboutWhatIsNotCompared(t *testing.T) {
 		"groups:\n  admins:\n":                      ":2:3: warning: group:admins keeps its members, such as anna",
 		"groups: {admins: {}, none: }":              "",
 		"owns: /w":                                  ": warning: the file has no list closed, so --prune leaves 1 resource closed, such as /w/s",
+		"owns: [/v, /w]":                            ": warning: the file has no list closed, so --prune leaves 1 resource closed, such as /w/s",
 		"owns: {exactly: /w}":                       "",
 		"owns: [roles, /x]\neveryone: {/x: reader}": ":2:16: warning: the file uses role reader without defining it",
 		"owns: [/x]\neveryone: {/x: reader}":        "",

@@ -252,27 +252,28 @@ func (l looker) lookBelow(f *file) error {
 
 // lookAtClosed reads the closed resources that a file owns. They stand in an export before all grants.
 func (l looker) lookAtClosed(f *file) error {
-	for _, owned := range f.topResources() {
-		err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-			page.Limit = proto.Int32(exportPage)
-			answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
-				ProjectName: l.name, ResourceUri: owned, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token, WithDefinitions: true,
-			})
-			for _, uri := range answer.GetDefinitions().GetClosedResources() {
-				if f.owns(uri) {
-					l.closed[uri] = true
-				}
-			}
-			if len(answer.GetRows()) > 0 {
-				return &paginationv1.PaginationResponse{}, err
-			}
-			return answer.GetPagination(), err
-		})
-		if err != nil {
-			return err
-		}
+	top, below := f.topResources(), "/" // each export repeats all definitions, so one serves for several resources
+	switch len(top) {
+	case 0:
+		return nil
+	case 1:
+		below = top[0]
 	}
-	return nil
+	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		page.Limit = proto.Int32(exportPage)
+		answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
+			ProjectName: l.name, ResourceUri: below, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token, WithDefinitions: true,
+		})
+		for _, uri := range answer.GetDefinitions().GetClosedResources() {
+			if f.owns(uri) {
+				l.closed[uri] = true
+			}
+		}
+		if len(answer.GetRows()) > 0 {
+			return &paginationv1.PaginationResponse{}, err
+		}
+		return answer.GetPagination(), err
+	})
 }
 
 // membersOf returns the members of a group, as far as they were read.
