@@ -41,8 +41,8 @@ func (s *changesService) require(t *together, condition *changesv1.Condition) fu
 	}
 }
 
-// unchangedSince is a condition that nothing relevant was written after a state.
-type unchangedSince struct {
+// sinceCondition is a condition that nothing relevant was written after a state.
+type sinceCondition struct {
 	fsm.Since
 	ofEffect bool // what the effect of the changes depends on counts too
 }
@@ -63,7 +63,7 @@ func (c *call) requirement(t *together, condition *changesv1.Condition) (*fsm.Re
 			return nil, err
 		}
 		// The log only looks at what comes after the state in which the changes are judged.
-		t.since = append(t.since, unchangedSince{fsm.Since{Epoch: token.Epoch, Revision: token.Revision}, condition.GetEffectUnchangedSince() != ""})
+		t.since = append(t.since, sinceCondition{fsm.Since{Epoch: token.Epoch, Revision: token.Revision}, condition.GetEffectUnchangedSince() != ""})
 		return &fsm.Require{Scope: own.scope(), Unchanged: &fsm.Since{Epoch: t.trial.Before.Epoch, Revision: t.trial.Before.Revision}}, nil
 	}
 	g := condition.GetGrantExists()

@@ -18,7 +18,7 @@ type together struct {
 	parts []*part
 	// grants are all changes, if they are one command. Then there are no parts.
 	grants *manyGrants
-	since  []unchangedSince // when nothing may have changed that matters to the parts
+	since  []sinceCondition // when nothing may have changed that matters to the parts
 	more   bool             // one of the parts is a removal that has to be called again
 	// unchanged, if there is one, is the condition that nobody changes what the parts are about until they are made.
 	unchanged *fsm.Require
