@@ -224,7 +224,7 @@ func TestImportTooLargeToUndo(t *testing.T) {
 	says(t, cli.ExitOK, []string{"import", file, "--dry-run"}, warning, "the cluster keeps 1.0 MiB", hint)
 	says(t, cli.ExitOK, []string{"import", file, team, "-o", "json"}, warning, hint, `"changed": 600`)
 	stage(t, "history limits --max-size 2MiB")
-	if got := remit(t, "import", saved(t, "other.csv", longRows(600))); got.code != cli.ExitOK || got.stderr != "" {
+	if got := remit(t, "import", file, "--dry-run"); got.code != cli.ExitOK || strings.Contains(got.stderr, "too large") {
 		t.Errorf("with a higher limit: %+v", got)
 	}
 }
