@@ -21,6 +21,9 @@ type Difference struct {
 	// Conditions are those of the role that gives it, and Otherwise those on which the principal had it there before, if it gains it, or
 	// still has it, if it loses it.
 	Conditions, Otherwise []Condition
+	// Until and PreviousUntil differ if the principal keeps the permission for now, and only its expiry changes. Then Gained says that
+	// it expires later. They are Unix milliseconds, or 0 for no expiry. Only Effect.WithExpiries has such differences.
+	Until, PreviousUntil int64
 }
 
 // An Effect is the difference that changes make to who has what in a project.
@@ -31,6 +34,7 @@ type Effect struct {
 	all           bool     // permissions are concerned
 	closed        []string // resources that are closed on one side only
 	limits        limits
+	withExpiries  bool
 }
 
 // A side is the project before the changes or after them, with what is known of its grants.
@@ -38,6 +42,12 @@ type side struct {
 	project *Project
 	gives   map[string][]limited // the concerned permissions that the value of a grant gives
 	groups  map[string][]granted // what groups give
+	// within, if set, is the only resource that counts, with all below it. It is reported under the path as.
+	within, as string
+	// pending, if set, is a resource whose grants have yet to move to within.
+	pending string
+	// places has the closed resources under the paths that are reported.
+	places *Project
 }
 
 // limited is a permission, maybe on conditions.
@@ -50,6 +60,7 @@ type limited struct {
 type granted struct {
 	limited
 	pattern string
+	until   int64 // noExpiry if it does not expire
 }
 
 // EffectOf returns the effect of changes that led from one version of a project to another.
@@ -60,10 +71,10 @@ func EffectOf(before, after *Project, changes []Change) *Effect {
 		c := &changes[i]
 		switch {
 		case c.Project != before.ID:
-		case c.Type == TypeGrant && c.Action != Updated:
+		case c.Type == TypeGrant:
 			holders[c.Grant.Principal] = true
 			e.concern(c.Grant)
-		case c.Type == TypeMembership && c.Action != Updated:
+		case c.Type == TypeMembership:
 			holders[c.Grant.Principal], e.all = true, true
 		case c.Type == TypeGroup && c.Action == Deleted:
 			holders[c.Name], e.all = true, true
@@ -87,9 +98,7 @@ func EffectOf(before, after *Project, changes []Change) *Effect {
 		e.compareCatalogues(touched)
 	}
 	e.before.holding(touched, holders) // whoever has them only now is a holder by a change of a grant
-	if before.budget.Spend(sortSteps * len(holders)) {
-		e.principals = e.concernedPrincipals(holders)
-	}
+	e.principals = e.concernedPrincipals(holders)
 	return e
 }
 
@@ -97,7 +106,7 @@ func EffectOf(before, after *Project, changes []Change) *Effect {
 const sortSteps = 6
 
 func newSide(p *Project) side {
-	return side{p, map[string][]limited{}, map[string][]granted{}}
+	return side{project: p, places: p, gives: map[string][]limited{}, groups: map[string][]granted{}}
 }
 
 // concern notes the permissions of a grant, and those of its roles before and after the changes.
@@ -179,6 +188,9 @@ func (s *side) holding(touched map[number]bool, holders map[string]bool) {
 
 // concernedPrincipals returns the holders with all who are in groups among them, in order.
 func (e *Effect) concernedPrincipals(holders map[string]bool) []string {
+	if !e.before.project.budget.Spend(sortSteps * len(holders)) {
+		return nil
+	}
 	for _, holder := range slices.Collect(maps.Keys(holders)) {
 		if !IsGroup(holder) {
 			continue
@@ -203,33 +215,54 @@ func (e *Effect) Differences(after string) iter.Seq[Difference] {
 			from++
 		}
 		for _, principal := range e.principals[from:] {
-			if !e.before.project.budget.Spend(2) { // without a budget left, nothing is found any more
+			budget := e.before.project.budget
+			if !budget.Spend(2) { // without a budget left, nothing is found any more
 				return
 			}
-			had, has := e.have(&e.before, principal), e.have(&e.after, principal)
-			if slices.Equal(had, has) {
-				continue
+			all := e.compare(e.have(&e.before, principal), e.have(&e.after, principal))
+			if budget.Err() != nil { // what was not looked at would pass for a gain or a loss
+				return
 			}
-			for _, d := range [...]struct {
-				side, other   *side
-				these, others []granted
-				gained        bool
-			}{{&e.before, &e.after, had, has, false}, {&e.after, &e.before, has, had, true}} {
-				for _, g := range e.beyond(d.side.project, d.other.project, d.these, d.others) {
-					permission, _ := d.side.project.permissions.byNumber(g.permission)
-					otherwise := e.otherwise(d.other.project, g, d.others)
-					if !yield(Difference{principal, permission, g.pattern, d.gained, e.limits.all[g.limit], otherwise}) {
-						return
-					}
+			for _, d := range all {
+				if d.Principal = principal; !yield(d) {
+					return
 				}
 			}
 		}
 	}
 }
 
+// compare returns the differences between what a principal had and has.
+func (e *Effect) compare(had, has []granted) (all []Difference) {
+	if slices.Equal(had, has) {
+		return nil
+	}
+	for _, d := range [...]struct {
+		side, other   *side
+		these, others []granted
+		gained        bool
+	}{{&e.before, &e.after, had, has, false}, {&e.after, &e.before, has, had, true}} {
+		for _, g := range e.beyond(d.side.places, d.other.places, d.these, d.others) {
+			found := e.difference(d.side, g)
+			found.Gained, found.Otherwise = d.gained, e.otherwise(d.other.places, g, d.others)
+			all = append(all, found)
+		}
+	}
+	if e.withExpiries {
+		all = append(all, e.changedExpiries(had, has)...)
+	}
+	return all
+}
+
+func (e *Effect) difference(s *side, g granted) Difference {
+	permission, _ := s.project.permissions.byNumber(g.permission)
+	return Difference{Permission: permission, URI: g.pattern, Conditions: e.limits.all[g.limit]}
+}
+
 // have returns the concerned permissions that a principal has on one side, itself and through groups: sorted, each once.
 func (e *Effect) have(s *side, principal string) (all []granted) {
 	holders := s.project.holders(Subject{Principal: principal})
+	var memberUntil map[string]int64
 	for i := 0; ; i++ {
 		name, ok := holders.at(i)
 		if !ok {
@@ -244,10 +277,23 @@ func (e *Effect) have(s *side, principal string) (all []granted) {
 			group = e.grantedTo(s, name)
 			s.groups[name] = group
 		}
-		all = append(all, group...)
+		if all = append(all, group...); len(group) == 0 || !e.withExpiries || !s.project.HasEnds() {
+			continue
+		}
+		if memberUntil == nil {
+			memberUntil = holders.memberUntil()
+		}
+		for j, until := len(all)-len(group), memberUntil[name]; j < len(all); j++ {
+			all[j].until = min(all[j].until, until)
+		}
 	}
-	slices.SortFunc(all, granted.compare)
-	return slices.Compact(all)
+	slices.SortFunc(all, func(a, b granted) int {
+		if order := a.compare(b); order != 0 {
+			return order
+		}
+		return cmp.Compare(b.until, a.until) // the latest stays
+	})
+	return slices.CompactFunc(all, func(a, b granted) bool { return a.limited == b.limited && a.pattern == b.pattern })
 }
 
 func (g granted) compare(other granted) int {
@@ -263,22 +309,50 @@ func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
 		if !s.project.budget.Spend(holdingSteps) {
 			break
 		}
-		rights := e.given(s, value)
-		for _, g := range rights {
-			all = append(all, granted{g, pattern})
+		places := e.placesOf(s, pattern)
+		if len(places) == 0 {
+			continue
 		}
-		for _, uri := range e.closed { // what the grant gives there, which it does on one side only
-			if !s.project.budget.Spend(1) || !index.Covers(pattern, uri) && !index.ReachesBelow(pattern, uri) {
-				continue
-			}
-			if there := index.Narrow(pattern, uri); there != pattern && counts(pattern, s.project.ClosedAbove(there)) {
-				for _, g := range rights {
-					all = append(all, granted{g, there})
+		add := func(value string, until int64) {
+			for _, place := range places {
+				for _, g := range e.given(s, value) {
+					all = append(all, granted{g, place, until})
 				}
 			}
 		}
+		if e.withExpiries && s.project.HasEnds() {
+			value = s.project.splitExpiring(principal, pattern, value, add)
+		}
+		add(value, noExpiry)
 	}
 	return all
+}
+
+// placesOf returns where a grant on a pattern is compared: there, and on the resources that are closed on one side only, if it counts.
+func (e *Effect) placesOf(s *side, pattern string) (places []string) {
+	pattern, ok := s.report(pattern)
+	if !ok {
+		return nil
+	}
+	places = append(places, pattern)
+	for _, uri := range e.closed {
+		if !s.project.budget.Spend(1) {
+			break
+		}
+		if there, ok := s.places.narrow(pattern, uri); ok && there != pattern {
+			places = append(places, there)
+		}
+	}
+	return places
+}
+
+// narrow returns what a grant on a pattern means on a resource and below it. It is not ok if the grant does not count there.
+func (p *Project) narrow(pattern, uri string) (there string, ok bool) {
+	if !index.Covers(pattern, uri) && !index.ReachesBelow(pattern, uri) {
+		return "", false
+	}
+	there = index.Narrow(pattern, uri)
+	return there, counts(pattern, p.ClosedAbove(there))
 }
 
 // given returns the concerned permissions that the value of a grant gives.
@@ -354,6 +428,6 @@ func (e *Effect) isCovered(p *Project, all []granted, place int) bool {
 
 // ofPermission returns what a sorted list has up to a permission, and the rest.
 func ofPermission(all []granted, n number) (these, rest []granted) {
-	end, _ := slices.BinarySearchFunc(all, granted{limited{n + 1, 0}, ""}, granted.compare)
+	end, _ := slices.BinarySearchFunc(all, granted{limited: limited{n + 1, 0}}, granted.compare)
 	return all[:end], all[end:]
 }

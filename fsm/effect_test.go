@@ -206,3 +206,27 @@ func BenchmarkEffect(b *testing.B) {
 		b.ReportMetric(float64(steps), "steps")
 	}
 }
+
+// TestEffectCutShort: wherever the budget ends, an effect has only differences that the whole one has.
+func TestEffectCutShort(t *testing.T) {
+	m := newMachine(t)
+	m.must(&PutPermission{m.scope, ID{1}, "doc.read", "", nil})
+	for i := range 5 {
+		m.must(&PutGrant{m.scope, "anna", fmt.Sprint("/a/", i), []ID{{1}}, nil})
+	}
+	m.must(&PutGrant{m.scope, "anna", "/b", []ID{{1}}, nil})
+	before := m.project()
+	changes := m.apply(&Revoke{m.scope, "anna", "/b", []ID{{1}}, nil})[0].Changes
+	found := false
+	for steps := range 200 {
+		budget := NewBudget(steps, func() (int, error) { return 0, os.ErrDeadlineExceeded })
+		for d := range EffectOf(before.WithBudget(budget), m.project().WithBudget(budget), changes).Differences("") {
+			if found = true; d.URI != "/b" || d.Gained {
+				t.Fatalf("with %d steps: %s", steps, d)
+			}
+		}
+	}
+	if !found {
+		t.Error("no budget is enough")
+	}
+}

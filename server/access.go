@@ -100,6 +100,10 @@ func (s *accessService) ListHolders(ctx context.Context, req *accessv1.ListHolde
 		if role != nil && wanted == nil && len(v.project.RolePermissions(role)) > 0 {
 			wanted = role.AsPermission() // which takes less work than to look at all grants
 		}
+		of, actorMay := of, true
+		if of.Actor != "" && !req.IncludeBelow && err == nil { // one resource: what the actor has below it does not count
+			actorMay, of.Actor = v.gives(fsm.Subject{Principal: of.Actor, Values: of.Values}, uri, wanted), ""
+		}
 		from := v.holders(of, uri, wanted, func(g fsm.Grantee) (isAsked bool) {
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && v.hasMembers(g.Principal)
 			return !g.Again && !isExpanded && (req.IncludeBelow || index.Covers(g.Grant.Pattern, uri))
@@ -108,6 +112,9 @@ func (s *accessService) ListHolders(ctx context.Context, req *accessv1.ListHolde
 		})
 		if role != nil {
 			from.keep = grantedRole(role, uri, from.keep)
+		}
+		if !actorMay {
+			from.behind = func(string) iter.Seq[*row] { return slices.Values([]*row{}) }
 		}
 		return from, err
 	})

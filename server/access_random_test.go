@@ -332,6 +332,9 @@ func TestRandomAccess(t *testing.T) {
 					fail("the list of who reads %s says that %q is closed, want %q", on, answer.ClosedResource, want)
 				}
 				for _, h := range answer.GetHolders() {
+					if !isBelow && h.ResourceUri != on {
+						fail("the list of who reads %s has %v, which is below it", on, h)
+					}
 					e := element{h.PrincipalId, h.ResourceUri, known(answer.ClosedResources, old)}
 					if h.Everyone {
 						e.who = "everyone"

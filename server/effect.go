@@ -2,15 +2,19 @@ package server
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"strconv"
-	"strings"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
+
+// previewMargin is how long before its deadline a preview stops, at most, to return what it has found.
+const previewMargin = 500 * time.Millisecond
 
 // effect says what the changes of a call would come to. It tells who has access, so it takes the rights for that.
 func (s *changesService) effect(ctx context.Context, c *call, t *together, page *paginationv1.PaginationRequest) (*changesv1.Effect, error) {
@@ -25,36 +29,34 @@ func (s *changesService) effect(ctx context.Context, c *call, t *together, page 
 	if err != nil {
 		return nil, err
 	}
+	if deadline, ok := ctx.Deadline(); ok {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline.Add(-min(previewMargin, time.Until(deadline)/3)))
+		defer cancel()
+	}
 	c.judged() // with a turn of its own, this would wait for another
 	w := s.reads.work(ctx, c)
 	defer w.done()
 	told, next, skipping := &changesv1.Effect{More: t.more}, &paginationv1.PaginationResponse{}, behind != ""
-	var last string
+	counts, shown := tally{effect: told, counted: map[tallied]bool{}}, 0
 	for place, d := range t.differences(w, c) {
-		if !c.maySee("permission.get", "permission", d.Permission) || !c.mayAskAbout(d.ProjectName, d.ResourceUri) {
+		if !c.maySee("permission.get", "permission", d.Permission) || !c.mayAskAbout(d.ProjectName, d.ResourceUri) ||
+			d.PreviousResourceUri != nil && !c.mayAskAbout(d.ProjectName, *d.PreviousResourceUri) {
 			told.More = true
 			continue
 		}
-		if by := d.ProjectName + "\n" + d.PrincipalId + strconv.FormatBool(d.Gained); !fsm.IsGroup(d.PrincipalId) && last != by {
-			if last = by; d.Gained {
-				told.Gaining++
-			} else {
-				told.Losing++
-			}
-			told.EveryoneGains, told.EveryoneLoses = told.EveryoneGains || d.Everyone && d.Gained, told.EveryoneLoses || d.Everyone && !d.Gained
-		}
+		rows := counts.add(d)
 		switch {
 		case skipping:
 			skipping = place != behind
-		case len(told.Differences) < limit:
-			told.Differences = append(told.Differences, d)
-			behind = place
+		case shown < limit:
+			*rows, shown, behind = append(*rows, d), shown+1, place
 		case next.NextCursor == "":
 			next.NextCursor = list.cursor(c.state, behind)
 		}
 	}
 	if w.Err() != nil {
-		if w.granted < maxSteps {
+		if told.TimedOut = errors.Is(ctx.Err(), context.DeadlineExceeded); !told.TimedOut && w.granted < maxSteps {
 			return nil, w.Err()
 		}
 		told.More = true
@@ -63,30 +65,86 @@ func (s *changesService) effect(ctx context.Context, c *call, t *together, page 
 	return told, nil
 }
 
-// differences yields what the changes so far would come to, each with its place: project by project, and there by principal.
+// A tally counts each principal once in each count of an effect.
+type tally struct {
+	effect  *changesv1.Effect
+	counted map[tallied]bool
+}
+
+type tallied struct {
+	count              *int64
+	project, principal string
+}
+
+// add counts a difference, and returns the list that it belongs in.
+func (t *tally) add(d *changesv1.Difference) (rows *[]*changesv1.Difference) {
+	e := t.effect
+	rows, gaining, losing := &e.Differences, &e.Gaining, &e.Losing
+	if d.PreviousResourceUri != nil {
+		rows = &e.MovedDifferences
+	}
+	if d.Until != nil || d.PreviousUntil != nil {
+		rows, gaining, losing = &e.ExpiryDifferences, &e.ExpiringLater, &e.ExpiringEarlier
+	} else if d.Everyone {
+		e.EveryoneGains, e.EveryoneLoses = e.EveryoneGains || d.Gained, e.EveryoneLoses || !d.Gained
+	}
+	one := tallied{losing, d.ProjectName, d.PrincipalId}
+	if d.Gained {
+		one.count = gaining
+	}
+	if !fsm.IsGroup(d.PrincipalId) && !t.counted[one] {
+		t.counted[one] = true
+		*one.count++
+	}
+	return rows
+}
+
+// differences yields what the changes so far would come to, each with its place: project by project, and there by principal. Those of
+// moved resources come first, since the paths of their grants say least about who has access.
 func (t *together) differences(w *work, c *call) iter.Seq2[string, *changesv1.Difference] {
 	return func(yield func(string, *changesv1.Difference) bool) {
 		after, _ := t.trial.Next().Organisation(c.caller.Organisation.ID)
 		for before := range c.caller.Organisation.Projects("") {
 			now, ok := after.Project(before.Name)
-			if !ok || !t.touches(before.ID) {
+			if !ok {
 				continue
 			}
-			effect := fsm.EffectOf(before.WithBudget(w.Budget), now.WithBudget(w.Budget), t.trial.Changes())
 			place := 0
-			for d := range effect.Differences("") {
+			tell := func(d fsm.Difference, previous *string) bool {
 				place++
 				told := &changesv1.Difference{
-					Permission: d.Permission.Name, ResourceUri: d.URI, Gained: d.Gained, ProjectName: before.Name,
-					Conditions: textsOf(d.Conditions), OtherConditions: textsOf(d.Otherwise),
+					Permission: d.Permission.Name, ResourceUri: d.URI, PreviousResourceUri: previous, Gained: d.Gained, ProjectName: before.Name,
+					Conditions: textsOf(d.Conditions), OtherConditions: textsOf(d.Otherwise), Until: until(d.Until), PreviousUntil: until(d.PreviousUntil),
 				}
 				told.PrincipalId, told.Everyone = named(d.Principal)
-				if !yield(strings.Join([]string{before.Name, strconv.Itoa(place)}, "\n"), told) {
+				return yield(before.Name+"\n"+strconv.Itoa(place), told)
+			}
+			before, now = before.WithBudget(w.Budget), now.WithBudget(w.Budget)
+			for previous, d := range fsm.MovedDifferences(before, now, t.moves(before.ID), t.more) {
+				if !tell(d, &previous) {
+					return
+				}
+			}
+			if !t.touches(before.ID) {
+				continue
+			}
+			for d := range fsm.EffectOf(before, now, t.trial.Changes()).WithExpiries().Differences("") {
+				if !tell(d, nil) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// moves returns the moves in a project, in order. One without grants changes no record, but it changes what the resource inherits.
+func (t *together) moves(project fsm.ID) (all []*fsm.MoveResource) {
+	for _, p := range t.parts {
+		if move, ok := p.command.Body.(*fsm.MoveResource); ok && move.Project == project {
+			all = append(all, move)
+		}
+	}
+	return all
 }
 
 // touches reports whether any of the changes is in a project.

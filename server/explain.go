@@ -233,26 +233,24 @@ func (v view) unmet(who fsm.Subject, uri string, wanted *fsm.Permission) (all []
 	return all
 }
 
-// holdsAnything reports whether the subject was granted anything, beside what everyone was.
-func (v view) holdsAnything(w *work, who fsm.Subject) bool {
+// notHeld returns the reason for a denial that no stop or condition explains: HOLDS_NOTHING if neither the subject nor one of its
+// groups has a grant, beside those to everyone, and otherwise NOT_HELD.
+func (v view) notHeld(w *work, who fsm.Subject) accessv1.DenialReason {
 	who.WithoutEveryone = true
 	for g := range v.project.GrantsOf(who, "/", nil, index.Grant{}) {
 		if !w.Spend(1) {
 			break
 		}
 		if v.project.Grant(g.Principal, g.Pattern).HoldsAnything() {
-			return true
+			return accessv1.DenialReason_NOT_HELD
 		}
 	}
-	return false
+	return accessv1.DenialReason_HOLDS_NOTHING
 }
 
 // denial says what comes near a permission that the principal does not have.
 func (c *call) denial(w *work, v view, who fsm.Subject, wanted *fsm.Permission, giving []*historyv1.NamedRecord) *accessv1.Denial {
-	d := &accessv1.Denial{Reason: accessv1.DenialReason_HOLDS_NOTHING}
-	if v.holdsAnything(w, who) {
-		d.Reason = accessv1.DenialReason_NOT_HELD
-	}
+	d := &accessv1.Denial{Reason: v.notHeld(w, who)}
 	holdings := v.project.Holdings(who, "/", wanted)
 	for g := range v.project.GrantsOf(who, "/", nil, index.Grant{}) {
 		if !w.Spend(1) || len(d.HeldOn) == maxNear {
@@ -284,7 +282,7 @@ func (w *work) addHistory(v view, uri string, e *explanation) {
 		switch d.Reason {
 		case accessv1.DenialReason_STOPPED:
 			d.Revoked = history.stop(who.Principal)
-		case accessv1.DenialReason_NO_SUCH_PERMISSION, accessv1.DenialReason_CONDITION_NOT_MET: // it has lost nothing
+		case accessv1.DenialReason_NO_SUCH_PERMISSION: // it has lost nothing
 		default:
 			history.filter.Resource, history.filter.Following = uri, true // so that it has what happened to roles and groups, too
 			d.Revoked = v.lostAccess(w, who, uri, e.giving, history)

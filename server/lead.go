@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/fsm"
@@ -136,7 +137,10 @@ func (s *Server) lead(ctx context.Context, c *call, r rights.Rule, handler grpc.
 		open := (*attemptError)(nil)
 		switch {
 		case errors.As(err, &open):
-			if unknown == nil && !open.certain {
+			if c.isPreview() && (callTimedOut.Is(open.cause) || callTimedOut.Caused(open.cause)) { // another attempt would have less time
+				return a, previewTimedOut.With()
+			}
+			if unknown == nil && !open.certain && !c.isPreview() {
 				unknown = open.cause
 			}
 		case err != nil && unknown != nil && !a.settled():
@@ -151,6 +155,9 @@ func (s *Server) lead(ctx context.Context, c *call, r rights.Rule, handler grpc.
 		}
 		if open.exhausted && unknown == nil {
 			cause := open.status()
+			if c.isPreview() {
+				return a, cause
+			}
 			return a, reason.Error(status.Code(cause), reason.Of(cause), "the write was not applied: "+messageOf(cause), reason.Metadata(cause))
 		}
 		if unknown != nil && !repeatable || open.exhausted || reason.NodeRemoved.Is(open.cause) {
@@ -181,6 +188,12 @@ func leaderTimeout(ctx context.Context) time.Duration {
 // outcome words the end of a call that did not come to an answer: for the last cause,
 // and for an earlier one where that leaves open what was done.
 func (c *call) outcome(r rights.Rule, repeatable bool, unknown, last error) error {
+	if c.isPreview() {
+		if status.Code(last) == codes.DeadlineExceeded { // while another node worked on it
+			return previewTimedOut.With()
+		}
+		return reason.NotApplied.Worded(fmt.Sprintf("the preview failed, and nothing was changed: %s; retry", messageOf(last)), causeOf(last))
+	}
 	what, look, values := "call", "look before you repeat it", causeOf(cmp.Or(unknown, last))
 	if r.Runs == rights.AsWrite {
 		what, look = "write", "read before you repeat it"
@@ -197,6 +210,12 @@ func (c *call) outcome(r rights.Rule, repeatable bool, unknown, last error) erro
 		why += "; then " + then
 	}
 	return reason.OutcomeUnknown.Worded(fmt.Sprintf("the outcome of the %s is unknown: %s; %s", what, why, look), values)
+}
+
+// isPreview reports whether the call is a dry run: it runs on the leader like a write, but writes nothing.
+func (c *call) isPreview() bool {
+	r, ok := c.request.(interface{ GetDryRun() bool })
+	return ok && r.GetDryRun()
 }
 
 // attemptTime is how long one attempt of the call may take. Many changes take a while to try, and so does a preview.
@@ -244,6 +263,9 @@ func (s *Server) decide(ctx context.Context, c *call, handler grpc.UnaryHandler)
 	if err == nil && !a.call.idle || a.settled() || errors.As(err, &open) || c.rule().Runs != rights.AsWrite {
 		return a, err
 	}
+	if errors.Is(ctx.Err(), context.DeadlineExceeded) { // the call's own work took the time, so the leader cannot be asked
+		return answer{call: a.call}, &attemptError{certain: true, cause: callTimedOut.With()}
+	}
 	newest, confirmErr := s.states.newest(ctx)
 	if confirmErr != nil && err == nil {
 		return answer{call: a.call}, certainly("%s", messageOf(confirmErr))
@@ -268,6 +290,9 @@ func (s *Server) decideAt(ctx context.Context, c *call, state *fsm.State, handle
 		}
 	}
 	done, err := s.admitWrite(ctx, c)
+	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		err = &attemptError{certain: true, cause: callTimedOut.With()}
+	}
 	if err != nil {
 		return answer{call: c}, err
 	}

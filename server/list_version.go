@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"weak"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -15,18 +14,13 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/tokens"
 	"github.com/remit-io/remit/server/kept"
 )
 
-const (
-	// maxSharedAge is how old the data of a new list may be if the node keeps too many versions for one more.
-	maxSharedAge = 5 * time.Second
-	// versionsInterval is how often the node looks for versions that it need not keep any more.
-	versionsInterval = time.Second
-)
+// versionsInterval is how often the node looks for versions that it need not keep any more.
+const versionsInterval = time.Second
 
 // A listRequest asks for a page of a list.
 type listRequest interface {
@@ -93,7 +87,7 @@ func versionPage[T any](ctx context.Context, s *versions, c *call, v view, list 
 	r := versionReader[T]{s, ctx, c, limit, from}
 	var at versionPlace
 	if cursor == "" {
-		taken, at, err = r.begin(v, req)
+		taken, at, err = r.begin(v)
 	} else {
 		taken, at, err = r.goOn(v, cursor)
 	}
@@ -107,25 +101,15 @@ func versionPage[T any](ctx context.Context, s *versions, c *call, v view, list 
 	return taken, next, at.token, nil
 }
 
-// begin reads the first page. If there are more, the node keeps the version for them.
-func (r versionReader[T]) begin(v view, req listRequest) (taken []T, at versionPlace, err error) {
+// begin reads the first page from the state of the call, as a check would. If there are more, the node keeps the version for them.
+func (r versionReader[T]) begin(v view) (taken []T, at versionPlace, err error) {
 	now := r.uptime()
 	version := kept.Version{Project: v.project, Organisation: v.organisation, Epoch: v.state.Epoch, Revision: v.state.Revision, Newest: now - r.age()}
-	if rights, ok := r.call.caller.Organisation.Project(fsm.BuiltInProject); ok {
-		version.Rights = weak.Make(rights)
-	}
 	if taken, at.behind, err = r.read(version, ""); err != nil {
 		return nil, at, err
 	}
 	if at.behind != "" {
-		if other, ok := r.kept.Instead(version, leastRevision(r.ctx, r.call, req), min(maxSharedAge, r.fresh.bound), now); ok && v.project.HasStopsOf(other.Project) {
-			if again, behind, err := r.read(other, ""); err == nil {
-				taken, at.behind, version = again, behind, other
-			}
-		}
-	}
-	if at.behind != "" {
-		at.node, at.version = r.node, r.kept.Keep(version, now)
+		at.node, at.version = r.node, r.kept.KeepOf(v.state, version, now)
 	}
 	at.token = tokens.New(v.state.Cluster, version.Epoch, version.Revision).String()
 	return taken, at, nil
@@ -163,18 +147,6 @@ func (r versionReader[T]) read(version kept.Version, behind string) (taken []T, 
 		next = from.place(last)
 	}
 	return taken, next, w.Err()
-}
-
-// leastRevision returns the revision that the answer to a read has to have at least.
-func leastRevision(ctx context.Context, c *call, r reader) uint64 {
-	switch mode, text, _ := consistencyOf(ctx, r); mode {
-	case permissionsv1.Consistency_FULLY_CONSISTENT:
-		return c.state.Revision
-	case permissionsv1.Consistency_AT_LEAST_AS_FRESH:
-		t, _ := tokens.Parse(text)
-		return t.Revision
-	}
-	return 0
 }
 
 // askKeeper passes a call on to the node that keeps the list, with the credential that it came with. That node judges it

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/tokens"
@@ -106,68 +107,60 @@ func TestListsComeFromOneRevision(t *testing.T) {
 	})
 }
 
-// change changes the project, and returns the token of that.
-func (api *apiClient) change() string {
-	api.t.Helper()
-	return api.grant("other", fmt.Sprint("/b/", api.store.State().Revision), []string{"read"}, nil)
-}
-
-// TestListsShareVersions: lists that begin while nobody writes share a version. If there are too many for all to have
-// their own, a new one takes a recent one.
-func TestListsShareVersions(t *testing.T) {
-	for name, c := range map[string]struct {
-		write bool
-		own   int // of ten lists
-	}{"nobody writes": {false, 10}, "somebody writes": {true, 4}} {
-		t.Run(name, func(t *testing.T) {
-			api := newNode(t).ready().localClient()
-			api.permission("read")
-			names := api.holdersOf("/a", 5)
-			var all []*pagedRead
-			own := 0
-			for range 10 {
-				if c.write {
-					api.change()
-				}
-				r := api.whoReads("/a", 0)
-				if r.tokens[0] == api.server.states.tokenOf(api.store.State()) {
-					own++
-				}
-				all = append(all, r)
-			}
-			if own != c.own {
-				t.Errorf("%d lists are of the newest revision, want %d", own, c.own)
-			}
-			for _, r := range all {
-				r.want(t, names)
-			}
-		})
-	}
-}
-
-// TestFreshListsEndOthers: a list that has to be fresh takes the place of the one that was not used for longest. One of a
-// single page needs no place.
-func TestFreshListsEndOthers(t *testing.T) {
+// TestListsBetweenSmallWrites: each new list has the data that a check would read, and they do not end each other.
+func TestListsBetweenSmallWrites(t *testing.T) {
 	api := newNode(t).ready().localClient()
 	api.permission("read")
-	names := api.holdersOf("/a", 5)
+	names := api.holdersOf("/a", 25)
 	var all []*pagedRead
-	for range 5 {
-		token := api.change()
-		r := api.whoReads("/a", permissionsv1.Consistency_FULLY_CONSISTENT)
+	for _, name := range names[:20] {
+		token := api.revoke(name, "/a", []string{"read"}, nil)
+		r := api.whoReads("/a", 0)
 		if r.tokens[0] != token {
-			t.Error("a list that has to be fresh is not")
+			t.Errorf("the list after the revoke from %s is of an older revision", name)
 		}
 		all = append(all, r)
 	}
-	wantReason(t, all[0].rest(), "LIST_EXPIRED")
+	for i, r := range all {
+		r.want(t, names[i+1:])
+	}
+}
+
+// TestListsEndOthers: after large writes, a list takes the place of the one that was not used for longest. One of a single page needs
+// no place.
+func TestListsEndOthers(t *testing.T) {
+	api := newNode(t).ready().localClient()
+	api.permission("read")
+	names := api.holdersOf("/a", 5)
+	write := func(count int) string {
+		var grants []*changesv1.Change
+		for i := range count {
+			uri := fmt.Sprintf("/b/%d/%0200d", api.store.State().Revision, i)
+			grants = append(grants, changeWith(grantRequest(project, "other", uri, []string{"read"})))
+		}
+		return api.apply(grants...).Token
+	}
+	for api.view().project.Bytes() <= 4<<20 { // smaller versions fit beside others in whole
+		write(2000)
+	}
+	var all []*pagedRead
+	for i := range 7 {
+		token := write([]int{1, 1, 1, 1, 1, 200, 1}[i])
+		r := api.whoReads("/a", 0)
+		if r.tokens[0] != token {
+			t.Error("a new list is of an older revision")
+		}
+		all = append(all, r)
+	}
 	short := &accessv1.ListHoldersRequest{ProjectName: project, Permission: "read", ResourceUri: "/a", Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(5)}}
 	for range 5 {
-		if token := api.change(); do(api, accessv1.NewAccessServiceClient(api.conn).ListHolders, short).Token != token {
+		if token := write(200); do(api, accessv1.NewAccessServiceClient(api.conn).ListHolders, short).Token != token {
 			t.Error("a list of one page is not of the newest revision")
 		}
 	}
-	for _, r := range all[1:] {
+	// The fifth list has joined the place of the first. So the second was not used for longest.
+	wantReason(t, all[1].rest(), "LIST_EXPIRED")
+	for _, r := range slices.Delete(all, 1, 2) {
 		r.want(t, names)
 	}
 }

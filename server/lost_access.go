@@ -19,7 +19,8 @@ const maxLinkChanges = 5000
 // lostAccess finds the event that took a permission on a resource from a principal. Access is a way over links: from a
 // principal to its groups, from these to what they were granted here, and from roles to what is in them. The search
 // takes the links of today back to those of an earlier time, and then makes all changes again, to see when the last way
-// ended. So it does not matter whether that was due to a grant, a group or a role. Resources that are not closed are links, too.
+// ended. So it does not matter whether that was due to a grant, a group or a role. Resources that are not closed are links, too,
+// and so are roles whose conditions the request does not meet. Stops are left out: a stop that was lifted does not explain a denial.
 type lostAccess struct {
 	project *fsm.Project
 	work    *work
@@ -32,6 +33,9 @@ type lostAccess struct {
 
 // open is what links to the resources lead from that are not closed. Nobody has this name.
 const open = "\x01open"
+
+// unmetConditions is the target of a link from each role whose conditions the request does not meet. Nobody has this name.
+var unmetConditions = link{to: "\x01unmet"}
 
 // towardsRoot yields a resource and those above it, but not the root, which is never closed.
 func towardsRoot(uri string) iter.Seq[string] {
@@ -111,7 +115,9 @@ func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLate
 			l.delete(c.deletedRecord)
 			isLatest = false
 		}
-		if canLose := len(c.ended) > 0 || c.deletedRecord != ""; had && !canLose || !had && len(c.added) == 0 {
+		canLose := len(c.ended) > 0 || c.deletedRecord != "" || slices.Contains(c.added, unmetConditions)
+		canGain := len(c.added) > 0 || slices.Contains(c.ended, unmetConditions)
+		if had && !canLose || !had && !canGain {
 			continue
 		}
 		has := l.isAllowed()
@@ -153,11 +159,19 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		}
 		c.from, c.added = open, []link{{change.ResourceUri, ""}}
 	case historyv1.RecordType_ROLE:
-		if deleted {
-			return linkChange{deletedRecord: change.Id}, true
+		wasMet, isMet := l.meets(change.Before.GetConditions()), l.meets(change.Record.GetConditions())
+		if c.from = change.Id; deleted {
+			if c.deletedRecord = change.Id; !isMet {
+				c.ended = []link{unmetConditions}
+			}
+			return c, true
 		}
-		c.from, c.added = change.Id, links("", change.Permissions, change.Roles)
-		c.ended = links("", change.RemovedPermissions, change.RemovedRoles)
+		c.added, c.ended = links("", change.Permissions, change.Roles), links("", change.RemovedPermissions, change.RemovedRoles)
+		if wasMet && !isMet {
+			c.added = append(c.added, unmetConditions)
+		} else if isMet && !wasMet {
+			c.ended = append(c.ended, unmetConditions)
+		}
 	case historyv1.RecordType_GROUP, historyv1.RecordType_PROVIDER_GROUP:
 		return linkChange{deletedRecord: change.GetRecord().GetName()}, deleted
 	case historyv1.RecordType_PERMISSION:
@@ -170,6 +184,14 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		c.added, c.ended = nil, c.added
 	}
 	return c, len(c.added)+len(c.ended) > 0
+}
+
+// meets reports whether the values of the request meet all conditions.
+func (l *lostAccess) meets(conditions []string) bool {
+	return !slices.ContainsFunc(conditions, func(text string) bool {
+		condition, err := fsm.ParseCondition(text)
+		return err != nil || !condition.IsMetBy(l.who.Values)
+	})
 }
 
 // apply changes the links from a principal or role.
@@ -210,6 +232,9 @@ func (l *lostAccess) from(name string) map[link]bool {
 		if role, ok := l.project.Role(name); ok {
 			for _, included := range l.project.IncludedRoles(role) {
 				links[link{included.ID.String(), ""}] = true
+			}
+			if !l.meets(conditionTexts(role)) {
+				links[unmetConditions] = true
 			}
 			isWanted := func(p *fsm.Permission) bool { return l.wanted[p.ID.String()] }
 			if l.giving[name] && !slices.ContainsFunc(l.project.InheritedPermissions(role), isWanted) {
@@ -265,6 +290,9 @@ func (l *lostAccess) isAllowed() bool {
 		links := l.from(name)
 		if !l.work.Spend(1 + len(links)) {
 			return false
+		}
+		if links[unmetConditions] {
+			continue
 		}
 		for to := range links {
 			if isGrant := strings.HasPrefix(to.on, "/"); !isGrant || closed == "" || index.Covers(closed, to.on) {

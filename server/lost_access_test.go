@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"testing"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -130,6 +131,50 @@ func TestWhatTookAccess(t *testing.T) {
 		if answer.Allowed || len(changes) != 1 || changes[0].Type != test.kind || changes[0].Record.GetName() != test.of ||
 			event.KeyName != "root" || event.Time == nil || event.Token == "" {
 			t.Errorf("%s: told %v", test.name, answer)
+		}
+	}
+}
+
+// TestWhatTookAccessWithConditions: a role counts as a way to the permission only while the request meets its conditions.
+func TestWhatTookAccessWithConditions(t *testing.T) {
+	api := newNode(t).run().localClient()
+	api.permission("read")
+	limit := func(role, condition string) {
+		api.apply(changeWith(&accessv1.SetRoleConditionsRequest{Role: role, Conditions: []string{condition}}))
+	}
+	for _, role := range []string{"small", "tightened", "deleted"} {
+		api.role(role, "read")
+		limit(role, "amount <= 5")
+	}
+	limit("tightened", "amount <= 50")
+	api.grant("anna", "/a", []string{"read"}, []string{"small"})
+	api.revoke("anna", "/a", []string{"read"}, nil)
+	api.grant("ben", "/a", nil, []string{"small"})
+	api.revoke("ben", "/a", nil, []string{"small"})
+	api.grant("carl", "/a", nil, []string{"tightened"})
+	limit("tightened", "amount <= 5")
+	limit("tightened", "amount <= 4")
+	api.grant("dora", "/a", []string{"read"}, []string{"deleted"})
+	api.revoke("dora", "/a", []string{"read"}, nil)
+	do(api, api.DeleteRole, &permissionsv1.DeleteRoleRequest{ProjectName: project, Id: "deleted"})
+	for _, c := range []struct{ who, amount, want string }{
+		{"anna", "7", "REVOKED GRANT []"},
+		{"ben", "7", ""},
+		{"ben", "1", "REVOKED GRANT []"},
+		{"carl", "7", "UPDATED ROLE [amount <= 5]"},
+		{"carl", "70", ""},
+		{"dora", "7", "REVOKED GRANT []"},
+		{"dora", "1", "DELETED ROLE [amount <= 5]"},
+	} {
+		answer := do(api, accessv1.NewAccessServiceClient(api.conn).Explain, &accessv1.ExplainRequest{
+			ProjectName: project, PrincipalId: c.who, Permission: "read", ResourceUri: "/a", Values: map[string]string{"amount": c.amount},
+		})
+		got := ""
+		for _, change := range answer.GetDenial().GetRevoked().GetChanges() {
+			got = fmt.Sprint(change.Action, " ", change.Type, " ", change.Record.GetConditions())
+		}
+		if answer.Allowed || got != c.want {
+			t.Errorf("%+v: got %q", c, got)
 		}
 	}
 }

@@ -200,7 +200,7 @@ func (v view) stillDiffering(w *work, sum *comparison.Summary) (open []differenc
 		}
 		d := difference{Mismatch: m}
 		d.uri, _ = index.ParseURI(uri)
-		d.cause, d.explanation = v.explain(m, permission, d.uri)
+		d.cause, d.explanation = v.explain(w, m, permission, d.uri)
 		open = append(open, d)
 	}
 	return open, resolved, false
@@ -235,7 +235,7 @@ func causes(open []difference) (all []*usagev1.Mismatch) {
 
 // explain says why a principal has a permission on a resource, or has not. Checks with the same cause can be mended
 // together.
-func (v view) explain(check *comparison.Mismatch, permission, uri string) (cause string, m *usagev1.Mismatch) {
+func (v view) explain(w *work, check *comparison.Mismatch, permission, uri string) (cause string, m *usagev1.Mismatch) {
 	m = &usagev1.Mismatch{Permission: permission, Expected: check.Expected}
 	both := subjectOf(check)
 	who, actor := both.Apart()
@@ -253,10 +253,8 @@ func (v view) explain(check *comparison.Mismatch, permission, uri string) (cause
 	case check.Expected && v.closedOff(who, uri, wanted) != nil:
 		m.DenialReason, m.ClosedResource = accessv1.DenialReason_NOT_HELD, v.project.ClosedAbove(uri)
 		cause = m.ClosedResource
-	case check.Expected && v.isUnknown(who):
-		m.DenialReason = accessv1.DenialReason_HOLDS_NOTHING
 	case check.Expected:
-		m.DenialReason = accessv1.DenialReason_NOT_HELD
+		m.DenialReason = v.notHeld(w, who)
 	default:
 		for by, err := range v.project.Giving(who, uri, wanted) {
 			if err == nil {
@@ -280,17 +278,6 @@ func (v view) gives(who fsm.Subject, uri string, wanted *fsm.Permission) bool {
 		return err == nil
 	}
 	return false
-}
-
-// isUnknown reports whether a principal has no grants, and is in no group.
-func (v view) isUnknown(who fsm.Subject) bool {
-	for range v.project.GroupsOf(who.Principal, "") {
-		return false
-	}
-	for range v.project.Grants(who.Principal, "") {
-		return false
-	}
-	return len(who.Groups) == 0
 }
 
 // split finds the resources that checks are about. If there are more than so many below a place, it is the place itself.

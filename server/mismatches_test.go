@@ -248,3 +248,30 @@ func TestSplit(t *testing.T) {
 		}
 	}
 }
+
+// TestHoldsNothingIsOneReason: mismatches and explanations agree on who has no grants.
+func TestHoldsNothingIsOneReason(t *testing.T) {
+	api := newNode(t).run().localClient()
+	api.permission("read")
+	api.permission("write")
+	for group, member := range map[string]string{"group:idle": "anna", "group:staff": "ben"} {
+		api.apply(changeWith(&accessv1.CreateGroupRequest{Name: group}), changeWith(&accessv1.AddGroupMembersRequest{Name: group, Members: []string{member}}))
+	}
+	api.grant("group:staff", "/b", []string{"write"}, nil)
+	api.apply(changeWith(&permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{Everyone: true, ResourceUri: "/public", Permissions: []string{"read"}}))
+	for _, c := range []struct {
+		who, uri string
+		want     accessv1.DenialReason
+	}{{"anna", "/a", accessv1.DenialReason_HOLDS_NOTHING}, {"carl", "/c", accessv1.DenialReason_HOLDS_NOTHING}, {"ben", "/a", accessv1.DenialReason_NOT_HELD}} {
+		api.compares(true, c.who, c.uri, "read")
+		all := api.mismatches(&usagev1.GetMismatchesRequest{}).Mismatches
+		i := slices.IndexFunc(all, func(m *usagev1.Mismatch) bool {
+			return slices.ContainsFunc(m.Examples, func(e *usagev1.ComparedCheck) bool { return e.PrincipalId == c.who })
+		})
+		why := do(api, accessv1.NewAccessServiceClient(api.conn).Explain, &accessv1.ExplainRequest{ProjectName: project, PrincipalId: c.who, Permission: "read", ResourceUri: c.uri})
+		const nothing = accessv1.DenialReason_HOLDS_NOTHING
+		if i < 0 || all[i].DenialReason != c.want || (why.Denial.Reason == nothing) != (c.want == nothing) {
+			t.Errorf("%+v: the mismatches are %v, and the explanation is %v", c, all, why)
+		}
+	}
+}

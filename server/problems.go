@@ -180,7 +180,10 @@ var (
 		"this node's state may be %s old, %s at most are allowed: retry, or ask another node", "age", "limit")
 	stateDiffers     = reason.New(codes.Unavailable, "STATE_MISMATCH", "%s", "")
 	readNotConfirmed = reason.New(codes.Unavailable, "READ_NOT_CONFIRMED", "the leader did not confirm a read: %s; retry", "")
-	staleNotLocal    = reason.New(codes.FailedPrecondition, "STALE_NOT_LOCAL",
+	previewTimedOut  = reason.New(codes.Unavailable, "TIMED_OUT",
+		"the preview did not finish in time, and nothing was changed: allow more time, or preview fewer changes at once")
+	callTimedOut  = reason.New(codes.Unavailable, "TIMED_OUT", "the call did not finish in time: allow more time, or ask for less at once")
+	staleNotLocal = reason.New(codes.FailedPrecondition, "STALE_NOT_LOCAL",
 		"the newest data is not confirmed, and a node gives older data only to callers on its own machine: %s", "")
 	quorumLost = reason.New(codes.Unavailable, "QUORUM_LOST",
 		"%s. Start these again: %s. If they are lost for good, see remit recover --help", "", "members_away")

@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"context"
+	"strings"
 	"sync"
 	"time"
 
@@ -214,10 +215,11 @@ func (f *watcher) next(ctx context.Context) ([]*historyv1.Event, error) {
 		if _, err := c.authorize(); err != nil {
 			return nil, err
 		}
-		*f.call = *c // which lasts: it must not keep the state that it began with
-		viewer := c.viewer()
+		*f.call = *c                            // which lasts: it must not keep the state that it began with
+		viewer, filter := c.viewer(), *f.filter // a copy, for the same reason
+		filter.MayAct = c.mayAct(w, filter.Project)
 		return func(e fsm.StoredEntry) (*historyv1.Event, error) {
-			return c.eventMessage(w, viewer, f.filter, e), w.Err()
+			return c.eventMessage(w, viewer, &filter, e), w.Err()
 		}, nil
 	})
 	f.quiet = len(all) == 0 && f.place != began
@@ -225,6 +227,30 @@ func (f *watcher) next(ctx context.Context) ([]*historyv1.Event, error) {
 		return all, nil // the next time goes on from there
 	}
 	return all, err
+}
+
+// agentPrefix begins the names of principals that exist to act for others.
+const agentPrefix = "agent:"
+
+// mayAct returns what tells the known actors: agents, and whoever the caller's key or another that it may list is bound to. Any
+// principal can be named as an actor, but to count them all would leave no filter. An empty project stands for all.
+func (c *call) mayAct(w *work, project string) func(principal string) bool {
+	bound := sync.OnceValue(func() map[string]bool {
+		actors := map[string]bool{c.caller.Actor(): true}
+		for p := range c.caller.Organisation.Projects("") {
+			if project != "" && p.Name != project || !w.Spend(readEntrySteps) || !c.maySee("apiKeys.list", "project", p.Name) {
+				continue
+			}
+			for key := range p.Keys("") {
+				if !w.Spend(1) {
+					break
+				}
+				actors[key.Actor] = true
+			}
+		}
+		return actors
+	})
+	return func(principal string) bool { return strings.HasPrefix(principal, agentPrefix) || bound()[principal] }
 }
 
 // await waits a while for a state behind the watcher's place.

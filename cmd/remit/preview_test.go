@@ -126,3 +126,26 @@ func TestDryRunFails(t *testing.T) {
 		fails(t, test.says, "group", "create", "team", "anna", "--dry-run")
 	}
 }
+
+// A preview names inherited access of moved resources and changed expiries, and says if it timed out.
+func TestPreviewOfMovesAndExpiries(t *testing.T) {
+	f := startFake(t)
+	stage(t, "group create team anna")
+	previous, end := "/hr/pay", cli.Until(fakeTime)
+	f.effect = &changesv1.Effect{Gaining: 1, EveryoneGains: true, MovedDifferences: []*changesv1.Difference{
+		{Everyone: true, Gained: true, Permission: "read", ResourceUri: "/public/pay", PreviousResourceUri: &previous},
+	}}
+	prints(t, "everyone gains access\n  everyone gains read on /public/pay (moved from /hr/pay)\n", "resource", "move", "/hr/pay", "/public/pay", "--dry-run")
+	f.effect = &changesv1.Effect{ExpiringEarlier: 1, ExpiryDifferences: []*changesv1.Difference{
+		{PrincipalId: "anna", Permission: "read", ResourceUri: "/a", Until: fakeTime},
+	}}
+	prints(t, "nobody gains or loses access now, access expires earlier for 1 principal\n  anna keeps read on /a until "+end+" (before: without expiry)\n",
+		"group", "remove", "team", "anna", "--at", "14d", "--dry-run")
+	f.effect = &changesv1.Effect{More: true, TimedOut: true}
+	if got := remit(t, "group", "remove", "team", "anna", "--dry-run"); !strings.Contains(got.stdout, "the preview timed out: try a longer --timeout") {
+		t.Errorf("%+v", got)
+	}
+	if got := remit(t, "group", "remove", "team", "anna"); !strings.Contains(got.stderr, "an unknown number of principals lose access") {
+		t.Errorf("%+v", got)
+	}
+}

@@ -25,6 +25,8 @@ type Filter struct {
 	// It hears of the grants of all groups. Questions name groups of which remit does not know the members,
 	// and a principal may have been in a group that it is not in any more.
 	Following bool
+	// MayAct, if set, reports whether a principal may act for the Principals. Then its grants change answers about them, too.
+	MayAct func(principal string) bool
 }
 
 // needles returns texts that an entry has to contain. Who follows needs to hear of restores, too, and
@@ -86,7 +88,8 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 		return principal != "" && slices.Contains(f.Principals, principal) || f.Following && fsm.IsGroup(principal)
 	}
 	isGroup := c.Type == fsm.TypeGroup || c.Type == fsm.TypeMembership || c.Type == fsm.TypePushedMembership
-	return (len(f.Principals) == 0 || isAsked(c.Grant.Principal) || isGroup && isAsked(c.Name)) &&
+	return (len(f.Principals) == 0 || isAsked(c.Grant.Principal) || isGroup && isAsked(c.Name) ||
+		grant && f.MayAct != nil && f.MayAct(c.Grant.Principal)) &&
 		(f.Resource == "" || (grant || c.Type == fsm.TypeReview || c.Type == fsm.TypeResource) && (index.Covers(c.Grant.URI, f.Resource) ||
 			!f.Reviews && index.ReachesBelow(c.Grant.URI, f.Resource)))
 }

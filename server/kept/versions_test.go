@@ -195,3 +195,19 @@ func TestClean(t *testing.T) {
 		t.Error("it was not the one that was not used for longest that went")
 	}
 }
+
+// TestNearbyVersionsAreBounded: however many lists begin, each place holds a bounded amount beside its first version.
+func TestNearbyVersionsAreBounded(t *testing.T) {
+	var v Versions
+	state := &fsm.State{}
+	for range 2000 {
+		v.KeepOf(state, at(acme, 0), 0)
+	}
+	kept := 0
+	for _, p := range v.all {
+		kept += 1 + len(p.nearby)
+	}
+	if most := placesOfOne * (1 + nearbyBytes/replacedBytes); len(v.all) != placesOfOne || kept <= placesOfOne || kept > most {
+		t.Errorf("%d places have %d versions, want %d places with up to %d", len(v.all), kept, placesOfOne, most)
+	}
+}

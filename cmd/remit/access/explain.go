@@ -200,7 +200,7 @@ func howLost(event *historyv1.Event, c *historyv1.Change, principal string) stri
 	switch c.GetType() {
 	case historyv1.RecordType_RESOURCE:
 		return "closed"
-	case historyv1.RecordType_MEMBERSHIP:
+	case historyv1.RecordType_MEMBERSHIP, historyv1.RecordType_PROVIDER_MEMBERSHIP:
 		if hasEnded && isOther {
 			return "the membership of " + cli.Name(c.GetPrincipalId()) + " in " + name + " ended"
 		}
@@ -211,7 +211,7 @@ func howLost(event *historyv1.Event, c *historyv1.Change, principal string) stri
 			return cli.Name(c.GetPrincipalId()) + " removed from " + name
 		}
 		return "removed from " + name
-	case historyv1.RecordType_GROUP:
+	case historyv1.RecordType_GROUP, historyv1.RecordType_PROVIDER_GROUP:
 		return "was in " + name + ", deleted"
 	case historyv1.RecordType_PERMISSION:
 		return "had an older permission " + name + ", deleted"
@@ -222,6 +222,9 @@ func howLost(event *historyv1.Event, c *historyv1.Change, principal string) stri
 		lost := cli.Names(c.GetRemovedPermissions())
 		for _, role := range cli.Names(c.GetRemovedRoles()) {
 			lost = append(lost, "role "+cli.Name(role))
+		}
+		if len(lost) == 0 {
+			return "the conditions of role " + name + " changed"
 		}
 		return "role " + name + " lost " + strings.Join(lost, ", ")
 	}

@@ -41,7 +41,7 @@ It is no error if they were not granted there; if something that looks the same 
 a hint.
 
 The answer says what was revoked, and what the principal still holds on the resource,
-below it and from the resources above it.
+below it and from the resources above it. A note says what it keeps through groups and everyone.
 
 Without --role and --permission, it revokes everything that was granted on the resource.
 With --below, it also revokes everything below the resource. It asks first. In scripts,
@@ -56,13 +56,18 @@ it to a later time: for that, grant it again with another --until.`,
   remit revoke --everyone --role reader --on /public
   remit revoke usr_123 --role document_editor --on /project/456 --at 2027-01-05T17:00`,
 		Args: who.args(cli.ExactArgs),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
 			who.take(args)
 			if err := r.complete(&c.Scope); err != nil {
 				return err
 			}
 			if c.Output != cli.AsJSON && c.Project != api.AdminProject && !who.everyone {
-				defer noteGroups(c, cmd, who.principal)
+				defer func() {
+					if err == nil {
+						noteShared(c, cmd, who.principal, string(r.on))
+					}
+					noteGroups(c, cmd, who.principal)
+				}()
 			}
 			if r.isEmpty() {
 				return revokeAll(c, cmd, client, &who, string(r.on), below, at, &preview, &confirm)

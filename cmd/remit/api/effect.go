@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -34,13 +36,28 @@ func EffectWords(e *changesv1.Effect) string {
 			parts = append(parts, fmt.Sprintf("%s%d principals %s access", atLeast, part.count, part.verb))
 		}
 	}
-	if len(parts) == 0 && e.GetMore() {
-		return "nobody is known to gain or lose access, but not all could be looked at"
+	expiries := expiryWords(e)
+	switch {
+	case len(parts) > 0:
+	case e.GetMore():
+		parts = []string{"nobody is known to gain or lose access, but not all could be looked at"}
+	case len(expiries) > 0:
+		parts = []string{"nobody gains or loses access now"}
+	default:
+		parts = []string{"nobody gains or loses access"}
 	}
-	if len(parts) == 0 {
-		return "nobody gains or loses access"
+	return strings.Join(append(parts, expiries...), ", ")
+}
+
+// expiryWords says for how many principals access would expire at another time.
+func expiryWords(e *changesv1.Effect) (parts []string) {
+	if n := e.GetExpiringEarlier(); n > 0 {
+		parts = append(parts, "access expires earlier for "+cli.Count(int(n), "principal"))
 	}
-	return strings.Join(parts, ", ")
+	if n := e.GetExpiringLater(); n > 0 {
+		parts = append(parts, "access lasts longer for "+cli.Count(int(n), "principal"))
+	}
+	return parts
 }
 
 // MoreDifferences is the line behind differences that are not all.
@@ -49,28 +66,47 @@ const MoreDifferences = "  … --dry-run -o json shows more"
 // EffectLines says the same, and who gains or loses what, as far as the page has it.
 func EffectLines(e *changesv1.Effect) []string {
 	lines := []string{EffectWords(e)}
-	for _, d := range e.GetDifferences() {
-		verb := "loses"
-		if d.GetGained() {
-			verb = "gains"
-		}
-		resource := d.GetResourceUri()
-		if d.GetProjectName() == AdminProject {
-			resource = BelowOrganisation(resource)
-		}
-		line := fmt.Sprintf("  %s %s %s on %s", cli.Principal(d, cli.Name), verb, cli.Name(d.GetPermission()), cli.Name(resource))
-		if len(d.GetConditions()) > 0 {
-			line += " if " + strings.Join(d.Conditions, " and ")
-		}
-		if len(d.GetOtherConditions()) > 0 {
-			line += map[bool]string{true: ", and had it if ", false: ", and keeps it if "}[d.Gained] + strings.Join(d.OtherConditions, " and ")
-		}
-		lines = append(lines, line)
+	for _, d := range slices.Concat(e.GetMovedDifferences(), e.GetDifferences(), e.GetExpiryDifferences()) {
+		lines = append(lines, "  "+differenceWords(d))
 	}
 	if e.GetPagination().GetNextCursor() != "" {
 		lines = append(lines, MoreDifferences)
 	}
+	if e.GetTimedOut() {
+		lines = append(lines, "  … the preview timed out: "+moreTime)
+	}
 	return lines
+}
+
+// moreTime is the advice for a preview that timed out.
+const moreTime = "try a longer --timeout (REMIT_TIMEOUT), or fewer changes at once"
+
+func differenceWords(d *changesv1.Difference) string {
+	verb, isExpiry := "loses", d.GetUntil() != nil || d.GetPreviousUntil() != nil
+	if isExpiry {
+		verb = "keeps"
+	} else if d.GetGained() {
+		verb = "gains"
+	}
+	resource := d.GetResourceUri()
+	if d.GetProjectName() == AdminProject {
+		resource = BelowOrganisation(resource)
+	}
+	line := fmt.Sprintf("%s %s %s on %s", cli.Principal(d, cli.Name), verb, cli.Name(d.GetPermission()), cli.Name(resource))
+	if d.PreviousResourceUri != nil {
+		line += " (moved from " + cli.Name(d.GetPreviousResourceUri()) + ")"
+	}
+	if len(d.GetConditions()) > 0 {
+		line += " if " + strings.Join(d.Conditions, " and ")
+	}
+	if len(d.GetOtherConditions()) > 0 {
+		line += map[bool]string{true: ", and had it if ", false: ", and keeps it if "}[d.Gained] + strings.Join(d.OtherConditions, " and ")
+	}
+	if isExpiry {
+		const permanent = " without expiry"
+		line += cmp.Or(cli.AndUntil(d.GetUntil()), permanent) + " (before:" + cmp.Or(cli.AndUntil(d.GetPreviousUntil()), permanent) + ")"
+	}
+	return line
 }
 
 // How many differences a dry run shows to people and, as JSON, to programs: those are the most that a call returns.

@@ -60,6 +60,8 @@ func (c *Connection) explainAnswer(explained *cli.Failure, request any) {
 		list = "remit members"
 	case "LIST_EXPIRED":
 		explained.Hint = "run the command again without --cursor; with a higher --limit it prints more of the list at once"
+	case "TIMED_OUT":
+		explained.Hint = moreTime
 	case "NODE_WITHOUT_CLUSTER":
 		explained.Hint = "start the other nodes if it is to form a cluster with them; " +
 			cli.Command("join", []string{"HOST:PORT"}, "--addr", c.Addr) + " adds it to one that exists"
@@ -89,6 +91,9 @@ func (c *Connection) explainAnswer(explained *cli.Failure, request any) {
 	case code == codes.DeadlineExceeded && c.Timeout > 0:
 		explained.Message = fmt.Sprintf("no answer from %s within %s", c.Addr, c.Timeout)
 		explained.Hint = "--timeout (REMIT_TIMEOUT) waits longer; a change may have been made anyway"
+		if r, ok := request.(interface{ GetDryRun() bool }); ok && r.GetDryRun() {
+			explained.Hint = "the preview changed nothing: " + moreTime
+		}
 	case code == codes.DeadlineExceeded:
 		explained.Message = fmt.Sprintf("no answer from %s in time", c.Addr)
 	case code == codes.Unauthenticated && c.person != nil:

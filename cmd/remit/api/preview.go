@@ -60,7 +60,9 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 		tried.Effect.More = true
 	}
 	if !p.dryRun {
-		p.effect = tried.GetEffect()
+		if p.effect = tried.GetEffect(); reason.Of(err) == "TIMED_OUT" {
+			p.effect = &changesv1.Effect{More: true, TimedOut: true}
+		}
 		return false, nil
 	}
 	if err != nil {
@@ -86,6 +88,9 @@ func (p *Preview) IsUnknown() bool { return p.effect == nil }
 
 // Loss says how many principals lose access, or nothing if nobody does.
 func (p *Preview) Loss() string {
+	if p.effect.GetLosing() == 0 && p.effect.GetTimedOut() {
+		return "an unknown number of principals lose access (the preview timed out)"
+	}
 	if p.effect.GetLosing() == 0 {
 		return ""
 	}

@@ -120,7 +120,8 @@ func newRemoveCommand(c *api.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "remove GROUP MEMBER...",
 		Short: "Remove members from a group",
-		Long: `Removes principals from a group. They lose at once what they had through it.
+		Long: `Removes principals from a group. They lose at once what they had through it. A note says what they
+keep on the group's resources in other ways.
 
 With --at, they stay members until then. This sets an end or brings it forward, and never moves it to
 a later time: for that, add them again with another --until.`,
@@ -161,6 +162,7 @@ a later time: for that, add them again with another --until.`,
 				if all.Removed != nil && *all.Removed == 0 {
 					defer access.HintAtAlike(c, cmd, args[1:]...)
 				}
+				defer access.NoteRemaining(c, cmd, group, args[1:])
 				if !at.IsZero() {
 					return say(cmd, "%[2]s keeps %[1]s until "+at.String(), "%[2]s has none of them for longer than that: nothing changed", all.Removed, group)
 				}

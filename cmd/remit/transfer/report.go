@@ -50,7 +50,7 @@ func (o *options) report(c *api.Connection, cmd *cobra.Command, w *writer, s *so
 	return cli.WriteLines(cmd, []string{line})
 }
 
-// try shows what the entries would come to, without making them true. It reports whether anybody would gain or lose something.
+// try shows what the entries would come to, without making them true. It reports whether anybody may gain or lose something.
 func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entries []entry) (differs bool, err error) {
 	all := &changesv1.ApplyResponse{Effect: &changesv1.Effect{}}
 	if len(entries)+len(definitions) == 0 {
@@ -85,7 +85,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	}
 	w.bar.end()
 	e := all.GetEffect()
-	return e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences()) > 0, w.c.Print(cmd, all, func() error {
+	return e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences()) > 0 || e.GetTimedOut(), w.c.Print(cmd, all, func() error {
 		lines := api.EffectLines(e)
 		if cut {
 			lines = append(lines, api.MoreDifferences)
@@ -144,7 +144,14 @@ func add(all, tried *changesv1.ApplyResponse, limit int) (cut bool) {
 	all.Token = tried.Token
 	e.Gaining, e.Losing, e.More = e.Gaining+more.GetGaining(), e.Losing+more.GetLosing(), e.More || more.GetMore()
 	e.EveryoneGains, e.EveryoneLoses = e.EveryoneGains || more.GetEveryoneGains(), e.EveryoneLoses || more.GetEveryoneLoses()
-	n := min(len(more.GetDifferences()), limit-len(e.Differences))
-	e.Differences = append(e.Differences, more.GetDifferences()[:n]...)
-	return n < len(more.GetDifferences()) || more.GetPagination().GetNextCursor() != ""
+	e.ExpiringEarlier, e.ExpiringLater = e.ExpiringEarlier+more.GetExpiringEarlier(), e.ExpiringLater+more.GetExpiringLater()
+	e.TimedOut = e.TimedOut || more.GetTimedOut()
+	take := func(rows, further []*changesv1.Difference) []*changesv1.Difference {
+		n := min(len(further), limit-len(e.Differences)-len(e.ExpiryDifferences))
+		cut = cut || n < len(further)
+		return append(rows, further[:n]...)
+	}
+	e.Differences = take(e.Differences, more.GetDifferences())
+	e.ExpiryDifferences = take(e.ExpiryDifferences, more.GetExpiryDifferences())
+	return cut || more.GetPagination().GetNextCursor() != ""
 }

@@ -1,0 +1,120 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/index"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+const (
+	// notedMembers is for how many members that left a group the remaining access is looked up.
+	notedMembers = 10
+	// notedResources is how many resources of one principal are looked at.
+	notedResources = 1000
+)
+
+// accessNotes collects notes on the access that principals keep after they lost a grant or a membership. A key that may not list access
+// gets none.
+type accessNotes struct {
+	c       *api.Connection
+	ctx     context.Context
+	client  accessv1.AccessServiceClient
+	notes   []string
+	partial bool // whether some access was not looked at, or has no note
+}
+
+// noteShared says on stderr what a principal keeps on a resource and below it through groups and everyone.
+func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string) {
+	pattern, err := index.ParsePattern(pattern)
+	if err != nil {
+		return
+	}
+	below, _, _ := strings.Cut(pattern+"/", "/"+index.Wildcard+"/")
+	below = "/" + strings.Trim(below, "/")
+	withAccessNotes(c, cmd, func(r *accessNotes) {
+		r.add(&subject{principal: principal}, below, []string{pattern}, func(s *accessv1.Source) bool { return s.GetEveryone() || len(s.GetGroups()) > 0 })
+		if strings.HasPrefix(principal, groupPrefix) { // its members have what everyone has, and it does not
+			r.add(&subject{everyone: true}, below, []string{pattern}, func(*accessv1.Source) bool { return true })
+		}
+	})
+}
+
+// NoteRemaining says on stderr what former members of a group keep where the group has access.
+func NoteRemaining(c *api.Connection, cmd *cobra.Command, group string, members []string) {
+	withAccessNotes(c, cmd, func(r *accessNotes) {
+		var places []string
+		for _, h := range r.holdings(&subject{principal: group}, "/") {
+			places = append(places, h.GetResourceUri())
+		}
+		if len(places) == 0 {
+			return
+		}
+		for _, member := range members[:min(len(members), notedMembers)] {
+			r.add(&subject{principal: member}, "/", places, func(s *accessv1.Source) bool {
+				return len(s.GetGroups()) == 0 || s.GetGroups()[0] != group // a membership that has yet to expire is no other way
+			})
+		}
+		if len(members) > notedMembers {
+			r.partial = true
+		}
+	})
+}
+
+func withAccessNotes(c *api.Connection, cmd *cobra.Command, collect func(*accessNotes)) {
+	_ = api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, _ []string) error {
+		ctx, cancel := api.Aside(cmd.Context())
+		defer cancel()
+		r := &accessNotes{c: c, ctx: ctx, client: client}
+		collect(r)
+		for _, note := range r.notes {
+			cmd.PrintErrln("note: " + note)
+		}
+		if r.partial {
+			cmd.PrintErrln("note: more access may remain: remit where lists all that a principal has")
+		}
+		return nil
+	})(cmd, nil)
+}
+
+// holdings returns where a principal has any permission on a resource and below it, also on conditions.
+func (r *accessNotes) holdings(who *subject, below string) []*accessv1.Holder {
+	answer, err := r.client.ListResources(r.ctx, &accessv1.ListResourcesRequest{
+		ProjectName: r.c.Project, PrincipalId: who.principal, Everyone: who.everyone, Below: below,
+		IncludeSources: true, IncludeConditional: true, AcceptClosedResources: true,
+		Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(notedResources)}, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+	})
+	if answer.GetPagination().GetNextCursor() != "" || err != nil && r.ctx.Err() != nil {
+		r.partial = true
+	}
+	return answer.GetHolders()
+}
+
+// add notes the wanted grants that give a principal access on or below any of the places.
+func (r *accessNotes) add(who *subject, below string, places []string, isWanted func(*accessv1.Source) bool) {
+	for _, h := range r.holdings(who, below) {
+		if !slices.ContainsFunc(places, func(place string) bool { _, meet := index.Meet(place, h.GetResourceUri()); return meet }) {
+			continue
+		}
+		for _, s := range h.GetSources() {
+			s.Everyone = s.GetEveryone() && !who.everyone // which the note says
+			switch note := fmt.Sprintf("%s still has %s", who, source(r.c, s)); {
+			case !isWanted(s) || slices.Contains(r.notes, note):
+			case len(r.notes) == shownKept:
+				r.partial = true
+			default:
+				r.notes = append(r.notes, note)
+			}
+		}
+	}
+}

@@ -1,0 +1,124 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/index"
+)
+
+// MovedDifferences yields who gains and who loses access to resources that moved, each with its path before the moves. EffectOf compares
+// each path with itself, so it misses what a resource inherits from its old and its new parents. This compares the old path before with
+// the new path afterwards. The moves must be valid, and in order. If they are unfinished, the grants that are left count as moved.
+func MovedDifferences(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq2[string, Difference] {
+	return func(yield func(string, Difference) bool) {
+		all := make(moves, len(commands))
+		for i, c := range commands {
+			all[i].from, _ = index.ParseURI(c.From)
+			all[i].to, _ = index.ParseURI(c.To)
+		}
+		var compared moves
+		for i, step := range all {
+			if !before.budget.Spend(len(all)) {
+				return
+			}
+			from := all[:i].origin(step.from)
+			m := move{from, all.destination(from)}
+			if m.from == m.to || slices.ContainsFunc(compared, func(wider move) bool { return wider.includes(m) }) {
+				continue
+			}
+			compared = append(compared, m)
+			for d := range effectOfMove(before, after, m, unfinished).Differences("") {
+				// A part that another move takes elsewhere is compared there.
+				previous := rebase(d.URI, m.to, m.from)
+				if !before.budget.Spend(len(all)) || all.destination(previous) == d.URI && !yield(previous, d) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// A move has canonical URIs.
+type move struct{ from, to string }
+
+// includes reports whether another move is a part of this one.
+func (m move) includes(other move) bool {
+	return index.Covers(m.from, other.from) && rebase(other.from, m.from, m.to) == other.to
+}
+
+type moves []move
+
+// destination returns where a resource is after the moves.
+func (all moves) destination(uri string) string {
+	for _, m := range all {
+		uri = rebase(uri, m.from, m.to)
+	}
+	return uri
+}
+
+// origin returns where a resource was before the moves.
+func (all moves) origin(uri string) string {
+	for _, m := range slices.Backward(all) {
+		uri = rebase(uri, m.to, m.from)
+	}
+	return uri
+}
+
+// rebase returns the path of a pattern after one resource has moved to another.
+func rebase(pattern, from, to string) string {
+	if !index.Covers(from, pattern) {
+		return pattern
+	}
+	return to + strings.TrimPrefix(pattern, from)
+}
+
+// effectOfMove compares one resource before with another afterwards, under the path of the second.
+func effectOfMove(before, after *Project, m move, unfinished bool) *Effect {
+	e := &Effect{before: newSide(before), after: newSide(after), all: true, limits: newLimits()}
+	e.before.narrowTo(m.from, m.to)
+	if e.after.narrowTo(m.to, m.to); unfinished {
+		e.after.pending = m.from
+	}
+	for _, sides := range [][2]*Project{{e.before.places, e.after.places}, {e.after.places, e.before.places}} {
+		for uri := range sides[0].ClosedBelow(m.to, "") {
+			if !sides[1].IsClosed(uri) {
+				e.closed = append(e.closed, uri)
+			}
+		}
+	}
+	holders := map[string]bool{}
+	for _, s := range []*side{&e.before, &e.after} {
+		for g := range s.project.GranteesNear(s.within, true, false, nil, Grantee{}) {
+			if !s.project.budget.Spend(1) {
+				break
+			}
+			if _, counts := s.report(g.Grant.Pattern); counts {
+				holders[g.Principal] = true
+			}
+		}
+	}
+	e.principals = e.concernedPrincipals(holders)
+	return e
+}
+
+// narrowTo limits the side to one resource, which it reports under another path.
+func (s *side) narrowTo(uri, as string) {
+	s.within, s.as, s.places = uri, as, &Project{budget: s.project.budget}
+	for closed := range s.project.ClosedBelow(uri, "") {
+		s.places.closed = s.places.closed.load(rebase(closed, uri, as))
+	}
+}
+
+// report returns the pattern under which the side compares a grant. It is not ok if the grant does not count on the side's resource.
+func (s *side) report(pattern string) (_ string, ok bool) {
+	if s.within == "" {
+		return pattern, true
+	}
+	if s.pending != "" {
+		pattern = rebase(pattern, s.pending, s.within)
+	}
+	there, ok := s.project.narrow(pattern, s.within)
+	return rebase(there, s.within, s.as), ok
+}
