@@ -43,7 +43,9 @@ func (s *changesService) Export(ctx context.Context, req *changesv1.ExportReques
 			behind: func(place string) iter.Seq[rows.Exported] { return all(v.project, below, place) },
 			place:  rows.Exported.Place,
 			keep: func(e rows.Exported) bool {
-				return !e.IsEmpty() && (req.AcceptRestrictions || e.Restriction.Kind != rows.Conditional)
+				// Conditions come with the roles of the target, and deactivations with its provider. So they are no reason to fail.
+				kind := e.Restriction.Kind
+				return !e.IsEmpty() && (req.AcceptRestrictions || kind != rows.Conditional && kind != rows.Deactivated)
 			},
 			weigh: rows.Exported.Weigh,
 		}, nil

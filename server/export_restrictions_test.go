@@ -11,8 +11,10 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -144,4 +146,18 @@ func TestListStoredResources(t *testing.T) {
 		_, err := client.ListResources(api.ctx, req)
 		wantReason(t, err, "FIELDS_EXCLUSIVE")
 	})
+}
+
+// Every organisation with SCIM has deactivated users. They are so in all its projects, and must not break a nightly export.
+func TestExportWithDeactivatedUser(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("provision u; grant corp/u /x")
+	do(s.scim, s.PushEntry, &identityv1.PushEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users["u"], Entry: &identityv1.Entry{Name: "u", Deactivated: true}})
+	if got := s.exportAll(&changesv1.ExportRequest{}, 10); len(got.Rows) != 1 || got.Restrictions != nil {
+		t.Errorf("the export has %v", got)
+	}
+	if got := s.exportAll(&changesv1.ExportRequest{AcceptRestrictions: true}, 10); len(got.Restrictions.DeactivatedPrincipals) != 1 {
+		t.Errorf("with restrictions, it has %v", got)
+	}
 }

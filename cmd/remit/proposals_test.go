@@ -249,6 +249,7 @@ var comparedProposals = []string{
 	"api/person.go principals", "login/configure.go admin grant", "login/login.go login configure",
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",
 	"transfer/undo_size.go history limits", // TestImportTooLargeToUndo
+	"history/undo.go undo",                 // TestUndoFinishesOrFails
 }
 
 // A new proposal needs a line in the lists above.
