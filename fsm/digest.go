@@ -61,6 +61,10 @@ func (s *State) Digest() [32]byte {
 func (d digest) rest(s *State) {
 	start := s.history.Start()
 	d.add("history start", start.Epoch[:], number64(int64(start.Revision)))
+	d.add("hold", number64(int64(s.retention.HeldFrom)), number64(s.retention.HeldUntil))
+	for _, operation := range s.retention.Truncated {
+		d.add("truncated", number64(int64(operation)))
+	}
 	d.rateLimits(s.rateLimits)
 	for o := range s.organisations.from("") {
 		d.rateLimits(o.rateLimits)

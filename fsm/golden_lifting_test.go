@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"crypto/sha256"
+	"slices"
 	"testing"
 )
 
@@ -53,10 +54,10 @@ func goldenLogOfLevel17(t testing.TB) []*Command {
 	rename.Envelope.Request = ID{0x19, 2}
 	log = append(log, rename, byCluster(&Stop{goldenScope, "corp/new id of Anna", false}))
 	restore(0x65, 0xe6)
-	return append(append(log, goldenRestrictions()...), goldenLiftings(3)...)
+	return slices.Concat(log, goldenRestrictions(), goldenLiftings(3), goldenCauses())
 }
 
-// goldenStateOfLevel17 adds restrictions, and denied requests to lift them.
+// goldenStateOfLevel17 adds restrictions, denied requests to lift them, and a history with causes.
 func goldenStateOfLevel17(t testing.TB) *State {
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
 	m.store.publish(goldenStateOfLevel16(t))
@@ -69,6 +70,9 @@ func goldenStateOfLevel17(t testing.TB) *State {
 		if !because(permissionMissing).is(r.Err) {
 			t.Fatalf("command %d: %v", i, r.Err)
 		}
+	}
+	for _, c := range goldenCauses() {
+		m.mustBy(c)
 	}
 	return m.store.State()
 }

@@ -25,7 +25,8 @@ import "fmt"
 // Level 15: SetConditions; Stop; CreateKey.Actor.
 // Level 16: identity providers; PutProvider, DeleteProvider, Push, DeletePushed; Envelope.Person.
 // Level 17: lifting a restriction needs the admin permissions for what it gives back; errors hide what the caller may not read; a
-// restore keeps deactivations and follows stops by name; the digest has rate limits and included roles.
+// restore keeps deactivations and follows stops by name; the digest has rate limits and included roles; the history has
+// causes; Envelope.Undo.
 const MaxLevel = 17
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
