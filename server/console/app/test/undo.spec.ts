@@ -37,19 +37,19 @@ test('the history shows a move, a removal and an undo as such', async ({ node, s
 });
 
 test('previews show inherited access and changed expiries', async ({ node, signedIn: page }) => {
-  await apply(node, [grant('owns it', '/private/plan'), grant('inherits', '/shared')]);
+  await apply(node, [grant('owns it', '/private/plan', '2100-01-01'), grant('inherits', '/shared')]);
   await open(page, 'resource?uri=/private/plan');
   await page.getByRole('button', { name: 'Move grants' }).click();
   await dialog(page).getByLabel('New path').fill('/shared/plan');
   await expect(effect(page)).toContainText('inherits gains payroll.read on /shared/plan, compared with /private/plan');
   await button(page, 'Cancel').click();
 
-  await apply(node, [grant('owns it', '/private/plan', '2100-01-01')]);
+  await apply(node, [grant('owns it', '/private/plan')]);
   await open(page, 'history?principal=owns it');
   await newest(page).getByRole('button', { name: /^Undo/ }).click();
-  await expect(effect(page).getByRole('status')).toHaveText('the access of 1 principal expires later');
+  await expect(effect(page).getByRole('status')).toHaveText('the access of 1 principal expires earlier');
   await expect(effect(page)).toContainText(
-    'owns it has payroll.read on /private/plan without expiry, instead of until',
+    /owns it has payroll.read on \/private\/plan until .*, instead of without expiry/,
   );
 });
 

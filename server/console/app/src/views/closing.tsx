@@ -2,7 +2,7 @@
 import { useState } from 'preact/hooks';
 import type { Api } from '../api';
 import { everyone } from '../everyone';
-import type { End, Holder, Named, Source } from '../messages';
+import type { Holder, Source } from '../messages';
 import { Given, Stopped } from '../parts/access';
 import { readStored, storedGrants } from '../parts/closed';
 import { ChangeDialog } from '../parts/dialog';
@@ -30,42 +30,20 @@ const outside = (holder: Holder, uri: string) => holder.sources.filter((source) 
 const placeOf = (grant: string, closed: string) =>
   [closed, ...grant.split('/').slice(closed.split('/').length)].join('/');
 
-/** outlasts says whether one expiry is later than another. A missing one never comes. */
-const outlasts = (one: End, other: End) =>
-  !!other.until && (!one.until || Date.parse(one.until) > Date.parse(other.until));
+/** kept grants there what a source gives, each part until the end that it has. */
+const kept = (principal: string, { resource_uri: from, roles, permissions }: Source, uri: string) =>
+  [...new Set([...roles, ...permissions].map((one) => one.until ?? ''))].map((until) => {
+    const ids = (all: typeof roles) => all.filter((one) => (one.until ?? '') === until).map((one) => one.id);
+    const grant = {
+      user_id: principal,
+      resource_uri: placeOf(from, uri),
+      roles: ids(roles),
+      permissions: ids(permissions),
+    };
+    return { grant, ...(until && { until }) };
+  });
 
-/**
- * kept returns the grants that give a principal on a closed resource what its own grants gave it there. Granting something again
- * replaces its expiry, so each role and permission gets the latest of all that come to the same place.
- */
-function kept(principal: string, own: Source[], uri: string) {
-  const latest = new Map<string, Named & { place: string; kind: 'roles' | 'permissions'; isThere: boolean }>();
-  const isThere = (source: Source) => isInside(source.resource_uri, uri);
-  for (const source of [...own.filter(isThere), ...own.filter((source) => !isThere(source))]) {
-    const place = placeOf(source.resource_uri, uri);
-    for (const kind of ['roles', 'permissions'] as const) {
-      for (const one of source[kind]) {
-        const key = `${place}\n${one.id}`;
-        const known = latest.get(key);
-        if (!known || outlasts(one, known)) latest.set(key, { ...one, place, kind, isThere: isThere(source) });
-      }
-    }
-  }
-  const changes = new Map<string, Grant>();
-  for (const { id, until, place, kind, isThere } of latest.values()) {
-    if (isThere) continue;
-    const key = `${place}\n${until ?? ''}`;
-    const grant = { user_id: principal, resource_uri: place, roles: [], permissions: [] };
-    if (!changes.has(key)) changes.set(key, { grant, ...(until && { until }) });
-    changes.get(key)!.grant[kind].push(id);
-  }
-  return [...changes.values()];
-}
-
-interface Grant {
-  grant: { user_id: string; resource_uri: string; roles: string[]; permissions: string[] };
-  until?: string;
-}
+type Grant = ReturnType<typeof kept>[number];
 
 /** readKept reads all grants of those who keep access: the dialog may not have the pages with some of them. */
 async function readKept(api: Api, project: string, principals: string[], uri: string) {
@@ -79,14 +57,9 @@ async function readKept(api: Api, project: string, principals: string[], uri: st
       limit: 500,
     };
     const { all } = await readAll(storedGrants(api, 'resources', asked));
-    const sources = all.flatMap((holder) => holder.sources);
-    grants.push(
-      ...kept(
-        principal,
-        sources.filter((source) => source.groups.length === 0 && !!source.everyone === (principal === everyone)),
-        uri,
-      ),
-    );
+    const isOwn = (source: Source) => source.groups.length === 0 && !!source.everyone === (principal === everyone);
+    const sources = all.flatMap((holder) => outside(holder, uri)).filter(isOwn);
+    grants.push(...sources.flatMap((source) => kept(principal, source, uri)));
   }
   return grants;
 }
