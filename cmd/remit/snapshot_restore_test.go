@@ -5,6 +5,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 )
 
 // A restore that is broken off says what becomes of what has arrived; one that the
@@ -71,6 +73,14 @@ func TestRestoreBrokenOff(t *testing.T) {
 	}
 }
 
+// onlySavedSnapshots reports whether the node got no other request than the read with which a restore is previewed.
+func (f *fakeNode) onlySavedSnapshots() bool {
+	return !slices.ContainsFunc(f.requests, func(request any) bool {
+		_, isSave := request.(*clusterv1.SaveSnapshotRequest)
+		return !isSave
+	})
+}
+
 // The command names what a restore lifts before it asks, and in its result, also if the node is too old to say.
 func TestRestoreNamesWhatItLifts(t *testing.T) {
 	f := startFake(t)
@@ -96,7 +106,7 @@ func TestRestoreNamesWhatItLifts(t *testing.T) {
 	f.cluster.chunk = func(context.Context) error { return nil }
 
 	named := "  invalidated or deleted keys work again (1):\n    leaked (" + key.String() + ") in project production of organisation default\n"
-	if got := remit(t, "snapshot", "restore", path); got.code != cli.ExitError || !strings.Contains(got.stderr, named) || len(f.requests) > 0 {
+	if got := remit(t, "snapshot", "restore", path); got.code != cli.ExitError || !strings.Contains(got.stderr, named) || !f.onlySavedSnapshots() {
 		t.Errorf("not confirmed: %+v", got)
 	}
 	if got := remit(t, "snapshot", "restore", path, "--yes"); got.code != cli.ExitOK || strings.Count(got.stderr, named) != 2 {

@@ -290,7 +290,7 @@ Any other key of the cluster stops working if the snapshot does not have it.
 	fails(t, fmt.Sprintf(keys+`remit: not confirmed, so nothing changed: this replaces all data of the cluster with %s (revision 40 of cluster 01000000-0000-0000-0000-000000000001, 1 organisations, 1 keys)
 hint: --yes restores without asking
 `, path), "snapshot", "restore", path)
-	if len(f.requests) > 0 {
+	if !f.onlySavedSnapshots() {
 		t.Errorf("sent %v", f.requests)
 	}
 	size := cli.ByteSize(uint64(len(f.cluster.snapshot)))
