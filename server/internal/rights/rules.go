@@ -283,7 +283,7 @@ func (c Call) confineSCIMKey(r Rule) error {
 		return nil
 	}
 	list, isList := c.Request.(*identityv1.ListEntriesRequest)
-	if !r.Provisioning || isList && list.Provider != "" && list.Provider != provider.Name {
+	if !r.Provisioning || isList && list.GetProvider() != "" && list.GetProvider() != provider.Name {
 		return scimKeyConfined.With(Method(c.Method))
 	}
 	return nil

@@ -81,9 +81,9 @@ var (
 
 	addedPermissions = Target{Path: "/organisation/{org}/permission/{permission_name}", When: "for each permission that it adds", expand: func(c Call) []path {
 		r := c.Request.(*permissionsv1.UpdateRoleRequest)
-		added := r.Permissions[:min(len(r.Permissions), fsm.MaxCallRights)]
+		added := r.GetPermissions()[:min(len(r.GetPermissions()), fsm.MaxCallRights)]
 		if p, ok := c.named(); ok {
-			if role, ok := p.Role(r.Id); ok {
+			if role, ok := p.Role(r.GetId()); ok {
 				has := map[fsm.ID]bool{}
 				for _, permission := range p.RolePermissions(role) {
 					has[permission.ID] = true
