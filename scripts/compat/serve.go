@@ -3,8 +3,13 @@ package main
 import (
 	"context"
 	"maps"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 )
@@ -16,6 +21,31 @@ var examples = map[string]string{
 	"gossip-key": gossipKey, "hung-store-timeout": "1s", "insecure": "true", "join": "127.0.0.1:1", "log-level": "debug", "memory-limit": "1000", "min-free-disk": "1",
 	"no-rate-limits": "true", "node-name": "Knoten 1", "root-key": rootKey, "snapshot-interval": "1s", "snapshot-size": "1", "snapshot-threshold": "1",
 	"staleness-bound": "2s", "tls-ca": "$authority", "tls-cert": "$certificates/node.pem", "tls-key": "$certificates/node-key.pem", "trailing-logs": "1",
+	"advertise-gossip-port": "$port", "advertise-grpc-port": "$port", "advertise-http-port": "$port", "advertise-raft-port": "$port",
+	"config": "$dir/remit.yaml", "drain": "0s", "issuer-ca": "$authority", "issuer-proxy": "http://127.0.0.1:$port", "join-key": rootKey,
+	"log-format": "json", "max-connection-age": "10m", "otlp-endpoint": "http://127.0.0.1:$port", "private-issuers": "127.0.0.1",
+	"tls-ca-key": "$certificates/ca-key.pem", "tls-hosts": "remit.example.com", "trusted-proxies": "127.0.0.1",
+}
+
+// exclusive are groups of flags that cannot be combined: a node is given its certificate, or makes its own.
+var exclusive = [][]string{{"tls-cert", "tls-key"}, {"tls-ca-key", "tls-hosts"}}
+
+// variantsOf returns the flags once for each exclusive group that they have, without the other groups.
+func variantsOf(given map[string]string) (variants []map[string]string) {
+	for _, group := range exclusive {
+		if given[group[0]] == "" {
+			continue
+		}
+		variant := maps.Clone(given)
+		maps.DeleteFunc(variant, func(flag, _ string) bool {
+			return !slices.Contains(group, flag) && slices.Contains(slices.Concat(exclusive...), flag)
+		})
+		variants = append(variants, variant)
+	}
+	if len(variants) == 0 {
+		return []map[string]string{given}
+	}
+	return variants
 }
 
 var always = []string{"help", "data-dir", "http-addr", "grpc-addr", "raft-addr", "gossip-addr", "metrics-addr"}
@@ -34,6 +64,13 @@ func (c *comparison) serve(ctx context.Context) error {
 	if _, err := command(ctx, "", c.remit, "cert", "node", "--dir", certificates, "--host", "127.0.0.1"); err != nil {
 		return err
 	}
+	if err := os.WriteFile(filepath.Join(c.dir, "remit.yaml"), []byte("log-level: info\n"), 0o600); err != nil {
+		return err
+	}
+	// It stands in for collectors, proxies and NAT: a sole node starts without them.
+	other := httptest.NewServer(http.NotFoundHandler())
+	defer other.Close()
+	port := strconv.Itoa(other.Listener.Addr().(*net.TCPAddr).Port)
 	given := map[string]string{}
 	for flag := range c.tree["serve"] {
 		if slices.Contains(append(always, "dev", "replica"), flag) {
@@ -44,14 +81,14 @@ func (c *comparison) serve(ctx context.Context) error {
 			c.breaks("serve", "remit serve --%s is not tried: add a value to scripts/compat/serve.go", flag)
 			continue
 		}
-		given[flag] = memory{"dir": c.dir, "authority": c.authority, "certificates": certificates}.fill(value)
+		given[flag] = memory{"dir": c.dir, "authority": c.authority, "certificates": certificates, "port": port}.fill(value)
 	}
 	for _, way := range []string{"flags", "variables"} {
-		for _, remit := range []string{c.remit, c.today} { // the first shows that the examples are right
-			if err := c.startWith(ctx, remit, way, given); err != nil {
-				if remit == c.remit {
-					return err
-				}
+		for _, variant := range variantsOf(given) {
+			if err := c.startWith(ctx, c.remit, way, variant); err != nil { // it shows that the examples are right
+				return err
+			}
+			if err := c.startWith(ctx, c.today, way, variant); err != nil {
 				c.breaks("serve", "with all %s: %v", way, err)
 			}
 		}
@@ -89,6 +126,9 @@ func (c *comparison) startWith(ctx context.Context, remit, way string, given map
 			value := said.fill(given[flag])
 			if value == examples["cluster-id"] {
 				continue
+			}
+			if flag == "join" && given["join-key"] != "" { // such a node forms no cluster until a seed has answered
+				value = n.gossip
 			}
 			if way == "flags" {
 				n.flags = append(n.flags, "--"+flag+"="+value)
