@@ -1,0 +1,121 @@
+package model
+
+import (
+	"slices"
+	"strings"
+)
+
+// This file has what the commands do that are more than setting one item.
+
+// moved returns where an item is after a resource has moved.
+func (i Item) moved(from, to string) Item {
+	if Below(i.Path, from) {
+		i.Path = to + strings.TrimPrefix(i.Path, from)
+	}
+	return i
+}
+
+// renamed returns what an item is called after SCIM has renamed a user or group.
+func (i Item) renamed(from, to string) Item {
+	if i.Who == from {
+		i.Who = to
+	}
+	if i.What == from {
+		i.What = to
+	}
+	return i
+}
+
+// relocate replaces each item. Where two become one, the later expiry counts.
+func (s State) relocate(to func(Item) Item) State {
+	next := State{}
+	for i, expiry := range s {
+		next[to(i)] = max(next[to(i)], expiry)
+	}
+	return next
+}
+
+// Move is remit resource move.
+func (s State) Move(from, to string) State {
+	return s.relocate(func(i Item) Item { return i.moved(from, to) })
+}
+
+// Rename is a rename by SCIM. If the old name is stopped, both names are.
+func (s State) Rename(from, to string) State {
+	return s.relocate(func(i Item) Item { return i.renamed(from, to) }).Add(s.Only(Stop))
+}
+
+// Deprovision is a deletion by SCIM. A stop stays.
+func (s State) Deprovision(who string) State {
+	return s.Without(func(i Item) bool { return i.Kind != Stop && (i.Who == who || i.What == who) })
+}
+
+// RemovePrincipal is remit principal remove. A stop stays, and so do provisioned memberships.
+func (s State) RemovePrincipal(who string) State {
+	return s.Without(func(i Item) bool { return (i.Kind == Grant || i.Kind == Member) && i.Who == who })
+}
+
+// Delete deletes a role or group with its grants and memberships, if it exists.
+func (s State) Delete(definition Item) State {
+	return s.Without(func(i Item) bool { return s.Has(definition) && (i == definition || i.uses(definition)) })
+}
+
+// Keep returns the grants that remit resource close --keep makes for a principal, and whether it has anything there at all.
+func (s State) Keep(who, resource string) (kept State, found bool) {
+	kept, closed := State{}, s.Items(Closed)
+	for grant, expiry := range s.grantsOf(who) {
+		pattern, inside := segments(grant.Path), segments(resource)
+		path := "/" + strings.Join(slices.Concat(inside, pattern[min(len(inside), len(pattern)):]), "/")
+		if !counts(grant.Path, path, closed) {
+			continue
+		}
+		if found = true; !Below(grant.Path, resource) {
+			own := Item{Kind: Grant, Who: who, What: grant.What, Path: path}
+			kept[own] = max(kept[own], expiry)
+		}
+	}
+	return kept, found
+}
+
+// Restore is remit snapshot restore. Who is stopped or deactivated now stays so, also under the name that a provisioned user had then.
+func (s State) Restore(backup State, now Expiry) State {
+	next, then := backup.At(now).Add(s.Only(Stop)), backup.Items(Provisioned)
+	for _, user := range s.Items(Provisioned) {
+		same := slices.IndexFunc(then, func(i Item) bool { return i.What == user.What })
+		if same < 0 { // it was provisioned again
+			same = slices.IndexFunc(then, func(i Item) bool { return i.Who == user.Who })
+		}
+		for _, kind := range []Kind{Stop, Deactivated} {
+			if same >= 0 && s.Has(Item{Kind: kind, Who: user.Who}) {
+				next[Item{Kind: kind, Who: then[same].Who}] = Never
+			}
+		}
+	}
+	return next
+}
+
+// Defines reports whether all roles exist that the rows of an import name, and all groups that they add members to.
+func (s State) Defines(rows State) bool {
+	return !slices.ContainsFunc(rows.Items(), func(i Item) bool {
+		return i.Kind == Member && !s.Has(Item{Kind: Group, Who: i.What}) ||
+			i.Kind == Grant && !slices.Contains(Permissions, i.What) && !s.Has(Item{Kind: Role, What: i.What})
+	})
+}
+
+// A Policy is a policy file.
+type Policy struct {
+	Owns  string // a resource. With the root, it also owns all roles and groups
+	Items State
+}
+
+// Apply is remit apply.
+func (s State) Apply(file Policy, prune bool, now Expiry) State {
+	named := func(i Item) bool {
+		return i.Kind == Member && file.Items.Has(Item{Kind: Group, Who: i.What}) ||
+			i.Kind == Grant && slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
+	}
+	owned := func(i Item) bool {
+		return Below(i.Path, file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
+	}
+	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) }).Add(file.Items.At(now))
+}

@@ -1,0 +1,243 @@
+package model
+
+import (
+	"fmt"
+	"slices"
+)
+
+// An Outcome is a rule of undo that has applied.
+type Outcome string
+
+// The outcomes that are no conflict.
+const (
+	Inverted       Outcome = "undo inverts an edit"
+	MovedBack      Outcome = "undo inverts a move"
+	Redone         Outcome = "undo inverts an undo"
+	NothingToDo    Outcome = "undo finds an item as it was"
+	FollowedMove   Outcome = "undo follows a move"
+	FollowedRename Outcome = "undo follows a rename"
+	LeftMerged     Outcome = "undo leaves a grant that was at the target of a move"
+	RevokedShorter Outcome = "undo revokes what was shortened since"
+	LeftExpired    Outcome = "undo does not give back what has expired"
+	PassedUndone   Outcome = "undo ignores a later change that was undone"
+)
+
+// The conflicts.
+const (
+	ChangedAgain     Outcome = "conflict: the item was changed again"
+	PrincipalRemoved Outcome = "conflict: the principal was removed"
+	UserDeleted      Outcome = "conflict: SCIM deleted the principal"
+	GroupDeleted     Outcome = "conflict: the group was deleted"
+	ResourceRemoved  Outcome = "conflict: the resource was removed"
+	MoveOverlapped   Outcome = "conflict: the source or target of a move was changed"
+	StillUsed        Outcome = "conflict: a role or group is in use"
+)
+
+// Outcomes are all of them.
+var Outcomes = []Outcome{
+	Inverted, MovedBack, Redone, NothingToDo, FollowedMove, FollowedRename, LeftMerged, RevokedShorter, LeftExpired, PassedUndone,
+	ChangedAgain, PrincipalRemoved, UserDeleted, GroupDeleted, ResourceRemoved, MoveOverlapped, StillUsed,
+}
+
+// An Undo is what undoing some commands comes to, if its conflicts are skipped.
+type Undo struct {
+	Project
+	Outcomes  []Outcome
+	Conflicts []string
+	// Unspecified says that no rule decides it: an item was carried by the undo of an earlier move, which may count as a move or as an
+	// edit, or a group that others added members to would come back only to be deleted.
+	Unspecified bool
+	change      int
+	undone      []int
+}
+
+// Undo undoes the commands with some numbers, the latest first, as the command with another number. The project stays as it is.
+func (p *Project) Undo(change int, undone []int) *Undo {
+	u := &Undo{Project: Project{p.State, p.Now, slices.Clone(p.steps)}, change: change, undone: undone}
+	inverted, conflicting := map[int]bool{}, map[int]bool{} // by command
+	for place, s := range slices.Backward(p.steps) {
+		conflicts, steps := len(u.Conflicts), len(u.steps)
+		switch {
+		case !slices.Contains(undone, s.change) || u.isUndone(place):
+		case s.Verb == Moved:
+			u.move(place, s)
+		case s.item == Item{}: // a removal, or its inverse. It comes after the edits that it made, and stands unless these are undone
+			if inverted[s.change] && !conflicting[s.change] {
+				u.invert(place, step{}, u.State)
+			}
+		case s.item.Kind == Role || s.item.Kind == Group:
+			u.definition(place, s)
+		default:
+			u.edit(place, s)
+		}
+		inverted[s.change] = inverted[s.change] || len(u.steps) > steps
+		conflicting[s.change] = conflicting[s.change] || len(u.Conflicts) > conflicts
+	}
+	for n := len(p.steps); n < len(u.steps); n++ {
+		u.steps[n].partial = conflicting[u.steps[*u.steps[n].inverts].change]
+	}
+	return u
+}
+
+func (u *Undo) note(outcomes ...Outcome) { u.Outcomes = append(u.Outcomes, outcomes...) }
+
+func (u *Undo) conflict(why Outcome, about any) {
+	u.note(why)
+	u.Conflicts = append(u.Conflicts, fmt.Sprintf("%s (%v)", why, about))
+}
+
+// invert adds the inverse of a step to the history.
+func (u *Undo) invert(place int, inverse step, next State) {
+	if u.steps[place].inverts != nil {
+		u.note(Redone)
+	}
+	inverse.before, inverse.after, inverse.change, inverse.inverts = u.State, next, u.change, &place
+	u.State, u.steps = next, append(u.steps, inverse)
+}
+
+// isLater reports whether a step can conflict: what is a part of this undo cannot.
+func (u *Undo) isLater(s step) bool {
+	return s.change != u.change && !slices.Contains(u.undone, s.change)
+}
+
+// edit undoes the edit of a grant, a membership, a closed mark or a stop.
+func (u *Undo) edit(place int, s step) {
+	item, want := s.item, s.before[s.item].at(u.Now)
+	takes := s.before[item] < s.after[item]
+	if !takes && want == Absent {
+		u.note(LeftExpired)
+		return
+	}
+	var met []Outcome
+	var changed bool
+	var removed Outcome
+	for _, n := range u.after(place) {
+		later := u.steps[n]
+		if next := later.follow(item); next != item {
+			u.Unspecified = u.Unspecified || later.inverts != nil
+			met = append(met, map[Verb]Outcome{Moved: FollowedMove, Renamed: FollowedRename}[later.Verb])
+			if there := later.before[next]; there != Absent && later.after[next] > there {
+				changed = true // it has extended the item that was there
+			} else if there.at(u.Now) > want { // this is not ours to take
+				want = there
+				if takes && later.Verb == Moved {
+					u.note(LeftMerged)
+				}
+			}
+			item = next
+			continue
+		}
+		if later.item == item && later.inverts != nil && slices.Contains(u.undone, u.steps[*later.inverts].change) {
+			u.note(NothingToDo) // an earlier edit of the item is to be undone too, and is already
+			return
+		}
+		if !u.isLater(later) {
+			continue
+		}
+		if why := later.removes(item); why != "" {
+			removed = why
+		}
+		switch was, is := later.before[item], later.after[item]; {
+		case was == is || later.isEdit() && later.item != item || !later.isEdit() && later.follow(item) == item && was > is:
+		case takes && Absent < is && is < was:
+			met = append(met, RevokedShorter)
+		default:
+			changed = true
+		}
+	}
+	for _, later := range u.inPart(place) {
+		if later.removes(item) == GroupDeleted && u.isLater(later) {
+			removed = GroupDeleted
+		}
+	}
+	switch now := u.State[item]; {
+	case now == want || takes && (now == Absent || now < want && !changed):
+		u.note(NothingToDo)
+	case removed != "" && want > now:
+		u.conflict(removed, item)
+	case changed:
+		u.conflict(ChangedAgain, item)
+	case item.Kind == Member && !u.State.Defines(State{item: Never}):
+		u.conflict(GroupDeleted, item)
+	case item.Kind == Grant && !u.State.Defines(State{item: Never}): // its role is gone, and so is the grant
+	default:
+		if slices.ContainsFunc(u.steps[place+1:], func(other step) bool { return other.item == item && u.isLater(other) }) && len(met) == 0 {
+			u.note(PassedUndone)
+		}
+		u.note(append(met, Inverted)...)
+		u.invert(place, step{item: item}, u.State.Set(item, want))
+	}
+}
+
+// removes says why a grant or membership must not be given back after a step, if so.
+func (s step) removes(i Item) Outcome {
+	switch {
+	case i.Kind != Grant && i.Kind != Member:
+		return ""
+	case s.Verb == RemovedPrincipal && s.From == i.Who:
+		return PrincipalRemoved
+	case s.Verb == Deprovisioned && s.From == i.Who:
+		return UserDeleted
+	case s.Verb == RemovedResource && Below(i.Path, s.From):
+		return ResourceRemoved
+	case s.item.Kind == Group && s.inverts == nil && !s.after.Has(s.item) && i.uses(s.item):
+		return GroupDeleted
+	}
+	return ""
+}
+
+// move undoes a move, as a whole or not at all.
+func (u *Undo) move(place int, s step) {
+	for _, later := range u.inPart(place) {
+		if later.touches(s.From) || later.touches(s.To) {
+			u.conflict(MoveOverlapped, s.Action)
+			return
+		}
+	}
+	before, after := s.before, s.after
+	for _, n := range u.after(place) {
+		later := u.steps[n]
+		if later.touches(s.From) || later.touches(s.To) {
+			u.conflict(MoveOverlapped, s.Action)
+			return
+		}
+		if later.Verb == Renamed {
+			before, after = before.relocate(later.follow), after.relocate(later.follow)
+		}
+	}
+	next := u.State
+	for _, i := range before.Differing(after) {
+		next = next.Set(i, before[i].at(u.Now))
+	}
+	u.note(MovedBack)
+	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)
+}
+
+// touches reports whether a step has changed anything on a path or below it, or has moved or removed a path that overlaps it.
+func (s step) touches(path string) bool {
+	switch s.Verb {
+	case Moved:
+		return Overlap(s.From, path) || Overlap(s.To, path)
+	case RemovedResource:
+		return Overlap(s.From, path)
+	}
+	return Below(s.item.Path, path)
+}
+
+// definition undoes the creation or deletion of a role or group. Grants to the name of a group need no group, and stay.
+func (u *Undo) definition(place int, s step) {
+	want := s.before[s.item]
+	isUse := func(i Item) bool { return i.uses(s.item) && (s.item.Kind == Role || i.Kind == Member) }
+	switch {
+	case s.item.Kind == Group && want != Absent && u.State.Has(s.item):
+		u.conflict(ChangedAgain, s.item) // this is another group
+	case u.State[s.item] == want:
+		u.note(NothingToDo)
+	case want == Absent && slices.ContainsFunc(u.State.Items(), isUse):
+		cameBack := slices.ContainsFunc(u.steps, func(other step) bool { return other.change == u.change && other.item == s.item })
+		u.Unspecified = u.Unspecified || cameBack && s.item.Kind == Group
+		u.conflict(StillUsed, s.item)
+	default:
+		u.invert(place, step{item: s.item}, u.State.Set(s.item, want))
+	}
+}

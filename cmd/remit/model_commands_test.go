@@ -1,0 +1,324 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remit-io/remit/cluster/clustertest"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/model"
+)
+
+// This file has the steps of TestModel that change a project directly.
+
+// A modelChange is a command that is in the history.
+type modelChange struct {
+	number        int
+	revision      uint64
+	time          time.Time
+	isBots        bool // it was made with the second key
+	isUndo        bool
+	before, after model.State
+}
+
+// change runs a command that has to lead to a state. Some are run with the second key.
+func (r *modelRun) change(name string, action model.Action, next model.State, format string, args ...any) outcome {
+	r.t.Helper()
+	changes := !maps.Equal(next, r.project.State)
+	if r.oneIn(3) && changes {
+		format += " --key " + r.botKey
+	}
+	got := r.run(cli.ExitOK, format, args...)
+	r.compare(modelProject, next)
+	if changes {
+		r.cover(name)
+		r.record(action, next)
+	} else if action.Verb == model.RemovedPrincipal { // it counts although it found nothing
+		r.recordFinal(action, next)
+	}
+	return got
+}
+
+// recordFinal adds to the model what cannot be undone.
+func (r *modelRun) recordFinal(action model.Action, next model.State) {
+	r.lastFinal = r.nextNumber()
+	r.project.Record(r.lastFinal, action, next)
+}
+
+// record adds the last command to the model and its history.
+func (r *modelRun) record(action model.Action, next model.State) {
+	number, before := r.nextNumber(), r.project.State
+	r.project.Record(number, action, next)
+	r.noteChange(number, before)
+}
+
+func (r *modelRun) noteChange(number int, before model.State) {
+	event := r.lastEvent()
+	if n := len(r.changes); event == nil || n > 0 && r.changes[n-1].revision == event.Revision {
+		r.failf("the history has no event for the last command")
+	}
+	r.log[len(r.log)-1] += fmt.Sprint("  # revision ", event.Revision)
+	r.changes = append(r.changes, modelChange{number, event.Revision, event.Time.AsTime(), event.KeyName == modelBot, len(event.Undoes) > 0, before, r.project.State})
+}
+
+// edit is change for a command that only edits items.
+func (r *modelRun) edit(name string, next model.State, format string, args ...any) outcome {
+	r.t.Helper()
+	return r.change(name, model.Action{}, next, format, args...)
+}
+
+// rejected runs a command that has to fail, and change nothing.
+func (r *modelRun) rejected(format string, args ...any) {
+	r.t.Helper()
+	r.run(cli.ExitError, format, args...)
+	r.compare(modelProject, r.project.State)
+}
+
+func holderArg(who string) string {
+	if who == model.Everyone {
+		return "--everyone"
+	}
+	return who
+}
+
+func grantArgs(g model.Item) string {
+	return fmt.Sprintf("%s --%s %s --on %s", holderArg(g.Who), grantedKind(g), g.What, g.Path)
+}
+
+func expiryFlag(flag string, expiry model.Expiry) string {
+	if expiry == model.Never || expiry == model.Absent {
+		return ""
+	}
+	return fmt.Sprintf(" %s %v", flag, expiry)
+}
+
+func (r *modelRun) grant() {
+	s := r.project.State
+	g, expiry := r.someGrant(s), oneOf(r, modelExpiries)
+	r.edit("grant", s.Add(model.State{g: expiry}), "grant %s%s", grantArgs(g), expiryFlag("--until", expiry))
+}
+
+func (r *modelRun) revoke() {
+	s := r.project.State
+	g, ok := r.recent(model.Grant)
+	switch expiry := oneOf(r, modelExpiries); {
+	case !ok || !s.Defines(model.State{g: model.Never}):
+	case r.oneIn(6):
+		path := r.someResource()
+		next := s.Without(func(i model.Item) bool { return i.Who == g.Who && model.GrantsBelow(path)(i) })
+		r.edit("revoke --below", next, "revoke %s --on %s --below --yes", holderArg(g.Who), path)
+	case expiry != model.Never && r.oneIn(2):
+		r.edit("revoke --at", s.Set(g, min(s[g], expiry)), "revoke %s --at %v --yes", grantArgs(g), expiry)
+	default:
+		r.edit("revoke", s.Set(g, model.Absent), "revoke %s --yes", grantArgs(g))
+	}
+}
+
+func (r *modelRun) editGroup() {
+	s, group := r.project.State, model.Item{Kind: model.Group, Who: oneOf(r, modelGroups)}
+	old, hasMembers := r.recent(model.Member)
+	switch expiry := oneOf(r, modelExpiries); {
+	case !s.Has(group):
+		r.edit("group create", s.Set(group, model.Never), "group create %s", group.Who)
+		r.addMember()
+	case r.oneIn(5):
+		r.edit("group delete", s.Delete(group), "group delete %s --yes", group.Who)
+	case hasMembers && s.Has(old) && r.oneIn(2):
+		if expiry == model.Never {
+			expiry = model.Absent
+		}
+		r.edit("group remove", s.Set(old, min(s[old], expiry)), "group remove %s %s --yes%s", old.What, old.Who, expiryFlag("--at", expiry))
+	default:
+		r.addMember()
+	}
+}
+
+func (r *modelRun) addMember() {
+	s, expiry := r.project.State, oneOf(r, modelExpiries)
+	if m, ok := r.someMember(s); ok {
+		r.edit("group add", s.Add(model.State{m: expiry}), "group add %s %s%s", m.What, m.Who, expiryFlag("--until", expiry))
+	}
+}
+
+// newRole returns a role with a name that none has had: one that is created again under its name is another role.
+func (r *modelRun) newRole() model.Item {
+	return model.Item{Kind: model.Role, What: fmt.Sprint("reader-", r.nextNumber())}
+}
+
+func (r *modelRun) createRole() {
+	role := r.newRole()
+	r.edit("role create", r.project.State.Set(role, model.Never), "role create %s --permission read", role.What)
+}
+
+func (r *modelRun) stopOrStart() {
+	s := r.project.State
+	if stops := s.Items(model.Stop); len(stops) > r.IntN(3) {
+		stop := oneOf(r, stops)
+		r.edit("start", s.Set(stop, model.Absent), "start %s", stop.Who)
+		return
+	}
+	stop := model.Item{Kind: model.Stop, Who: r.someOf(modelPeople)}
+	r.edit("stop", s.Set(stop, model.Never), "stop %s --yes", stop.Who)
+}
+
+func (r *modelRun) move() {
+	from, to := r.someResource(), r.someResource()
+	if from == to {
+		to = oneOf(r, modelResources)
+	}
+	if model.Overlap(from, to) {
+		r.rejected("resource move %s %s --yes", from, to)
+		return
+	}
+	r.change("resource move", model.Action{Verb: model.Moved, From: from, To: to}, r.project.State.Move(from, to), "resource move %s %s --yes", from, to)
+}
+
+func (r *modelRun) close() {
+	s, path := r.project.State, r.someResource()
+	next := s.Set(model.Item{Kind: model.Closed, Path: path}, model.Never)
+	if r.oneIn(3) {
+		r.edit("resource close", next, "resource close %s --yes", path)
+		return
+	}
+	who := r.someOf(slices.Concat(modelPeople, modelGroups))
+	kept, found := s.Keep(who, path)
+	if !found {
+		r.rejected("resource close %s --keep %s --yes", path, who)
+		return
+	}
+	r.edit("resource close --keep", next.Add(kept), "resource close %s --keep %s --yes", path, who)
+	r.compareChecks(modelProject, s, slices.DeleteFunc(modelChecks(s), func(c model.Check) bool { return c.Who != who || c.Actor != "" }))
+}
+
+func (r *modelRun) open() {
+	if mark, ok := r.recent(model.Closed); ok {
+		r.edit("resource open", r.project.State.Set(mark, model.Absent), "resource open %s --yes", mark.Path)
+	}
+}
+
+func (r *modelRun) removeResource() {
+	path := r.someResource()
+	r.change("resource remove", model.Action{Verb: model.RemovedResource, From: path}, r.project.State.Without(model.GrantsBelow(path)),
+		"resource remove %s --yes", path)
+}
+
+func (r *modelRun) removePrincipal() {
+	who := r.someOf(modelPeople)
+	r.change("principal remove", model.Action{Verb: model.RemovedPrincipal, From: who}, r.project.State.RemovePrincipal(who), "principal remove %s --yes", who)
+}
+
+// provision changes a user or group as the identity provider.
+func (r *modelRun) provision() {
+	s, names, path, schema, attribute := r.project.State, modelUsers, "/Users", "User", "userName"
+	if r.oneIn(3) {
+		names, path, schema, attribute = modelSCIMTeams, "/Groups", "Group", "displayName"
+	}
+	ids := map[string]string{}
+	for _, i := range s.Items(model.Provisioned) {
+		ids[i.Who] = i.What
+	}
+	short := func(principal string) string { return principal[strings.Index(principal, "/")+1:] }
+	who, other, user := r.someOf(names), oneOf(r, names), oneOf(r, modelUsers)
+	patch := func(op, attribute string, value any) {
+		r.scim("PATCH", path+"/"+ids[who], map[string]any{
+			"schemas": []string{"urn:ietf:params:scim:api:messages:2.0:PatchOp"}, "Operations": []any{map[string]any{"op": op, "path": attribute, "value": value}},
+		})
+	}
+	toggled := func(i model.Item) model.State { return s.Set(i, model.Never-s[i]) }
+	var name string
+	var action model.Action
+	switch {
+	case ids[who] == "":
+		id := r.scim("POST", path, map[string]any{"schemas": []string{"urn:ietf:params:scim:schemas:core:2.0:" + schema}, attribute: short(who)})
+		name, s = "SCIM create", s.Set(model.Item{Kind: model.Provisioned, Who: who, What: id}, model.Never)
+	case ids[other] == "":
+		patch("replace", attribute, short(other))
+		name, action, s = "SCIM rename", model.Action{Verb: model.Renamed, From: who, To: other}, s.Rename(who, other)
+	case r.oneIn(3):
+		r.scim("DELETE", path+"/"+ids[who], nil)
+		name, action, s = "SCIM delete", model.Action{Verb: model.Deprovisioned, From: who}, s.Deprovision(who)
+	case schema == "User":
+		mark := model.Item{Kind: model.Deactivated, Who: who}
+		patch("replace", "active", s.Has(mark))
+		name, s = "SCIM deactivate", toggled(mark)
+	case ids[user] != "":
+		m, op := model.Item{Kind: model.ProvisionedMember, Who: user, What: who}, "add"
+		if s.Has(m) {
+			op = "remove"
+		}
+		patch(op, "members", []any{map[string]any{"value": ids[user]}})
+		name, s = "SCIM members", toggled(m)
+	default:
+		return
+	}
+	r.cover(name)
+	r.compare(modelProject, s)
+	r.recordFinal(action, s)
+}
+
+// expire makes a grant that expires at once, maybe saves it in a snapshot or revokes it, and waits until it has expired.
+func (r *modelRun) expire() {
+	g, saves, revokes := r.someGrant(r.project.State), r.oneIn(2), r.oneIn(2)
+	if r.project.State.Has(g) {
+		r.edit("revoke", r.project.State.Set(g, model.Absent), "revoke %s --yes", grantArgs(g))
+	}
+	var expiry model.Expiry
+	for limit := range clustertest.Limits(time.Second) {
+		expiry = model.Expiry(time.Now().Add(limit).Round(time.Second).UnixMilli()) // --until has whole seconds
+		if got := r.try(fmt.Sprintf("grant %s --until %v", grantArgs(g), expiry)); got.code == cli.ExitOK {
+			break
+		} else if time.Now().UnixMilli() < int64(expiry) {
+			r.failf("%s", got.stderr)
+		}
+	}
+	r.record(model.Action{}, r.project.State.Set(g, expiry))
+	if saves {
+		r.saveSnapshot()
+	}
+	if revokes {
+		r.run(cli.ExitOK, "revoke %s --yes", grantArgs(g))
+		// On a busy machine the expiry comes first. An undo has nothing to give back either way.
+		number, before := r.nextNumber(), r.project.State
+		if r.project.Record(number, model.Action{}, before.Set(g, model.Absent)); r.lastEvent().Revision != r.changes[len(r.changes)-1].revision {
+			r.noteChange(number, before)
+		}
+	}
+	r.log = append(r.log, fmt.Sprint("# wait until ", expiry))
+	r.project.Expire(expiry)
+	clustertest.WaitFor(r.t, "the expiry", func() bool { return time.Now().UnixMilli() > int64(expiry)+100 && !r.stored(modelProject).Has(g) })
+	r.cover("expiry")
+	r.compare(modelProject, r.project.State)
+}
+
+func (r *modelRun) saveSnapshot() {
+	r.backup = modelFile{filepath.Join(r.dir, "backup.snapshot"), r.project.State}
+	r.run(cli.ExitOK, "snapshot save %s --replace", r.backup.path)
+	r.cover("snapshot save")
+}
+
+func (r *modelRun) restore() {
+	if r.backup.path == "" {
+		r.saveSnapshot()
+		return
+	}
+	if r.oneIn(2) {
+		r.stopOrStart()
+	}
+	earlier := r.changes
+	next := r.project.State.Restore(r.backup.state, r.project.Now)
+	r.run(cli.ExitOK, "snapshot restore %s --yes", r.backup.path)
+	r.project.Reset(next)
+	r.changes = nil
+	r.compare(modelProject, next)
+	r.cover("snapshot restore")
+	if len(next.Only(model.Stop)) > len(r.backup.state.Only(model.Stop)) {
+		r.cover("restore keeps a stop")
+	}
+	if len(earlier) > 0 {
+		r.rejected("undo %d --yes", oneOf(r, earlier).revision)
+	}
+}
