@@ -36,21 +36,27 @@ func (r *Request) concerns(c *fsm.Cause) bool {
 
 // note pushes changes onto the stacks of their items, and marks the items of deleted groups and provisioned users as removed.
 func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone bool) {
+	lastOwn := uint64(0)
+	for _, revision := range e.Undoes {
+		if ts.own[revision] {
+			lastOwn = revision
+		}
+	}
 	for c := range r.changesOf(changes) {
 		before, after := transition(c)
 		for it := range itemsOf(c) {
 			for _, t := range ts.of(it, e.Revision) {
-				if !r.Budget.Spend(1) {
+				if !r.Budget.Spend(1 + len(t.popped)) {
 					return
 				}
-				t.note(e, laterChange{e.Revision, after, after.exists && before.outlasts(after)})
+				t.note(e, before, after, lastOwn)
 			}
 		}
 	}
 	for i := range changes {
 		switch c := &changes[i]; {
 		case c.Action != fsm.Deleted || undone:
-		case c.Type == fsm.TypeGroup && c.Project == r.Project.ID:
+		case c.Type == fsm.TypeGroup && c.Project == r.Project.ID && len(e.Undoes) == 0: // an undo takes only what it names
 			ts.remove(r, selection{principal: c.Name}, e.Revision)
 			ts.remove(r, selection{on: c.Name}, e.Revision)
 		case c.Type == fsm.TypePushedUser || c.Type == fsm.TypePushedGroup:
@@ -62,23 +68,38 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 	}
 }
 
-func (t *tracker) note(e *fsm.Entry, change laterChange) {
-	top := len(t.later) - 1
-	switch {
-	case e.Call == fsm.KindEndAccess: // an expiry is nobody's decision
+// note notes a later change of the item. lastOwn is the latest of the undo's own entries that the change's entry undoes, if any.
+func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
+	top, gives := len(t.later)-1, after.outlasts(before)
+	if e.Call == fsm.KindEndAccess { // an expiry is nobody's decision
 		if top >= 0 {
-			t.later[top].value = change.value
+			t.later[top].value = after
 		}
-	case top >= 0 && undoes(e, t.later[top].revision):
-		t.later = t.later[:top]
-	default:
-		t.later = append(t.later, change)
+		return
 	}
+	if top >= 0 && t.later[top].isUndoneBy(e, gives) {
+		t.popped, t.later = append(t.popped, t.later[top]), t.later[:top]
+		return
+	}
+	for i := range slices.Backward(t.popped) {
+		if t.popped[i].isRedoneBy(e, gives) {
+			t.popped[i].value = after
+			t.later = append(t.later, t.popped[i])
+			t.popped = slices.Delete(t.popped, i, i+1)
+			return
+		}
+	}
+	if t.noteSelf(e, gives) || lastOwn > t.revision { // what it undoes was never pushed
+		return
+	}
+	t.later = append(t.later, laterChange{e.Revision, after, after.exists && !gives, chain{gives: gives, made: []uint64{e.Revision}}})
 }
 
-func undoes(e *fsm.Entry, revision uint64) bool {
-	_, found := slices.BinarySearch(e.Undoes, revision)
-	return found
+// noteSelf reports whether a change undoes or redoes the tracker's own step.
+func (t *tracker) noteSelf(e *fsm.Entry, gives bool) bool {
+	toggles := !t.undone && t.self.isUndoneBy(e, gives) || t.undone && t.self.isRedoneBy(e, gives)
+	t.undone = t.undone != toggles
+	return toggles
 }
 
 func (ts *trackers) remove(r *Request, s selection, revision uint64) {
@@ -143,15 +164,21 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 	}
 }
 
-// resume ends the suspension of items that an earlier part of this undo has given back.
+// resume takes the trackers through an earlier undo of the same entries, such as an earlier part of this one. It notes the steps that
+// are undone, and ends the suspension of items that were given back.
 func (ts *trackers) resume(r *Request, e *fsm.Entry) {
+	isSelected := r.Selects(e)
 	for c := range r.changesOf(e.Changes) {
-		if before, _ := transition(c); before.exists {
-			continue
-		}
+		before, after := transition(c)
 		for it := range itemsOf(c) {
 			for _, t := range ts.of(it, e.Revision) {
-				if r.Budget.Spend(1) && len(t.later) == 1 && t.later[0].revision == 0 {
+				if !r.Budget.Spend(1) {
+					return
+				}
+				if !isSelected {
+					t.noteSelf(e, after.outlasts(before))
+				}
+				if !before.exists && len(t.later) == 1 && t.later[0].revision == 0 {
 					t.later = nil
 				}
 			}

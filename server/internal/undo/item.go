@@ -9,7 +9,7 @@ import (
 )
 
 // An item is the unit of conflict: one role or permission of a principal on a path, a membership (on is the group), a closed resource
-// (without a principal) or a stop (without on).
+// (without a principal) or a stop (without on). A group is tracked like a closed resource, only to tell whether its step is undone.
 type item struct {
 	principal, on string
 	granted       fsm.ID
@@ -32,7 +32,7 @@ func (v value) outlasts(other value) bool {
 // transition returns the values of a change's items before and after it.
 func transition(c *fsm.Change) (before, after value) {
 	switch c.Action {
-	case fsm.Granted, fsm.Closed, fsm.Stopped:
+	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created:
 		return value{}, value{true, c.Until}
 	case fsm.Updated:
 		return value{true, c.Before.Until}, value{true, c.Until}
@@ -46,6 +46,10 @@ func itemsOf(c *fsm.Change) iter.Seq[item] {
 		switch c.Type {
 		case fsm.TypeMembership:
 			yield(item{principal: c.Grant.Principal, on: c.Name})
+		case fsm.TypeGroup:
+			if c.Action == fsm.Created || c.Action == fsm.Deleted {
+				yield(item{on: c.Name})
+			}
 		case fsm.TypeResource, fsm.TypePrincipal:
 			yield(item{principal: c.Grant.Principal, on: c.Grant.URI})
 		case fsm.TypeGrant:
@@ -66,12 +70,13 @@ func itemsOf(c *fsm.Change) iter.Seq[item] {
 var (
 	itemTypes = map[historyv1.RecordType]fsm.RecordType{
 		historyv1.RecordType_GRANT: fsm.TypeGrant, historyv1.RecordType_MEMBERSHIP: fsm.TypeMembership,
-		historyv1.RecordType_RESOURCE: fsm.TypeResource, historyv1.RecordType_PRINCIPAL: fsm.TypePrincipal,
+		historyv1.RecordType_RESOURCE: fsm.TypeResource, historyv1.RecordType_PRINCIPAL: fsm.TypePrincipal, historyv1.RecordType_GROUP: fsm.TypeGroup,
 	}
 	itemActions = map[historyv1.Action]fsm.Action{
 		historyv1.Action_GRANTED: fsm.Granted, historyv1.Action_REVOKED: fsm.Revoked, historyv1.Action_UPDATED: fsm.Updated,
 		historyv1.Action_CLOSED: fsm.Closed, historyv1.Action_OPENED: fsm.Opened,
 		historyv1.Action_STOPPED: fsm.Stopped, historyv1.Action_STARTED: fsm.Started,
+		historyv1.Action_CREATED: fsm.Created, historyv1.Action_DELETED: fsm.Deleted,
 	}
 )
 

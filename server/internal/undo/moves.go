@@ -94,7 +94,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 			if !r.Budget.Spend(1) || m.blocked == 0 || !isWithin(s.Change.ResourceUri, m.from) && !isWithin(s.Change.ResourceUri, m.to) {
 				continue
 			}
-			if !reported[m] {
+			if !reported[m] && !later.undone[m.revision] { // one that is undone already is not to be moved back once more
 				reported[m], conflicts = true, append(conflicts, r.moveConflict(m))
 			}
 			return true
@@ -108,16 +108,35 @@ func (r *Request) block(e *fsm.Entry, byPath map[string][]*move) {
 	if e.Call == fsm.KindEndAccess || slices.ContainsFunc(e.Causes, func(c fsm.Cause) bool { return c.Kind == fsm.PrincipalRenamed }) {
 		return // the steps follow these
 	}
+	blockAt := func(path string) {
+		for _, m := range byPath[path] {
+			// An undo of changes that came after the move leaves things as the move did.
+			cancels := len(e.Undoes) > 0 && e.Undoes[0] > m.revision
+			if r.Budget.Spend(1) && m.blocked == 0 && m.revision < e.Revision && !cancels {
+				m.blocked = e.Revision
+			}
+		}
+	}
+	blockAbove := func(path string) {
+		for ; strings.HasPrefix(path, "/"); path = path[:strings.LastIndexByte(path, '/')] {
+			blockAt(path)
+		}
+	}
 	for c := range r.changesOf(e.Changes) {
-		if c.Type != fsm.TypeGrant && c.Type != fsm.TypeResource {
+		if c.Type == fsm.TypeGrant || c.Type == fsm.TypeResource {
+			blockAbove(c.Grant.URI)
+		}
+	}
+	// A move or removal above the emptied source changes nothing there, but the grants have no place to go back to.
+	for _, cause := range e.Causes {
+		if cause.Kind != fsm.ResourceMoved && cause.Kind != fsm.ResourceRemoved || !r.concerns(&cause) {
 			continue
 		}
-		for path := c.Grant.URI; strings.HasPrefix(path, "/"); path = path[:strings.LastIndexByte(path, '/')] {
-			for _, m := range byPath[path] {
-				// An undo of changes that came after the move leaves things as the move did.
-				cancels := len(e.Undoes) > 0 && e.Undoes[0] > m.revision
-				if r.Budget.Spend(1) && m.blocked == 0 && m.revision < e.Revision && !cancels {
-					m.blocked = e.Revision
+		for _, end := range []string{cause.From, cause.To} {
+			blockAbove(end)
+			for path := range byPath {
+				if r.Budget.Spend(1) && end != "" && isWithin(path, end) {
+					blockAt(path)
 				}
 			}
 		}

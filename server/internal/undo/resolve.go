@@ -17,7 +17,7 @@ func (ts *trackers) resolve(r *Request, i int, step Step, taken map[item]bool) (
 	rebased, kept := map[item][]fsm.ID{}, 0
 	for _, t := range ts.ofStep[i] {
 		applies, conflict := t.resolve(r, step)
-		if conflict != nil && len(res.conflicts) == 0 {
+		if conflict != nil && len(res.conflicts) == 0 && !t.undone { // what came after its undo does not concern it
 			res.conflicts = append(res.conflicts, conflict)
 		}
 		if !applies {
@@ -58,6 +58,9 @@ func (t *tracker) hasMoved(c *historyv1.Change) bool {
 
 // resolve reports whether the inverse of the step is still to be applied to the item, or else if that is a conflict.
 func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Conflict) {
+	if step.Change.Type == historyv1.RecordType_GROUP { // the state tells whether it can be deleted, or come back
+		return !t.undone, nil
+	}
 	wanted := t.before
 	if wanted.until != 0 && wanted.until <= r.Now {
 		wanted = value{} // it would have expired by now

@@ -18,6 +18,11 @@ type tracker struct {
 	before, after value  // the step
 	// later is a stack of the later changes of the item. An undo pops what it undoes.
 	later []laterChange
+	// popped are those that are undone. To undo their undo pushes them again.
+	popped []laterChange
+	// self has the undos of the step itself, and undone says that the last of them stands.
+	self   chain
+	undone bool
 	// removed is the revision at which its principal, group or resource was removed, if any.
 	removed uint64
 	// deleting says that the step is an early part of a deletion by a provider, whose last part is no later removal.
@@ -28,6 +33,39 @@ type laterChange struct {
 	revision uint64 // 0 while the tracker is suspended
 	value
 	shortens bool // it only brought the expiry forward
+	chain
+}
+
+// A chain has the entries that made a change of one item, undid it and redid it. An entry does not say which of its changes undoes
+// which revision, so their direction has to tell.
+type chain struct {
+	gives        bool
+	made, undone []uint64
+}
+
+// isUndoneBy reports whether a change of an entry undoes the change, and notes that.
+func (c *chain) isUndoneBy(e *fsm.Entry, gives bool) bool {
+	if gives == c.gives || !undoesAny(e, c.made) {
+		return false
+	}
+	c.undone = append(c.undone, e.Revision)
+	return true
+}
+
+// isRedoneBy reports whether a change of an entry undoes an undo of the change, and notes that.
+func (c *chain) isRedoneBy(e *fsm.Entry, gives bool) bool {
+	if gives != c.gives || !undoesAny(e, c.undone) {
+		return false
+	}
+	c.made = append(c.made, e.Revision)
+	return true
+}
+
+func undoesAny(e *fsm.Entry, revisions []uint64) bool {
+	return slices.ContainsFunc(revisions, func(revision uint64) bool {
+		_, found := slices.BinarySearch(e.Undoes, revision)
+		return found
+	})
 }
 
 // suspend makes the step look undone already. After a move without the item, an identical one at the target is somebody else's.
@@ -40,10 +78,11 @@ type trackers struct {
 	byOn, byPrincipal *btree.BTreeG[*tracker]
 	count             int
 	hasSuspended      bool
+	own               map[uint64]bool // as in the timeline
 }
 
 func trackItems(steps []Step, later *timeline) *trackers {
-	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}}
+	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, own: later.own}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
 	for i, step := range slices.Backward(steps) {
 		c := changeOf(step.Change)
@@ -51,6 +90,7 @@ func trackItems(steps []Step, later *timeline) *trackers {
 		for it := range itemsOf(c) {
 			ts.count++
 			t := &tracker{item: it, number: ts.count, revision: step.Revision, before: before, after: after, deleting: later.deleting[step.Revision]}
+			t.self = chain{gives: after.outlasts(before), made: []uint64{step.Revision}}
 			ts.ofStep[i] = append(ts.ofStep[i], t)
 			ts.add(t)
 		}

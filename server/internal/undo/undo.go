@@ -57,8 +57,13 @@ func (r *Request) Rebase(steps []Step) (rebased []Step, conflicts []*changesv1.C
 	later := r.readTimeline()
 	steps, conflicts = r.dropBlockedMoves(later, steps)
 	items, created := trackItems(steps, later), trackCreations(steps)
+	ofSteps := map[uint64]bool{} // their entries, and those that undid or redid them
+	for _, step := range steps {
+		ofSteps[step.Revision] = true
+	}
 	for _, e := range later.entries {
-		if e.own && (!e.isUndo || !items.hasSuspended) {
+		undoesSteps := slices.ContainsFunc(e.undoes, func(revision uint64) bool { return ofSteps[revision] })
+		if ofSteps[e.revision] = ofSteps[e.revision] || undoesSteps; e.own && !undoesSteps && (len(e.undoes) == 0 || !items.hasSuspended) {
 			continue
 		}
 		entry, ok := r.read(e.stored)
@@ -96,6 +101,7 @@ func conflict(revision uint64, reason string, later uint64, format string, value
 // A timeline is the project's history from the oldest entry of the undo on.
 type timeline struct {
 	entries []timelineEntry // the oldest first
+	own     map[uint64]bool // the revisions of those that are own
 	undone  map[uint64]bool // the entries that are completely undone, and were not redone since
 	// deleting are the entries of the undo in which a provider, or its user or group, lost grants because it was being deleted.
 	deleting map[uint64]bool
@@ -106,18 +112,19 @@ type timelineEntry struct {
 	stored   fsm.StoredEntry
 	revision uint64
 	// own says that the entry is no later change: it is to be undone, or it has undone or redone only such entries.
-	own, isUndo bool
+	own    bool
+	undoes []uint64
 }
 
 func (r *Request) readTimeline() *timeline {
-	t := &timeline{undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
+	t := &timeline{own: map[uint64]bool{}, undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
 	entries, complete := r.State.HistoryAfter(r.State.Epoch, r.Oldest-1)
 	if !complete {
 		panic("undo: the history lacks entries that were just found in it")
 	}
 	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do
 	project, providers := string(r.Project.ID[:]), string(builtIn.ID[:])
-	own, undos, redone := map[uint64]bool{}, []*fsm.Entry(nil), map[uint64][]uint64{}
+	undos, redone := []*fsm.Entry(nil), map[uint64][]uint64{}
 	for stored := range entries {
 		if !r.Budget.Spend(entrySteps) {
 			break
@@ -127,7 +134,7 @@ func (r *Request) readTimeline() *timeline {
 		}
 		r.Budget.Spend(headerSteps)
 		header := stored.Header()
-		e := timelineEntry{stored: stored, revision: header.Revision, own: r.Selects(header), isUndo: len(header.Undoes) > 0}
+		e := timelineEntry{stored: stored, revision: header.Revision, own: r.Selects(header), undoes: header.Undoes}
 		if e.own && (header.Call == fsm.KindDeletePushed || header.Call == fsm.KindDeleteProvider) {
 			entry, _ := r.read(stored)
 			t.deleting[e.revision] = !slices.ContainsFunc(entry.Changes, func(c fsm.Change) bool { return c.Action == fsm.Deleted })
@@ -138,12 +145,12 @@ func (r *Request) readTimeline() *timeline {
 				redone[revision] = append(redone[revision], e.revision)
 			}
 		}
-		if e.isUndo {
+		if len(e.undoes) > 0 {
 			undos = append(undos, header)
-			e.own = e.own || !slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return !own[revision] })
+			e.own = e.own || !slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return !t.own[revision] })
 		}
 		if e.own {
-			own[e.revision] = true
+			t.own[e.revision] = true
 		}
 		t.entries = append(t.entries, e)
 	}
