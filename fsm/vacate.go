@@ -9,6 +9,9 @@ import (
 
 // A provider's people and groups can have something in every project. When they are deleted or renamed, that goes, project by project.
 
+// levelOfMergedMemberships is the level from which on the later expiry counts if both names of a renamed user are in a group.
+const levelOfMergedMemberships = 17
+
 // names yields those of some principals that an index has.
 type names func(*index.Index) iter.Seq[string]
 
@@ -97,8 +100,14 @@ func (b *batch) vacateGroups(scope Scope, p *projectDraft, these names, to strin
 		var groups []string
 		groups, left = take(keysOf(before.Held(member, "")), left)
 		for _, group := range groups {
-			if _, isIn := next.Get(to, group); to != "" && !isIn && !p.isDeletedGroup(group) {
-				end := p.ends.of(endingMembership(member, group))
+			end, there := p.ends.of(endingMembership(member, group)), p.ends.of(endingMembership(to, group))
+			switch _, isIn := next.Get(to, group); {
+			case to == "" || p.isDeletedGroup(group):
+			case isIn && there != 0 && (end == 0 || end > there) && b.state.Level >= levelOfMergedMemberships:
+				b.until = end
+				b.moveMembershipEnd(scope, p, to, group, false)
+				b.until = 0
+			case !isIn:
 				next.Put(to, group, "")
 				p.setEnd(endingMembership(to, group), end)
 				b.changed(Change{Action: Granted, Type: TypeMembership, Scope: scope, Content: Content{Name: group, Until: end}, Grant: Grant{Principal: to}})

@@ -259,6 +259,17 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 	}
 }
 
+// If both names of a renamed user are in a group, the later expiry counts, as it does for grants.
+func TestRenameKeepsTheLaterExpiryOfAMembership(t *testing.T) {
+	t.Parallel()
+	for level, want := range map[uint32]string{16: "", fsm.MaxLevel: "member corp/v"} {
+		s := newStory(t, level)
+		if s.tell("provision u; add corp/u; add corp/v - 1d; rename u v; expire"); s.stored() != want {
+			t.Errorf("at level %d, it leaves %q, want %q", level, s.stored(), want)
+		}
+	}
+}
+
 // Entries from below level 17 have no causes. Their calls and changes tell enough for the common cases.
 func TestUndoAfterLaterChangesAtLevel16(t *testing.T) {
 	t.Parallel()
