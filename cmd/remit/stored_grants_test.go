@@ -185,13 +185,39 @@ func TestExportNamesDroppedRestrictions(t *testing.T) {
 					t.Errorf("%q as %s does not say %q: %+v", from, format, text, got)
 				}
 			}
-			if got.code != cli.ExitOK || strings.Count(got.stderr, "\n") != len(want) {
+			notes := len(want)
+			if len(from) > 1 {
+				notes++ // about the names in a backup
+			}
+			if got.code != cli.ExitOK || strings.Count(got.stderr, "\n") != notes {
 				t.Errorf("%q as %s: %+v", from, format, got)
 			}
 		}
 		prints(t, "principal,role,permission,resource,group,until\nben,viewer,,/open,,\n", append(from, "--on", "/open")...)
 	}
 	says(t, cli.ExitOK, []string{"diff", "--prune", "-f", saved(t, "all.yaml", remit(t, "export", "--format", "yaml").stdout)})
+}
+
+// A backup cannot know what became of provisioned users and groups, and its export says so if it names one.
+func TestExportOfBackupNotesProvisionedNames(t *testing.T) {
+	corp := startWithRestrictions(t)
+	corp.push(identityv1.EntryKind_GROUP, &identityv1.Entry{Name: "finance"}, corp.push(identityv1.EntryKind_USER, &identityv1.Entry{Name: "dora"}))
+	backup := saved(t, "backup", "")
+	stage(t, "grant corp/dora --role viewer --on /user", "grant group:corp/finance --role viewer --on /group", "grant ben --role viewer --on /local",
+		"group add engineering corp/dora", "grant group:engineering --role viewer --on /member", "snapshot save "+backup+" --replace")
+	for _, c := range []struct{ format, on, named string }{
+		{"csv", "/user", "corp/dora"}, {"jsonl", "/group", "group:corp/finance"}, {"yaml", "/user", "corp/dora"}, {"yaml", "/member", "corp/dora"},
+		{"csv", "/member", ""}, {"csv", "/local", ""}, {"yaml", "/local", ""},
+	} {
+		got := remit(t, "export", "--backup", backup, "--format", c.format, "--on", c.on)
+		want := "such as " + c.named + ", have their names at the time of the backup. A rename, deactivation or deletion since then is not in it"
+		if got.code != cli.ExitOK || c.named == "" && got.stderr != "" || c.named != "" && !strings.Contains(got.stderr, want) {
+			t.Errorf("%v: %+v", c, got)
+		}
+	}
+	if got := remit(t, "export", "--on", "/user"); got.code != cli.ExitOK || got.stderr != "" {
+		t.Errorf("from a node: %+v", got)
+	}
 }
 
 // The export of a project without closed resources says so, and diff sees one that is closed later.

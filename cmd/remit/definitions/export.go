@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -175,23 +176,25 @@ func (e *Export) leaveOutInherited() (notes []string) {
 	return notes
 }
 
-// keys counts the API keys among the principals.
-func (e *Export) keys() int {
-	keys := map[string]bool{}
-	note := func(n name) {
-		if fsm.IsKeyPrincipal(n.text) {
-			keys[n.text] = true
-		}
-	}
-	for _, g := range e.grants {
-		note(g.principal)
-	}
+// Principals returns those that have a grant or a membership in the file that was written, in order.
+func (e *Export) Principals() []string {
+	all := e.principals()
 	for _, g := range e.groups {
 		for _, m := range g.members {
-			note(m.name)
+			all[m.text] = true
 		}
 	}
-	return len(keys)
+	return slices.Sorted(maps.Keys(all))
+}
+
+// keys counts the API keys among the principals.
+func (e *Export) keys() (keys int) {
+	for _, principal := range e.Principals() {
+		if fsm.IsKeyPrincipal(principal) {
+			keys++
+		}
+	}
+	return keys
 }
 
 // A counter counts what is written.

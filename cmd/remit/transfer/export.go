@@ -56,7 +56,8 @@ With --format yaml, it also writes the permissions, roles and groups. remit appl
 go on with the file in Git, or make the project again elsewhere.
 
 With --backup, it reads a file of remit snapshot save, and needs no node. So you can bring one project, or
-a part of it, back from last night's backup while the others go on.
+a part of it, back from last night's backup while the others go on. Provisioned users and groups have
+the names that they had then: a rename, deactivation or deletion since is not in the backup.
 
 No format has stopped principals or deactivated users, and tables have no closed resources or conditions.
 A copy without them allows more, so a note on standard error names what the file leaves out.
@@ -79,7 +80,7 @@ it off.`,
 		}
 		return write(cmd, format, below, exported(cmd, client, &changesv1.ExportRequest{
 			ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML, AcceptRestrictions: true,
-		}))
+		}), func(string) {})
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -100,7 +101,7 @@ it off.`,
 				return cli.Usagef("--on %s: %v", cli.ShellWord(string(on)), err)
 			}
 		}
-		return write(cmd, format, below, saved(p, below, format == asYAML))
+		return writeSaved(cmd, format, below, p)
 	}
 	c.AddFlags(cmd)
 	cmd.Flags().StringVar(&format, "format", asCSV, "csv, jsonl for an object in each line, or yaml for a file that remit apply reads")
@@ -164,15 +165,31 @@ func saved(p *fsm.Project, below string, withDefinitions bool) pages {
 	}
 }
 
-// write writes what is exported in a format, and notes which restrictions that leaves out.
-func write(cmd *cobra.Command, format, below string, all pages) (err error) {
+// writeSaved writes what a project of a backup has. A grant follows a provisioned user through a rename, but a file only has the name.
+func writeSaved(cmd *cobra.Command, format, below string, p *fsm.Project) error {
+	var provisioned string
+	err := write(cmd, format, below, saved(p, below, format == asYAML), func(principal string) {
+		if provisioned == "" && p.IsProvisioned(principal) {
+			provisioned = principal
+		}
+	})
+	if err == nil && provisioned != "" {
+		cmd.PrintErrf("note: provisioned users and groups, such as %s, have their names at the time of the backup. A rename, deactivation or "+
+			"deletion since then is not in it: check them with --dry-run before you import or apply this, or a former name gets access again\n",
+			cli.Name(provisioned))
+	}
+	return err
+}
+
+// write writes what is exported in a format, and notes which restrictions that leaves out. It calls named with the principals in the file.
+func write(cmd *cobra.Command, format, below string, all pages, named func(principal string)) (err error) {
 	var left dropped
 	var notes []string
 	out := bufio.NewWriter(cmd.OutOrStdout())
 	if format == asYAML {
-		notes, err = writePolicy(out, below, all, &left)
+		notes, err = writePolicy(out, below, all, &left, named)
 	} else {
-		err = writeRows(out, format, left.of(all))
+		err = writeRows(out, format, naming(left.of(all), named))
 	}
 	if err != nil {
 		return err
@@ -183,8 +200,22 @@ func write(cmd *cobra.Command, format, below string, all pages) (err error) {
 	return out.Flush()
 }
 
+// naming yields the same pages, and calls named with the principal of each row.
+func naming(all pages, named func(principal string)) pages {
+	return func(yield func(*changesv1.ExportResponse, error) bool) {
+		for page, err := range all {
+			for _, row := range page.GetRows() {
+				named(row.PrincipalId)
+			}
+			if !yield(page, err) {
+				return
+			}
+		}
+	}
+}
+
 // writePolicy writes a policy file. What it leaves out is in comments, for whoever applies it later.
-func writePolicy(out io.Writer, below string, all pages, left *dropped) (notes []string, err error) {
+func writePolicy(out io.Writer, below string, all pages, left *dropped, named func(principal string)) (notes []string, err error) {
 	file := definitions.NewExport(below)
 	for page, err := range left.of(all) {
 		if err != nil {
@@ -192,8 +223,14 @@ func writePolicy(out io.Writer, below string, all pages, left *dropped) (notes [
 		}
 		file.Add(page)
 	}
-	if notes, err = file.Write(out); err != nil || left.restrictions == nil {
-		return notes, err
+	if notes, err = file.Write(out); err != nil {
+		return nil, err
+	}
+	for _, principal := range file.Principals() { // not those of all rows: a part of a project has only the groups that it needs
+		named(principal)
+	}
+	if left.restrictions == nil {
+		return notes, nil
 	}
 	separator := "\n"
 	for _, note := range left.notes(below, math.MaxInt) {
