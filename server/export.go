@@ -3,14 +3,14 @@ package server
 import (
 	"context"
 	"iter"
-	"strings"
-
-	"google.golang.org/grpc/metadata"
 
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/rows"
 )
+
+// maxRestrictionsNamed is how many restrictions of each kind the first page names for a caller that did not ask for them.
+const maxRestrictionsNamed = 100
 
 // Export returns a page of all grants and memberships of a project, or of the grants on a resource and below it. It can also have the
 // permissions, roles and groups, all at the same revision.
@@ -35,42 +35,44 @@ func (s *changesService) Export(ctx context.Context, req *changesv1.ExportReques
 	case req.WithDefinitions:
 		list, all = v.listing("export with definitions", below), rows.WithDefinitions
 	}
-	if !req.GrantsOnly && (req.AcceptRestrictions || !isCLI(ctx)) {
+	if req.AcceptRestrictions && !req.GrantsOnly {
 		all = rows.WithRestrictions(all, req.WithDefinitions)
 	}
 	taken, next, token, err := versionPage(ctx, s.versions, c, v, list, req, func(v view) (source[rows.Exported], error) {
 		return source[rows.Exported]{
 			behind: func(place string) iter.Seq[rows.Exported] { return all(v.project, below, place) },
 			place:  rows.Exported.Place,
-			keep: func(e rows.Exported) bool {
-				// Conditions come with the roles of the target, and deactivations with its provider. So they are no reason to fail.
-				kind := e.Restriction.Kind
-				return !e.IsEmpty() && (req.AcceptRestrictions || kind != rows.Conditional && kind != rows.Deactivated)
-			},
-			weigh: rows.Exported.Weigh,
+			keep:   func(e rows.Exported) bool { return !e.IsEmpty() },
+			weigh:  rows.Exported.Weigh,
 		}, nil
 	})
+	if err != nil {
+		return nil, err
+	}
 	resp := &changesv1.ExportResponse{Pagination: next, Token: token}
 	if req.WithDefinitions {
 		resp.Definitions = &changesv1.Definitions{}
 	}
-	if req.AcceptRestrictions && !req.GrantsOnly {
+	switch {
+	case req.GrantsOnly:
+	case req.AcceptRestrictions:
 		resp.Restrictions = &changesv1.Restrictions{}
+	case req.GetPagination().GetCursor() == "":
+		resp.Restrictions = s.firstRestrictions(ctx, c, v, below, req.WithDefinitions)
 	}
 	for _, e := range taken {
-		if r := e.Restriction; r.Name != "" && !req.AcceptRestrictions {
-			return nil, restrictionsNotAccepted.With(r.Name, r.Kind)
-		}
 		e.Restriction.AddTo(resp.Restrictions)
 		e.AddTo(resp.Definitions)
 		resp.Rows = append(resp.Rows, e.Rows...)
 	}
-	return resp, err
+	return resp, nil
 }
 
-// isCLI reports whether the caller is the remit command. Its diff and apply read grants through Export, and earlier releases cannot set
-// accept_restrictions: an error would break them in every project with a closed resource. This guards against mistakes, not attacks.
-func isCLI(ctx context.Context) bool {
-	agents := metadata.ValueFromIncomingContext(ctx, "user-agent")
-	return len(agents) > 0 && strings.HasPrefix(agents[0], "remit/")
+// firstRestrictions returns some of the restrictions that an export leaves out, or nil if it is certain that there are none. It has a
+// budget of its own and never fails, so that restrictions change nothing else for programs that do not know them.
+func (s *changesService) firstRestrictions(ctx context.Context, c *call, v view, below string, hasDefinitions bool) *changesv1.Restrictions {
+	w := s.versions.work(ctx, c)
+	defer w.done()
+	hasSteps := func() bool { return w.Spend(1) && w.used() < pageSteps }
+	return rows.FirstRestrictions(v.project.WithBudget(w.Budget), below, hasDefinitions, maxRestrictionsNamed, hasSteps)
 }

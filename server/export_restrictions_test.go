@@ -42,28 +42,40 @@ func (api *apiClient) exportError(req *changesv1.ExportRequest) error {
 	return err
 }
 
-// A caller that does not know restrictions gets no export that leaves one out. Other exports stay as they were.
-func TestExportRejectsDroppedRestrictions(t *testing.T) {
+// The first page names what an export leaves out. The pages are the same as without restrictions, for callers that do not know them.
+func TestExportNamesDroppedRestrictions(t *testing.T) {
 	everyProtocol(t, func(t *testing.T, api *apiClient) {
 		small(api)
 		api.grant("agent", "/agents", nil, []string{"reader"})
 		api.apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/project/1"}), changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "agent"}),
 			changeWith(&accessv1.SetRoleConditionsRequest{Role: "editor", Conditions: []string{"amount <= 500"}}))
+		closed, stopped, conditional := []string{"/project/1"}, []string{"agent"}, []string{"editor"}
 		for _, c := range []struct {
 			below           string
 			withDefinitions bool
-			dropped         string
+			want            *changesv1.Restrictions
 		}{
-			{"/project", false, "/project/1"}, {"/project/1", false, "/project/1"}, {"/project/1/a", false, "/project/1"}, {"/project/1/a", true, "/project/1"},
-			{"/agents", false, "agent"}, {"", true, "agent"},
-			{"/project", true, ""}, {"/project/1", true, ""}, {"/project/2", false, ""},
+			{"", false, &changesv1.Restrictions{ClosedResources: closed, StoppedPrincipals: stopped, ConditionalRoles: conditional}},
+			{"/project/1", false, &changesv1.Restrictions{ClosedResources: closed, ConditionalRoles: conditional}},
+			{"/project/1/a", false, &changesv1.Restrictions{ClosedResources: closed, ConditionalRoles: conditional}},
+			{"/project/1/a", true, &changesv1.Restrictions{ClosedResources: closed}},
+			{"/agents", false, &changesv1.Restrictions{StoppedPrincipals: stopped, ConditionalRoles: conditional}},
+			{"", true, &changesv1.Restrictions{StoppedPrincipals: stopped}},
+			{"/project", true, nil}, {"/project/1", true, nil},
 		} {
-			req := &changesv1.ExportRequest{ProjectName: project, ResourceUri: c.below, WithDefinitions: c.withDefinitions}
-			if c.dropped != "" {
-				wantReason(t, api.exportError(req), "RESTRICTIONS_NOT_EXPORTED", c.dropped)
-			} else if got := api.exportAll(req, 1); got.Restrictions != nil {
-				t.Errorf("%v has %v", req, got.Restrictions)
+			// The pages are merged, so what a later one repeated would be there twice.
+			req := &changesv1.ExportRequest{ResourceUri: c.below, WithDefinitions: c.withDefinitions}
+			if got := api.exportAll(req, 1).Restrictions; !proto.Equal(got, c.want) {
+				t.Errorf("%v has %v, want %v", req, got, c.want)
 			}
+		}
+		first, err := changesv1.NewChangesServiceClient(api.conn).Export(api.ctx,
+			&changesv1.ExportRequest{ProjectName: project, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(2))}})
+		if err != nil || len(first.Rows) != 2 {
+			t.Errorf("a first page of 2 is %v, %v", first, err)
+		}
+		if got := api.exportAll(&changesv1.ExportRequest{GrantsOnly: true}, 100); got.Restrictions != nil {
+			t.Errorf("grants_only has %v", got.Restrictions)
 		}
 		want := &changesv1.Restrictions{ClosedResources: []string{"/project/1"}, StoppedPrincipals: []string{"agent"}, ConditionalRoles: []string{"editor"}}
 		for _, limit := range []int32{1, 2, 100} {
@@ -72,6 +84,21 @@ func TestExportRejectsDroppedRestrictions(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestExportNamesHundredOfEachKind(t *testing.T) {
+	api := newNodeForLines(t)
+	changes := []*changesv1.Change{changeWith(&accessv1.StopPrincipalRequest{PrincipalId: "ben"})}
+	for i := range 101 {
+		changes = append(changes, changeWith(&changesv1.CloseResourceRequest{ResourceUri: fmt.Sprint("/closed/", i)}))
+	}
+	api.apply(changes...)
+	for accept, want := range map[bool]int{false: 100, true: 101} {
+		got := api.exportAll(&changesv1.ExportRequest{AcceptRestrictions: accept}, 50).Restrictions
+		if len(got.GetClosedResources()) != want || len(got.GetStoppedPrincipals()) != 1 {
+			t.Errorf("accepted %t: %v", accept, got)
+		}
+	}
 }
 
 func TestExportLinesRejectDroppedRestrictions(t *testing.T) {
@@ -154,10 +181,10 @@ func TestExportWithDeactivatedUser(t *testing.T) {
 	s := newStory(t, fsm.MaxLevel)
 	s.tell("provision u; grant corp/u /x")
 	do(s.scim, s.PushEntry, &identityv1.PushEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users["u"], Entry: &identityv1.Entry{Name: "u", Deactivated: true}})
-	if got := s.exportAll(&changesv1.ExportRequest{}, 10); len(got.Rows) != 1 || got.Restrictions != nil {
-		t.Errorf("the export has %v", got)
-	}
-	if got := s.exportAll(&changesv1.ExportRequest{AcceptRestrictions: true}, 10); len(got.Restrictions.DeactivatedPrincipals) != 1 {
-		t.Errorf("with restrictions, it has %v", got)
+	for _, accept := range []bool{false, true} {
+		got := s.exportAll(&changesv1.ExportRequest{AcceptRestrictions: accept}, 10)
+		if len(got.Rows) != 1 || !slices.Equal(got.Restrictions.GetDeactivatedPrincipals(), []string{"corp/u"}) {
+			t.Errorf("accepted %t: the export has %v", accept, got)
+		}
 	}
 }

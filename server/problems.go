@@ -32,8 +32,6 @@ var (
 	eventNotFound     = reason.New(codes.NotFound, "EVENT_NOT_FOUND", "the history has no event at revision %s that you may see in this project", "revision")
 	closedNotAccepted = reason.New(codes.FailedPrecondition, "CLOSED_RESOURCES", "%q is closed, so the list leaves it out, and your program does not know that: "+
 		"update it, or set accept_closed_resources and look at closed_resources of the answer", "resource")
-	restrictionsNotAccepted = reason.New(codes.FailedPrecondition, "RESTRICTIONS_NOT_EXPORTED", "%q is %s, which the export leaves out, so a copy "+
-		"would allow more: set accept_restrictions to export anyway; restrictions of the JSON or gRPC response lists them all", "name", "restriction")
 	fieldsExclusive = reason.New(codes.InvalidArgument, "FIELDS_EXCLUSIVE", "%s cannot be combined with %s: leave one of them out", "field", "other")
 	deletionNotKept = reason.New(codes.FailedPrecondition, "DELETION_NOT_KEPT", "nothing with the id %s was deleted that could come back: create it anew", "id")
 	undoConflicts   = reason.New(codes.FailedPrecondition, "UNDO_CONFLICT",

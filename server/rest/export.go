@@ -29,7 +29,7 @@ func exportLines(client changesv1.ChangesServiceClient) lineMethod {
 			return nil, linesWhole.With()
 		}
 		request.Pagination = &paginationv1.PaginationRequest{Limit: proto.Int32(linesPage)}
-		page, done, err := nextPage(client, call, request)
+		page, done, err := firstRows(client, call, request)
 		if err != nil {
 			return nil, err
 		}
@@ -54,6 +54,34 @@ func exportLines(client changesv1.ChangesServiceClient) lineMethod {
 				panic(http.ErrAbortHandler) // what has gone out must not look like all
 			}
 		}
+	}
+}
+
+// firstRows returns the first page that has rows, or the last one. Lines have no place for restrictions, so it fails for a closed resource
+// or a stop unless the caller accepts that. Conditions come with the roles of the target, and deactivations with its provider.
+func firstRows(client changesv1.ChangesServiceClient, call *httpcall.Call, request *changesv1.ExportRequest) (page *changesv1.ExportResponse, done func(), err error) {
+	if request.AcceptRestrictions {
+		request.AcceptRestrictions = false // nobody would read the pages that list them
+		return nextPage(client, call, request)
+	}
+	request.AcceptRestrictions = true // only then is the list complete, however many pages it takes
+	for {
+		if page, done, err = nextPage(client, call, request); err != nil {
+			return nil, nil, err
+		}
+		switch r := page.GetRestrictions(); {
+		case len(r.GetClosedResources()) > 0:
+			err = restrictionsNotExported.With(r.ClosedResources[0], "closed")
+		case len(r.GetStoppedPrincipals()) > 0:
+			err = restrictionsNotExported.With(r.StoppedPrincipals[0], "stopped")
+		case len(page.Rows) > 0 || page.GetPagination().GetNextCursor() == "":
+			return page, done, nil
+		}
+		done()
+		if err != nil {
+			return nil, nil, err
+		}
+		request.Pagination.Cursor = proto.String(page.Pagination.NextCursor)
 	}
 }
 

@@ -41,6 +41,9 @@ var (
 	linesWhole      = reason.New(codes.InvalidArgument, "INVALID_PARAMETER", "JSON lines have all rows, and no definitions: leave out limit, cursor and with_definitions, or ask for application/json")
 	endWrong        = reason.New(codes.InvalidArgument, "INVALID_END", "%q %s: give a day such as 2027-01-05, or a time such as 2027-01-05T17:00Z", "until", "")
 	bodyContradicts = reason.New(codes.InvalidArgument, "INVALID_BODY", "%s is %q in the body and %q in the path", "field", "", "")
+
+	restrictionsNotExported = reason.New(codes.FailedPrecondition, "RESTRICTIONS_NOT_EXPORTED", "%q is %s, which JSON lines leave out, so a copy "+
+		"would allow more: set accept_restrictions to export anyway; with application/json, that lists them all", "name", "restriction")
 )
 
 // Bodies that are JSON, but not of the form that a call takes.

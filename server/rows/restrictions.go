@@ -77,6 +77,27 @@ func WithRestrictions(rest Exporter, hasDefinitions bool) Exporter {
 	}
 }
 
+// FirstRestrictions returns up to so many restrictions of each kind that an export leaves out, as far as it gets while hasSteps is true.
+// It returns nil only if it has looked at everything and found none.
+func FirstRestrictions(p *fsm.Project, below string, hasDefinitions bool, most int, hasSteps func() bool) *changesv1.Restrictions {
+	first, found := &changesv1.Restrictions{}, map[RestrictionKind]int{}
+	for _, s := range sections(p, below, hasDefinitions) {
+		for name := range s.names("") {
+			if found[s.kind] == most || !hasSteps() {
+				break
+			}
+			if s.matters == nil || s.matters(name) {
+				Restriction{s.kind, name}.AddTo(first)
+				found[s.kind]++
+			}
+		}
+	}
+	if len(found) == 0 && hasSteps() {
+		return nil
+	}
+	return first
+}
+
 // A section has the restrictions of one kind.
 type section struct {
 	kind    RestrictionKind
@@ -84,6 +105,7 @@ type section struct {
 	matters func(name string) bool // nil if all do
 }
 
+// sections returns the cheap ones first, so that a search through many principals does not keep them from being named.
 func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
 	closedAbove := func(after string) iter.Seq[string] {
 		return func(yield func(string) bool) {
@@ -91,11 +113,6 @@ func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
 				yield(uri)
 			}
 		}
-	}
-	gets := getsAccess(p, below, hasDefinitions || below == "/")
-	all := []section{{Closed, closedAbove, nil}, {Stopped, p.Stopped, gets}, {Deactivated, p.Deactivated, gets}}
-	if hasDefinitions {
-		return all
 	}
 	roles := func(after string) iter.Seq[string] {
 		return func(yield func(string) bool) {
@@ -106,7 +123,12 @@ func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
 			}
 		}
 	}
-	return append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, section{Conditional, roles, nil})
+	all := []section{{Closed, closedAbove, nil}}
+	if !hasDefinitions {
+		all = append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, section{Conditional, roles, nil})
+	}
+	gets := getsAccess(p, below, hasDefinitions || below == "/")
+	return append(all, section{Stopped, p.Stopped, gets}, section{Deactivated, p.Deactivated, gets})
 }
 
 // getsAccess returns a test of whether a copy could give a principal access: through a membership, or through a grant of its own, of one

@@ -134,6 +134,7 @@ func (d *deletions) addDependents(l looker) error {
 		page.Limit = proto.Int32(exportPage)
 		answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
 			ProjectName: l.name, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token,
+			GrantsOnly: len(d.groups) == 0,
 		})
 		for _, row := range answer.GetRows() {
 			holder := cli.HolderOf(row)

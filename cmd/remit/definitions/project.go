@@ -226,6 +226,7 @@ func (l looker) lookBelow(f *file) error {
 			page.Limit = proto.Int32(exportPage)
 			answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
 				ProjectName: l.name, ResourceUri: owned, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token,
+				GrantsOnly: owned != "/",
 			})
 			for _, row := range answer.GetRows() {
 				switch {

@@ -2817,8 +2817,8 @@ type ExportRequest struct {
 	Pagination *v1.PaginationRequest `protobuf:"bytes,3,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
 	// Also all permissions, roles and groups of the project, before the rows. Then memberships come with a resource, too.
 	WithDefinitions bool `protobuf:"varint,4,opt,name=with_definitions,json=withDefinitions,proto3" json:"with_definitions,omitempty"`
-	// Accept an export that leaves out restrictions, so that a copy of it would allow more: you read restrictions of the response.
-	// Without it, such an export is an error.
+	// List all restrictions that the export leaves out, in pages before definitions and rows. JSON lines have no place for them: without
+	// this, that form is an error if it would leave out a closed resource or a stop.
 	AcceptRestrictions bool `protobuf:"varint,5,opt,name=accept_restrictions,json=acceptRestrictions,proto3" json:"accept_restrictions,omitempty"`
 	// Only the stored grants, by resource, without memberships, definitions or restrictions. Use it to compare or revoke, not to copy.
 	// With principal.assignment.get on the resource, it needs no other admin permission than principal.list.
@@ -2926,7 +2926,8 @@ type ExportResponse struct {
 	Pagination *v1.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3" json:"pagination,omitempty"`
 	// The permissions, roles and groups of this page. Missing if you did not ask for them.
 	Definitions *Definitions `protobuf:"bytes,3,opt,name=definitions,proto3,oneof" json:"definitions,omitempty"`
-	// The restrictions of this page. They come before definitions and rows. Missing unless you set accept_restrictions.
+	// What the export leaves out. With accept_restrictions, those of this page. Otherwise only the first page has them: at most 100 of each
+	// kind, and as many as the work for one page finds. Then it is missing only if there are none. Always missing with grants_only.
 	Restrictions *Restrictions `protobuf:"bytes,4,opt,name=restrictions,proto3,oneof" json:"restrictions,omitempty"`
 	// The revision token of all pages.
 	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
@@ -3008,7 +3009,7 @@ type Restrictions struct {
 	StoppedPrincipals []string `protobuf:"bytes,2,rep,name=stopped_principals,json=stoppedPrincipals,proto3" json:"stopped_principals,omitempty"`
 	// Users deactivated by their identity provider that a copy could give access, in an organisation where they are not deactivated.
 	DeactivatedPrincipals []string `protobuf:"bytes,3,rep,name=deactivated_principals,json=deactivatedPrincipals,proto3" json:"deactivated_principals,omitempty"`
-	// Without definitions: the roles that have conditions. Rows only name roles, so these alone never make an export an error.
+	// Without definitions: the roles that have conditions. Rows only name roles, which you define in the target.
 	ConditionalRoles []string `protobuf:"bytes,4,rep,name=conditional_roles,json=conditionalRoles,proto3" json:"conditional_roles,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
