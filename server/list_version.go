@@ -109,7 +109,7 @@ func (r versionReader[T]) begin(v view) (taken []T, at versionPlace, err error) 
 		return nil, at, err
 	}
 	if at.behind != "" {
-		at.node, at.version = r.node, r.kept.KeepOf(v.state, version, now)
+		at.node, at.version = r.node, r.kept.Keep(version, now)
 	}
 	at.token = tokens.New(v.state.Cluster, version.Epoch, version.Revision).String()
 	return taken, at, nil

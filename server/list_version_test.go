@@ -126,9 +126,8 @@ func TestListsBetweenSmallWrites(t *testing.T) {
 	}
 }
 
-// TestListsEndOthers: after large writes, a list takes the place of the one that was not used for longest. One of a single page needs
-// no place.
-func TestListsEndOthers(t *testing.T) {
+// TestListsBetweenLargeWrites: lists do not end each other while there is memory for them.
+func TestListsBetweenLargeWrites(t *testing.T) {
 	api := newNode(t).ready().localClient()
 	api.permission("read")
 	names := api.holdersOf("/a", 5)
@@ -140,27 +139,19 @@ func TestListsEndOthers(t *testing.T) {
 		}
 		return api.apply(grants...).Token
 	}
-	for api.view().project.Bytes() <= 4<<20 { // smaller versions fit beside others in whole
+	for api.view().project.Bytes() <= 4<<20 {
 		write(2000)
 	}
 	var all []*pagedRead
-	for i := range 7 {
-		token := write([]int{1, 1, 1, 1, 1, 200, 1}[i])
+	for range 8 {
+		token := write(200)
 		r := api.whoReads("/a", 0)
 		if r.tokens[0] != token {
 			t.Error("a new list is of an older revision")
 		}
 		all = append(all, r)
 	}
-	short := &accessv1.ListHoldersRequest{ProjectName: project, Permission: "read", ResourceUri: "/a", Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(5)}}
-	for range 5 {
-		if token := write(200); do(api, accessv1.NewAccessServiceClient(api.conn).ListHolders, short).Token != token {
-			t.Error("a list of one page is not of the newest revision")
-		}
-	}
-	// The fifth list has joined the place of the first. So the second was not used for longest.
-	wantReason(t, all[1].rest(), "LIST_EXPIRED")
-	for _, r := range slices.Delete(all, 1, 2) {
+	for _, r := range all {
 		r.want(t, names)
 	}
 }

@@ -1,8 +1,8 @@
 // Package kept keeps projects as they were, so that all pages of a list can come from one revision.
 //
 // A project never changes once it is published, so to keep one takes a pointer. But the more is written afterwards, the
-// less do it and the newest state have in common, until it takes its whole size. So there are few places, every
-// organisation has its own, and what nobody uses goes.
+// less do it and the newest state have in common, until it takes its whole size. So their number and their memory are
+// limited, organisations share both fairly, and what nobody uses goes.
 package kept
 
 import (
@@ -18,20 +18,19 @@ import (
 
 const (
 	// places is how many places for versions a node has, and placesOfOne how many for one organisation.
-	places, placesOfOne = 64, 4
+	places, placesOfOne = 2048, 512
+	// estimated is how many versions of an organisation are charged an estimate of their memory. That is too low after large
+	// transactions, so further ones are charged their whole size, and get furtherBytes at most on a node.
+	estimated, furtherBytes = 4, 4 << 30
 	// unusedFor is how long a version stays after its last use, and endedFor how long after the end of its only list:
 	// so long, the last page can be asked for again.
 	unusedFor, endedFor = time.Minute, 5 * time.Second
 	// oldest is how long a version stays in all.
 	oldest = 10 * time.Minute
-	// inUseFor is how long after its last use a version does not have to make room for others if there is another way.
+	// inUseFor is how long after its last use Instead takes a version to be in use.
 	inUseFor = 15 * time.Second
 	// replacedBytes is about what one write replaces of a project. Only the version has the old bytes then.
 	replacedBytes = 32 << 10
-	// nearbyBytes is how much the later versions in one place may add to its first one, and nearbyFor how much later they may be.
-	nearbyBytes, nearbyFor = 4 << 20, 5 * time.Second
-	// smallEntry is up to which size an entry of the history is decoded to count its changes.
-	smallEntry = 16 << 10
 )
 
 // A Version is a project at one revision.
@@ -52,88 +51,31 @@ type Versions struct {
 	all []*place
 }
 
-// A place has one version, and maybe later ones that share nearly all memory with it. They are evicted together.
+// A place has one version.
 type place struct {
 	Version
-	id          uint64 // differs from all others, also from those before the node started again
-	used        time.Duration
-	isShared    bool // by more than one list
-	nearby      []nearby
-	nearbyBytes int64
-}
-
-type nearby struct {
-	Version
-	id uint64
+	id       uint64 // differs from all others, also from those before the node started again
+	used     time.Duration
+	isShared bool // by more than one list
 }
 
 // Keep keeps a version for one more list, and returns its id. Lists of the same project share one.
 func (v *Versions) Keep(version Version, now time.Duration) (id uint64) {
-	return v.KeepOf(nil, version, now)
-}
-
-// KeepOf is Keep for a version of the given state. Rather than evict a version that is in use, it joins the place of one from which
-// the state's history shows it to differ little. Otherwise lists that begin between small writes would evict each other.
-func (v *Versions) KeepOf(state *fsm.State, version Version, now time.Duration) (id uint64) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.expire(now)
-	if p, id := v.with(version.Project); p != nil {
-		if p.used, p.isShared = now, true; id == p.id && version.Revision > p.Revision {
+	if p := v.with(version.Project); p != nil {
+		if p.used, p.isShared = now, true; version.Revision > p.Revision {
 			p.Version = version
 		}
-		return id
+		return p.id
 	}
-	id, victim := rand.Uint64(), v.victim(version.Organisation)
-	if state != nil && victim != nil && now-victim.used <= inUseFor {
-		for _, p := range v.all {
-			if bytes, ok := p.roomFor(state, version); ok {
-				p.nearby, p.nearbyBytes = append(p.nearby, nearby{version, id}), p.nearbyBytes+bytes
-				p.used, p.isShared = now, true
-				return id
-			}
-		}
+	if victim := v.victim(version.Organisation); victim != nil {
+		v.all = slices.DeleteFunc(v.all, func(p *place) bool { return p == victim })
 	}
-	v.all = slices.DeleteFunc(v.all, func(p *place) bool { return p == victim })
-	v.all = append(v.all, &place{Version: version, id: id, used: now})
-	return id
-}
-
-// roomFor returns about how much memory a version of the state would add to the place, and whether it may.
-func (p *place) roomFor(state *fsm.State, version Version) (bytes int64, ok bool) {
-	if p.Organisation != version.Organisation || p.ID != version.ID || p.Epoch != version.Epoch ||
-		p.Revision > version.Revision || version.Newest-p.Newest > nearbyFor {
-		return 0, false
-	}
-	since, room := p.Revision, nearbyBytes-p.nearbyBytes
-	for _, n := range p.nearby {
-		if n.Revision <= version.Revision {
-			since = max(since, n.Revision)
-		}
-	}
-	bytes = max(version.Bytes(), replacedBytes)
-	if replaced, ok := replacedSince(state, version.Organisation, since, room); ok {
-		bytes = min(bytes, replaced)
-	}
-	return bytes, bytes <= room
-}
-
-// replacedSince estimates what the writes after a revision replaced. It is not ok if that is unknown, or more than most.
-func replacedSince(state *fsm.State, organisation fsm.ID, revision uint64, most int64) (bytes int64, ok bool) {
-	bytes = int64(max(state.Revision-revision, 1)) * replacedBytes
-	entries, complete := state.HistoryAfter(state.Epoch, revision)
-	if !complete || !state.HasHistory() {
-		return 0, false
-	}
-	for e := range entries {
-		if bytes > most || e.Organisation() == organisation && e.Bytes() > smallEntry {
-			return 0, false
-		}
-		if e.Organisation() == organisation {
-			bytes += int64(max(len(e.Read().Changes)-1, 0)) * replacedBytes
-		}
-	}
-	return bytes, bytes <= most
+	p := &place{Version: version, id: rand.Uint64(), used: now}
+	v.all = append(v.all, p)
+	return p.id
 }
 
 // Get returns a version for the next page of a list, if it is still there.
@@ -145,12 +87,6 @@ func (v *Versions) Get(id uint64, now time.Duration) (Version, bool) {
 		if p.id == id {
 			p.used = now
 			return p.Version, true
-		}
-		for _, n := range p.nearby {
-			if n.id == id {
-				p.used = now
-				return n.Version, true
-			}
 		}
 	}
 	return Version{}, false
@@ -171,12 +107,12 @@ func (v *Versions) End(id uint64) {
 // newest that is kept of the project, has at least a revision, and is not older than an age. All keys had the same
 // rights then, so the caller sees nothing that it may not see.
 //
-// Deprecated: such a list can show access that checks already deny. Use KeepOf.
+// Deprecated: such a list can show access that checks already deny. Use Keep.
 func (v *Versions) Instead(of Version, revision uint64, age, now time.Duration) (newest Version, ok bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.expire(now)
-	if p, _ := v.with(of.Project); p != nil {
+	if v.with(of.Project) != nil {
 		return Version{}, false
 	}
 	if victim := v.victim(of.Organisation); victim == nil || now-victim.used > inUseFor {
@@ -192,15 +128,25 @@ func (v *Versions) Instead(of Version, revision uint64, age, now time.Duration) 
 }
 
 // Clean drops versions that nobody uses any more, and those of projects that are gone or were replaced by a backup. If
-// the others take more memory than there is room for, those that were not used for longest go too.
+// the others take more memory than there is room for, those go too that their organisation has not used for longest.
 func (v *Versions) Clean(state *fsm.State, room int64, now time.Duration) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	v.expire(now)
+	// Organisations get room in turns, so that the many lists of one do not evict the few of another.
 	slices.SortFunc(v.all, func(a, b *place) int { return cmp.Compare(b.used, a.used) })
+	counts, turns := map[fsm.ID]int{}, map[*place]int{}
+	for _, p := range v.all {
+		turns[p] = counts[p.Organisation]
+		counts[p.Organisation]++
+	}
+	slices.SortStableFunc(v.all, func(a, b *place) int { return cmp.Compare(turns[a], turns[b]) })
 	room = max(room, 0)
 	v.all = slices.DeleteFunc(v.all, func(p *place) bool {
 		bytes, exists := p.ownBytes(state)
+		if bytes > 0 && turns[p] >= estimated {
+			bytes, room = p.Bytes(), min(room, furtherBytes)
+		}
 		if !exists || bytes > room {
 			return true
 		}
@@ -213,23 +159,21 @@ func (v *Versions) expire(now time.Duration) {
 	v.all = slices.DeleteFunc(v.all, func(p *place) bool { return now-p.used > unusedFor || now-p.Newest > oldest })
 }
 
-func (v *Versions) with(project *fsm.Project) (_ *place, id uint64) {
+func (v *Versions) with(project *fsm.Project) *place {
 	for _, p := range v.all {
 		if p.Project == project {
-			return p, p.id
-		}
-		for _, n := range p.nearby {
-			if n.Project == project {
-				return p, n.id
-			}
+			return p
 		}
 	}
-	return nil, 0
+	return nil
 }
 
-// victim returns the version that has to go if an organisation keeps one more, or nil if there is a place. It is one of
-// its own if it has any, and else one of the organisation that has most.
+// victim returns the version that has to go if an organisation keeps one more, or nil if there is a place. It is one of the
+// organisation that has most if that still has as many as this one then, or if this one has none. Otherwise it is one of its own.
 func (v *Versions) victim(organisation fsm.ID) (victim *place) {
+	if len(v.all) < placesOfOne {
+		return nil
+	}
 	counts := map[fsm.ID]int{}
 	for _, p := range v.all {
 		counts[p.Organisation]++
@@ -239,7 +183,7 @@ func (v *Versions) victim(organisation fsm.ID) (victim *place) {
 		return nil
 	}
 	for _, p := range v.all {
-		if own > 0 && p.Organisation != organisation {
+		if own > 0 && p.Organisation != organisation && counts[p.Organisation] <= own+1 {
 			continue
 		}
 		if victim == nil || cmp.Or(cmp.Compare(counts[p.Organisation], counts[victim.Organisation]), cmp.Compare(victim.used, p.used)) > 0 {
@@ -265,5 +209,5 @@ func (p *place) ownBytes(state *fsm.State) (bytes int64, exists bool) {
 	if now == p.Project {
 		return 0, true
 	}
-	return min(p.Bytes(), int64(state.Revision-p.Revision)*replacedBytes) + p.nearbyBytes, true
+	return min(p.Bytes(), int64(state.Revision-p.Revision)*replacedBytes), true
 }

@@ -81,20 +81,26 @@ func TestPlaces(t *testing.T) {
 	for i := range placesOfOne {
 		ids = append(ids, v.Keep(at(acme, 0), time.Duration(i+1)))
 	}
-	v.Get(ids[0], 10)
-	v.Keep(at(acme, 0), 11)
+	const later = time.Second
+	v.Get(ids[0], later)
+	v.Keep(at(acme, 0), later+1)
 	if v.has(ids[1]) || !v.has(ids[0]) || !v.has(ids[2]) || !v.has(theirs) {
 		t.Error("it was not the one of the organisation that was not used for longest that went")
 	}
+	var single uint64
 	for i := len(v.all); i < places; i++ {
-		v.Keep(at(fsm.ID{9, byte(i)}, 0), 12)
+		single = v.Keep(at(fsm.ID{9, byte(i), byte(i >> 8)}, 0), later+2)
 	}
-	v.Keep(at(other, 0), 13)
-	if len(v.all) != places || v.has(theirs) {
-		t.Errorf("%d versions are kept, and a full node took the place of another organisation", len(v.all))
+	v.Keep(at(other, 0), later+3)
+	if len(v.all) != places || !v.has(theirs) || v.has(ids[2]) {
+		t.Errorf("%d versions are kept, and a full node did not take a place of the organisation that has most", len(v.all))
 	}
-	v.Keep(at(fsm.ID{8}, 0), 14)
-	if len(v.all) != places || v.has(ids[2]) {
+	v.Keep(at(acme, 0), later+4)
+	if len(v.all) != places || !v.has(theirs) || !v.has(single) || v.has(ids[3]) {
+		t.Errorf("%d versions are kept, and the organisation that has most took the place of another", len(v.all))
+	}
+	v.Keep(at(fsm.ID{8}, 0), later+5)
+	if len(v.all) != places || v.has(ids[4]) {
 		t.Errorf("%d versions are kept, and a new organisation did not take a place of the one that has most", len(v.all))
 	}
 }
@@ -122,7 +128,7 @@ func TestInstead(t *testing.T) {
 	} {
 		var v Versions
 		for i := range c.kept {
-			version := at(acme, uint64(100+i))
+			version := at(acme, uint64(100+i%4))
 			version.Rights = rights
 			v.Keep(version, now)
 		}
@@ -194,20 +200,29 @@ func TestClean(t *testing.T) {
 	if v.Clean(state, 2*size, 6); !v.has(ids[0]) || v.has(ids[1]) || !v.has(ids[2]) {
 		t.Error("it was not the one that was not used for longest that went")
 	}
-}
 
-// TestNearbyVersionsAreBounded: however many lists begin, each place holds a bounded amount beside its first version.
-func TestNearbyVersionsAreBounded(t *testing.T) {
-	var v Versions
-	state := &fsm.State{}
-	for range 2000 {
-		v.KeepOf(state, at(acme, 0), 0)
+	// Many versions of one organisation leave room for an older one of another.
+	trial, err = state.Try(&fsm.Command{Body: &fsm.CreateOrganisation{
+		Organisation: other, Name: "other", BuiltIn: fsm.ID{10}, Project: fsm.ID{11}, ProjectName: "production", Key: fsm.ID{12}, KeyName: "root", KeyHash: [32]byte{2},
+	}})
+	if err != nil {
+		t.Fatal(err)
 	}
-	kept := 0
-	for _, p := range v.all {
-		kept += 1 + len(p.nearby)
+	state, v = trial.Next(), Versions{}
+	keep := func(organisation fsm.ID, now time.Duration) uint64 {
+		o, _ := state.Organisation(organisation)
+		project, _ := o.Project("production")
+		older := *project
+		return v.Keep(Version{Project: &older, Organisation: organisation, Epoch: state.Epoch, Revision: state.Revision - 1}, now)
 	}
-	if most := placesOfOne * (1 + nearbyBytes/replacedBytes); len(v.all) != placesOfOne || kept <= placesOfOne || kept > most {
-		t.Errorf("%d places have %d versions, want %d places with up to %d", len(v.all), kept, placesOfOne, most)
+	theirs := keep(other, 0)
+	for i := range 20 {
+		keep(acme, time.Duration(i+1))
+	}
+	if v.Clean(state, 21*size, 30); len(v.all) != 21 {
+		t.Errorf("%d versions are kept, and there is room for 21", len(v.all))
+	}
+	if v.Clean(state, 8*size, 30); len(v.all) != 8 || !v.has(theirs) {
+		t.Errorf("%d versions are kept in the room for 8; that of the other organisation: %t", len(v.all), v.has(theirs))
 	}
 }
