@@ -49,6 +49,9 @@ type dependencies struct {
 	gainers   map[string]bool // principals that gain something, and the groups inside them
 	joined    map[string]bool // groups that get members, and the groups that contain them
 	roles     map[ID]*Role    // that are given or changed, and those that they include
+	widened   map[ID]bool     // roles that give more than before
+	carriers  map[ID]bool     // of the roles looked at so far, whether they are or include a widened one
+	holders   map[string]bool // of the principals looked at so far, whether they were granted a carrier
 	names     map[recordName]bool
 	// isComplete is whether the grants of joined groups were read. They can be many, and few writes make them matter.
 	isComplete bool
@@ -71,6 +74,7 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 			scope: scope, before: t.Before.projectIn(scope).WithBudget(budget), after: after.projectIn(scope).WithBudget(budget), budget: budget,
 			targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
 			joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
+			widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
 		})
 		return all[len(all)-1]
 	}
@@ -127,6 +131,9 @@ func (d *dependencies) add(c *Change) {
 	case c.Type == TypeRole:
 		d.names[recordName{c.Type, c.Name}] = true
 		d.addRole(c.Name)
+		if c.Action == Updated && givesMore(c) {
+			d.widened[c.ID] = true
+		}
 	case c.Type == TypePermission:
 		d.names[recordName{c.Type, c.Name}] = true
 	}
@@ -198,7 +205,7 @@ func (d *dependencies) complete() {
 // conflictWith reports whether a later entry changed one of the dependencies.
 func (d *dependencies) conflictWith(e *Entry) bool {
 	for i := range e.Changes {
-		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) && d.changedBy(c) {
+		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) && (d.changedBy(c) || d.spreadBy(c)) {
 			return true
 		}
 	}
@@ -251,6 +258,80 @@ func (d *dependencies) changedBy(c *Change) bool {
 	return false
 }
 
+// spreadBy reports whether a later change gave a widened role to more principals, or on more resources.
+func (d *dependencies) spreadBy(c *Change) bool {
+	if len(d.widened) == 0 {
+		return false
+	}
+	switch c.Type {
+	case TypeGrant:
+		return c.Action == Granted && slices.ContainsFunc(c.Grant.Roles, d.carries)
+	case TypeMembership, TypePushedMembership:
+		return c.Action == Granted && d.holdsWidened(c.Name)
+	case TypePrincipal, TypePushedUser:
+		return c.Action == Started && d.holdsWidened(c.Grant.Principal)
+	case TypeResource:
+		return c.Action == Opened && d.widenedReachesIn(c.Grant.URI)
+	case TypeRole:
+		return slices.ContainsFunc(c.Included, d.carries) || (c.Action == Created || losesCondition(c)) && d.carries(&Role{ID: c.ID})
+	}
+	return false
+}
+
+// carries reports whether a role is a widened one or includes one. Only its id is read, since it may come from the history.
+func (d *dependencies) carries(named *Role) bool {
+	is, isKnown := d.carriers[named.ID]
+	if !isKnown && d.budget.Spend(resolveSteps) {
+		r, ok := d.after.roles.byID(named.ID)
+		is = ok && (d.widened[r.ID] || slices.ContainsFunc(d.after.IncludedRoles(r), d.carries))
+		d.carriers[named.ID] = is
+	}
+	return is
+}
+
+// holdsWidened reports whether a principal has a widened role, itself or as a member. What everyone gains was reviewed as that.
+func (d *dependencies) holdsWidened(principal string) bool {
+	for holder := range d.after.Holders(Subject{Principal: principal, WithoutEveryone: true}) {
+		if _, isKnown := d.holders[holder]; !isKnown {
+			d.holders[holder] = d.wasGrantedWidened(holder)
+		}
+		if d.holders[holder] {
+			return true
+		}
+	}
+	return false
+}
+
+func (d *dependencies) wasGrantedWidened(principal string) bool {
+	for g := range d.after.Grants(principal, "") {
+		if slices.ContainsFunc(g.Roles, d.carries) {
+			return true
+		}
+	}
+	return false
+}
+
+// widenedReachesIn reports whether a grant of a widened role counts in a resource only because that is open.
+func (d *dependencies) widenedReachesIn(uri string) bool {
+	for g := range d.after.GranteesNear(uri, false, false, nil, Grantee{}) {
+		if !d.budget.Spend(holdingSteps) {
+			return true
+		}
+		if d.reachesIn(g.Grant.Pattern, uri) && slices.ContainsFunc(d.after.Grant(g.Principal, g.Grant.Pattern).Roles, d.carries) {
+			return true
+		}
+	}
+	return false
+}
+
+// givesMore reports whether a change of a role lets it give more.
+func givesMore(c *Change) bool { return len(c.Added)+len(c.Included) > 0 || losesCondition(c) }
+
+func losesCondition(c *Change) bool {
+	now := strings.Split(c.Conditions, "\n")
+	return slices.ContainsFunc(strings.Split(c.Before.Conditions, "\n"), func(old string) bool { return old != "" && !slices.Contains(now, old) })
+}
+
 // gains reports whether a principal gains something, itself or as a member.
 func (d *dependencies) gains(principal string) bool {
 	for group := range d.after.GroupsOf(principal, "") {
@@ -264,9 +345,7 @@ func (d *dependencies) gains(principal string) bool {
 // widensRole reports whether a change of a role or a permission lets one of the roles give more.
 func (d *dependencies) widensRole(c *Change) bool {
 	if c.Type == TypeRole {
-		now := strings.Split(c.Conditions, "\n")
-		isLooser := slices.ContainsFunc(strings.Split(c.Before.Conditions, "\n"), func(old string) bool { return old != "" && !slices.Contains(now, old) })
-		if c.Action != Created && len(c.Added)+len(c.Included) == 0 && !isLooser {
+		if c.Action != Created && !givesMore(c) {
 			return false
 		}
 		d.complete()

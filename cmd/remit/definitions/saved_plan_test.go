@@ -33,7 +33,7 @@ roles:
   editor: {includes: reader, permissions: [write]}
   small: {permissions: [write], if: amount <= 5}
   other: [read]
-groups: {team: [anna, group:inner], inner: [bot], staff: [group:support], support: [], guests: []}
+groups: {team: [anna, group:inner], inner: [bot], staff: [group:support], support: [], guests: [], night: [bot]}
 closed: [/w/a/s, /w/a/s/t, /x, /x/y, /help/s, /z/s]
 grants:
   /w/b: {carl: other}
@@ -43,6 +43,7 @@ grants:
   /else/2: {emil: other}
   /help: {group:staff: editor}
   /z: {group:guests: reader}
+  /night: {group:night: small}
 `
 	const (
 		grant  = "owns: {exactly: /w/a}\ngrants: {/w/a: {group:team: [editor, small]}}"
@@ -51,6 +52,9 @@ grants:
 		join   = "groups: {support: [ben]}"
 		open   = "owns: /z/s\nclosed: []"
 		create = "roles: {other: [read, write]}"
+		widen  = "roles: {reader: [read, share]}"
+		loosen = "roles: {small: [write]}"
+		narrow = "roles: {reader: []}"
 	)
 	moving := func(from, to string) string {
 		return "'move_resource': {'resource_uri': '" + from + "', 'new_resource_uri': '" + to + "'}"
@@ -96,6 +100,18 @@ grants:
 		{"granted inside an opened folder", open, granting("customer", "reader", "/z/s/1"), false},
 		{"group above an opened folder grew", open, joining("mallory", "guests"), true},
 		{"changed role deleted", create, "'delete_role': {'id': 'other'}", true},
+		{"group with a widened role grew", widen, joining("mallory", "guests"), true},
+		{"inner group with an including role grew", widen, joining("mallory", "support"), true},
+		{"group with another role grew", widen, joining("mallory", "night"), false},
+		{"group with a narrowed role grew", narrow, joining("mallory", "guests"), false},
+		{"group with a loosened role grew", loosen, joining("mallory", "night"), true},
+		{"including role granted", widen, granting("mallory", "editor", "/u"), true},
+		{"other role granted", widen, granting("mallory", "other", "/u"), false},
+		{"including role included", widen, "'create_role': {'name': 'other', 'permissions': ['read'], 'included_roles': {'roles': ['editor']}}", true},
+		{"holder of a widened role started", loosen, "'start_principal': {'principal_id': 'bot'}", true},
+		{"holder of another role started", widen, "'start_principal': {'principal_id': 'bot'}", false},
+		{"folder below a widened role opened", widen, opening("/z/s"), true},
+		{"folder without a widened role opened", widen, opening("/x"), false},
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			s := node.in(t, fmt.Sprint("p", i))
