@@ -154,7 +154,7 @@ func (cl *closing) agree(confirm *cli.Confirmation) error {
 	if err != nil {
 		deed = "changes access at once; this key may not see whose"
 	}
-	if cl.opens || err != nil || tried.Effect.GetLosing() == 0 {
+	if cl.opens || err != nil || !api.Loses(tried.Effect) {
 		return confirm.Agree(cl.cmd, "This "+deed+".", "this "+deed)
 	}
 	names, err := confirm.AgreeOr(cl.cmd, "This "+deed+".\nType yes, or who keeps access, as in anna, group:hr: ", "this "+deed)

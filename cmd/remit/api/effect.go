@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -25,11 +26,15 @@ func EffectWords(e *changesv1.Effect) string {
 		everyone bool
 		count    int64
 		verb     string
-	}{{e.GetEveryoneGains(), e.GetGaining(), "gain"}, {e.GetEveryoneLoses(), e.GetLosing(), "lose"}} {
+		gained   bool
+	}{{e.GetEveryoneGains(), e.GetGaining(), "gain", true}, {e.GetEveryoneLoses(), e.GetLosing(), "lose", false}} {
 		switch {
 		case part.everyone:
 			parts = append(parts, "everyone "+part.verb+"s access")
 		case part.count == 0:
+			if words := groupWords(e, part.gained, part.verb); words != "" {
+				parts = append(parts, words)
+			}
 		case part.count == 1:
 			parts = append(parts, atLeast+"1 principal "+part.verb+"s access")
 		default:
@@ -49,14 +54,47 @@ func EffectWords(e *changesv1.Effect) string {
 	return strings.Join(append(parts, expiries...), ", ")
 }
 
-// expiryWords says for how many principals access would expire at another time.
+// Loses reports whether a principal or a group would lose access.
+func Loses(e *changesv1.Effect) bool { return e.GetLosing() > 0 || groupWords(e, false, "lose") != "" }
+
+// groupWords says which groups would gain, or lose, access. The counts leave groups out, but callers can name one in a check, so
+// people are affected even if it has no stored members.
+func groupWords(e *changesv1.Effect, gained bool, verb string) string {
+	groups, several := groupsAmong(slices.Concat(e.GetMovedDifferences(), e.GetDifferences()), gained)
+	switch {
+	case groups == "":
+		return ""
+	case several:
+		return groups + " " + verb + " access"
+	}
+	return groups + " " + verb + "s access"
+}
+
+// groupsAmong names the groups that gain, or lose, in some differences. It does not count them, since a page may not have all.
+func groupsAmong(differences []*changesv1.Difference, gained bool) (words string, several bool) {
+	for _, d := range differences {
+		if d.GetGained() != gained || !fsm.IsGroup(d.GetPrincipalId()) {
+			continue
+		}
+		name := cli.Name(d.GetPrincipalId())
+		if words = cmp.Or(words, name); words != name {
+			return words + " and other groups", true
+		}
+	}
+	return words, false
+}
+
+// expiryWords says for how many principals, or else for which groups, access would expire at another time.
 func expiryWords(e *changesv1.Effect) (parts []string) {
-	if n := e.GetExpiringEarlier(); n > 0 {
-		parts = append(parts, "access expires earlier for "+cli.Count(int(n), "principal"))
+	add := func(words string, count int64, later bool) {
+		if count > 0 {
+			parts = append(parts, words+cli.Count(int(count), "principal"))
+		} else if groups, _ := groupsAmong(e.GetExpiryDifferences(), later); groups != "" {
+			parts = append(parts, words+groups)
+		}
 	}
-	if n := e.GetExpiringLater(); n > 0 {
-		parts = append(parts, "access lasts longer for "+cli.Count(int(n), "principal"))
-	}
+	add("access expires earlier for ", e.GetExpiringEarlier(), false)
+	add("access lasts longer for ", e.GetExpiringLater(), true)
 	return parts
 }
 

@@ -86,13 +86,13 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 // IsUnknown reports whether nobody could say who gains and who loses access.
 func (p *Preview) IsUnknown() bool { return p.effect == nil }
 
-// Loss says how many principals lose access, or nothing if nobody does.
+// Loss says how many principals lose access, or else which groups, or nothing if nobody does.
 func (p *Preview) Loss() string {
 	if p.effect.GetLosing() == 0 && p.effect.GetTimedOut() {
 		return "an unknown number of principals lose access (the preview timed out)"
 	}
 	if p.effect.GetLosing() == 0 {
-		return ""
+		return groupWords(p.effect, false, "lose")
 	}
 	return EffectWords(&changesv1.Effect{Losing: p.effect.GetLosing(), EveryoneLoses: p.effect.GetEveryoneLoses(), More: p.effect.GetMore()})
 }
