@@ -158,7 +158,12 @@ grants: {/workspace: {carl: [reader, {role: editor, until: 2099-01-01}]}}
 - carl: role later on /workspace
 + carl: role reader on /workspace
 `
-	s.prints(changed+"1 principal loses access\n  carl loses write on /workspace\n", cli.ErrDiffers, "diff", "-f", path)
+	effect := `1 principal loses access, access expires earlier for 1 principal, access lasts longer for 1 principal
+  carl loses write on /workspace
+  anna keeps read on /workspace until 2099-01-02T00:00:00Z (before: without expiry)
+  ben keeps read on /workspace without expiry (before: until 2099-01-02T00:00:00Z)
+`
+	s.prints(changed+effect, cli.ErrDiffers, "diff", "-f", path)
 	s.prints(changed+"applied to project production: 6 changes\n", nil, "apply", "-f", path)
 	s.prints(unchanged, nil, "diff", "-f", path)
 	pruned := `- group:team: role reader on /workspace
