@@ -139,6 +139,9 @@ func (t *together) differences(w *work, c *call) iter.Seq2[string, *changesv1.Di
 
 // moves returns the moves in a project, in order. One without grants changes no record, but it changes what the resource inherits.
 func (t *together) moves(project fsm.ID) (all []*fsm.MoveResource) {
+	if len(t.implied) > 0 && t.implied[0].Project == project {
+		return t.implied
+	}
 	for _, p := range t.parts {
 		if move, ok := p.command.Body.(*fsm.MoveResource); ok && move.Project == project {
 			all = append(all, move)

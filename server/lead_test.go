@@ -121,13 +121,11 @@ func testRefusalsAreConfirmed(t *testing.T) {
 func TestIdleUndoIsConfirmed(t *testing.T) {
 	n := newNode(t).ready()
 	api := n.localClient()
-	id := api.permission("gone")
+	api.permission("gone")
 	before := n.store.State().Revision
 	api.grant("ben", "/b", []string{"gone"}, nil)
 	undo := &changesv1.UndoRequest{ProjectName: project, Revisions: api.revisionsAfter(before)}
-	if _, err := api.call(api.ctx, &permissionsv1.DeletePermissionRequest{ProjectName: project, Name: id}); err != nil {
-		t.Fatal(err)
-	}
+	api.revoke("ben", "/b", []string{"gone"}, nil)
 	if _, err := changesv1.NewChangesServiceClient(api.conn).Undo(api.ctx, undo); err != nil {
 		t.Fatal(err)
 	}

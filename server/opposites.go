@@ -1,6 +1,7 @@
 package server
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -27,6 +28,7 @@ type undoing struct {
 	records    map[string]*historyv1.Record                // permissions by id, and groups by name
 	back       map[string]bool                             // the ids of what is not deleted any more
 	groups     map[*changesv1.Change]bool                  // those of the changes that bring a deleted group back
+	taken      map[string]uint64                           // the revisions of deleted groups that cannot come back, since other groups have their names
 }
 
 func (u *undoing) conflict(revision uint64, reason, message string) {
@@ -51,7 +53,13 @@ func (u *undoing) add(revision uint64, change *historyv1.Change) {
 	if change.Action == historyv1.Action_DELETED && (u.keep(change.Id) || u.exists(&historyv1.NamedRecord{Id: change.Id})) {
 		return // it is back
 	}
+	if !u.canReach(revision, change) {
+		return
+	}
 	opposite, conflict := u.opposite(change)
+	if conflict != "" && change.Type == historyv1.RecordType_GROUP && change.ComesBack {
+		u.taken[change.Record.GetName()] = revision
+	}
 	if conflict == noInverse {
 		message := "what was done to " + change.Record.GetName() + " cannot be undone"
 		if events.IsOfProvider(change.Type) {
@@ -77,6 +85,34 @@ func (u *undoing) add(revision uint64, change *historyv1.Change) {
 		}
 		u.changes, u.of = append(u.changes, opposite), append(u.of, revision)
 	}
+}
+
+// canReach reports whether the group of a grant or membership is still the same one. It also notes a conflict if a role or permission
+// was deleted since: its grants cannot be changed, but they return with it.
+func (u *undoing) canReach(revision uint64, change *historyv1.Change) bool {
+	if change.Type != historyv1.RecordType_GRANT && change.Type != historyv1.RecordType_MEMBERSHIP {
+		return true
+	}
+	for _, group := range []string{change.PrincipalId, change.Record.GetName()} {
+		if deleted, ok := u.taken[group]; ok {
+			if deleted != revision { // which has its conflict
+				u.conflict(revision, undo.RemovedSince, fmt.Sprintf("%s was deleted at revision %d, and is another group now", group, deleted))
+			}
+			return false
+		}
+	}
+	for _, record := range slices.Concat(change.Permissions, change.Roles) {
+		if u.exists(record) {
+			continue
+		}
+		id, _ := fsm.ParseID(record.Id)
+		if deleted, kept := u.now.state.Deletion(u.now.project, id); kept {
+			u.conflict(revision, undo.RemovedSince, fmt.Sprintf("%q was deleted at revision %d, and would come back with its grants as they "+
+				"were then: undo that revision, too, and delete it again", record.Name, deleted))
+			break
+		}
+	}
+	return true
 }
 
 // includesAny reports whether a role that another one is to include has one of these permissions, once the opposites so far are made.

@@ -20,6 +20,8 @@ type together struct {
 	grants *manyGrants
 	since  []sinceCondition // when nothing may have changed that matters to the parts
 	more   bool             // one of the parts is a removal that has to be called again
+	// implied are the moves that the parts of an undo amount to.
+	implied []*fsm.MoveResource
 	// unchanged, if there is one, is the condition that nobody changes what the parts are about until they are made.
 	unchanged *fsm.Require
 	// took is how long it took to try them, and most how long it may take: other writes wait as long on every node.

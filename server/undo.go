@@ -31,7 +31,7 @@ func (s *changesService) Undo(ctx context.Context, req *changesv1.UndoRequest) (
 		return nil, err
 	}
 	w.done()
-	steps, conflicts, err := s.rebase(ctx, c, v, &found, req.Operation)
+	plan, err := s.rebase(ctx, c, v, &found, req.Operation)
 	if err != nil {
 		return nil, err
 	}
@@ -39,14 +39,14 @@ func (s *changesService) Undo(ctx context.Context, req *changesv1.UndoRequest) (
 		NextCursor: found.next, NextRevision: found.nextRevision, OtherProjects: found.otherProjects, Token: s.states.tokenOf(c.state),
 	}
 	if req.DryRun && req.SkipEffect && req.Cursor != "" { // a trial would need the earlier parts
-		resp.Conflicts = conflicts
+		resp.Conflicts = plan.Conflicts
 		return resp, nil
 	}
 	u := undoing{
 		now: v, time: c.now, roles: map[string]*permissionsv1.UpdateRoleRequest{}, conditions: map[string][]string{}, records: map[string]*historyv1.Record{},
-		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, conflicts: conflicts,
+		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, taken: map[string]uint64{}, conflicts: plan.Conflicts,
 	}
-	for _, step := range steps {
+	for _, step := range plan.Steps {
 		u.add(step.Revision, step.Change)
 	}
 	var t *together
@@ -80,6 +80,9 @@ func (s *changesService) Undo(ctx context.Context, req *changesv1.UndoRequest) (
 		}
 		resp.Token = made.Token
 	case !req.SkipEffect:
+		for _, m := range plan.Moves {
+			t.implied, t.more = append(t.implied, &fsm.MoveResource{Scope: v.scope(), From: m.From, To: m.To}), found.next != ""
+		}
 		if resp.Effect, err = s.effect(ctx, c, t, req.Pagination); err != nil {
 			return nil, err
 		}
@@ -95,11 +98,11 @@ func (s *changesService) Undo(ctx context.Context, req *changesv1.UndoRequest) (
 }
 
 // rebase returns the steps as they are to be undone after all that has happened since, and the conflicts.
-func (s *changesService) rebase(ctx context.Context, c *call, v view, found *toBeUndone, name string) ([]undo.Step, []*changesv1.Conflict, error) {
+func (s *changesService) rebase(ctx context.Context, c *call, v view, found *toBeUndone, name string) (undo.Plan, error) {
 	if slices.ContainsFunc(found.steps, func(s undo.Step) bool { return s.Change.Record.GetUntil() != nil || s.Change.Before.GetUntil() != nil }) {
 		reached, known := s.clock.await(ctx)
 		if !known {
-			return nil, nil, certainly("too few voters say how late it is, so it is not known which access would be over by now")
+			return undo.Plan{}, certainly("too few voters say how late it is, so it is not known which access would be over by now")
 		}
 		c.now = time.UnixMilli(reached)
 	}
@@ -115,8 +118,9 @@ func (s *changesService) rebase(ctx context.Context, c *call, v view, found *toB
 		},
 		MaySee: func(uri string) bool { return c.mayAskAbout(v.project.Name, uri) },
 	}
-	steps, conflicts := request.Rebase(found.steps)
-	return steps, append(found.conflicts, conflicts...), w.Err()
+	plan := request.Rebase(found.steps)
+	plan.Conflicts = append(found.conflicts, plan.Conflicts...)
+	return plan, w.Err()
 }
 
 // record returns what the history is to say of the undo, once its changes were tried at a revision.

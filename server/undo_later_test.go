@@ -73,6 +73,8 @@ func (s *story) make(words []string) {
 		request = &permissionsv1.CreatePermissionRequest{Name: a}
 	case "create-role":
 		request = &permissionsv1.CreateRoleRequest{Name: a, Permissions: []string{b}}
+	case "delete-role":
+		request = &permissionsv1.DeleteRoleRequest{Id: a}
 	case "grant-role":
 		request = &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: "/r", Roles: []string{b}}
 	case "revoke-role":
@@ -215,6 +217,8 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"a group that is back already", "add a; *delete-group; undo 2", "", "member a"},
 		{"a group that is back, and deleted again", "add a; *delete-group; undo 2; delete-group", "", ""},
 		{"a deletion that was undone with others, and redone", "add a; *delete-group; undo 2; undo 3", "", "member a"},
+		{"a deleted group whose name is taken", "add a; grant group:g /x; *delete-group; create-group; add b", "CHANGED_SINCE", "member b"},
+		{"undone, in a group that is gone", "*add a; undo 1; delete-group", "", ""},
 		{"a member of a deleted group", "*add a; delete-group", "", ""},
 		{"a new user of the same name", "provision u; grant corp/u /x; *revoke corp/u /x; deprovision u; provision u", "REMOVED_SINCE", ""},
 		{"a deprovisioning in several parts", "provision u; grant corp/u /x; grant-in-staging corp/u /x; *deprovision u", "", "corp/u /x"},
@@ -226,6 +230,9 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"a moved mark", "*close /x/y; move /x /z", "", ""},
 		{"a lifted mark follows", "grant a /x; close /x/y; *open /x/y; move /x /z", "", "a /z, closed /z/y"},
 		{"merged into another grant", "grant a /z; *grant a /x; move /x /z", "", "a /z"},
+		{"another grant merged into it", "grant a /x; *grant a /z; move /x /z", "CHANGED_SINCE", "a /z"},
+		{"both merged grants", "*grant a /x; *grant a /z; move /x /z", "", ""},
+		{"another mark merged into it", "close /x; *close /z; move /x /z", "CHANGED_SINCE", "closed /z"},
 		{"merged into another mark", "close /z; *close /x; move /x /z", "", "closed /z"},
 		{"merged, and it extended the other", "grant a /z 1d; *grant a /x; move /x /z", "CHANGED_SINCE", "a /z"},
 		{"gone before the move", "grant a /z; grant b /x; *grant a /x; *revoke a /x; move /x /z", "", "a /z, b /z"},
@@ -239,6 +246,8 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"a move", "grant a /x/y; close /x/y; *move /x /z; grant b /zz; grant b /", "", "a /x/y, b /, b /zz, closed /x/y"},
 		{"two moves", "*grant a /x; *move /x /y; *move /y /z", "", ""},
 		{"a move, closed since", "grant a /x/y; *move /x /z; close /z/y", "MOVED_SINCE", "a /z/y, closed /z/y"},
+		{"a move into a folder that was closed since", "grant a /x/d; *move /x/d /z/d; close /z", "MOVED_SINCE", "a /z/d, closed /z"},
+		{"a move within a folder that was closed since", "grant a /x/d; *move /x/d /x/e; close /x", "", "a /x/d, closed /x"},
 		{"a move, granted since", "grant a /x; *move /x /z; grant b /z/y", "MOVED_SINCE", "a /z, b /z/y"},
 		{"a move, revoked since", "grant a /x; grant b /x; *move /x /z; revoke b /z", "MOVED_SINCE", "a /z"},
 		{"a move, with a new resource at the source", "grant a /x; *move /x /z; grant b /x", "MOVED_SINCE", "a /z, b /x"},
@@ -252,6 +261,10 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 
 		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},
 		{"a permission in a role", "*create-permission p; create-role r p", "IN_USE", "role r, permission p"},
+		{"a role whose grant was extended", "*create-role r read; *grant-role a r 1d; grant-role a r", "CHANGED_SINCE IN_USE", "a /r, role r"},
+		{"a role whose grant moves back", "*create-role r read; grant-role a r; *move /r /z", "IN_USE", "a /r, role r"},
+		{"a grant of a deleted role", "create-role r read; *grant-role a r; delete-role r", "REMOVED_SINCE", ""},
+		{"a grant of a deleted role, with the deletion", "create-role r read; *grant-role a r; *delete-role r", "", "role r"},
 		{"a role that was in use", "*create-role r read; grant-role a r; revoke-role a r", "", ""},
 		{"a role with its own grant, moved", "*create-role r read; *grant-role a r; move /r /z", "", ""},
 	} {
@@ -325,6 +338,7 @@ func TestUndoFollowsInParts(t *testing.T) {
 	for i := range partChanges {
 		many = append(many, grantOf(fmt.Sprint("user-", i), "/x/y", "reader"))
 	}
+	apply(changeWith(&changesv1.CloseResourceRequest{ResourceUri: "/x/closed"}))
 	apply(grantOf("gone", "/x", "reader")) // the second part undoes this, and the first part its revocation
 	apply(many...)
 	apply(changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "gone", ResourceUri: "/x", Roles: []string{"reader"}}))
@@ -343,6 +357,23 @@ func TestUndoFollowsInParts(t *testing.T) {
 	}
 	if calls := s.undoAll(&changesv1.UndoRequest{Key: "thief", Since: since}); calls != 2 || s.stored() != "kept /y" {
 		t.Errorf("%d calls leave %.200s", calls, s.stored())
+	}
+}
+
+// The undo of a move is a move: the resource inherits from its old place again.
+func TestPreviewOfAnUndoneMove(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("grant all /public; grant owner /public/doc; move /public/doc /hr/doc")
+	for _, want := range []string{"all true /public/doc /hr/doc", "all false /hr/doc /public/doc", "all true /public/doc /hr/doc"} {
+		revisions := []uint64{s.store.State().Revision}
+		tried := do(s.apiClient, changesv1.NewChangesServiceClient(s.conn).Undo, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions, DryRun: true})
+		if d := tried.Effect.MovedDifferences; len(d) != 1 || fmt.Sprintf("%s %t %s %s", d[0].PrincipalId, d[0].Gained, d[0].ResourceUri, d[0].GetPreviousResourceUri()) != want {
+			t.Errorf("the preview has %v, want %s", d, want)
+		}
+		if _, err := s.undo(false, revisions...); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -16,37 +16,43 @@ type creation struct {
 	step     int
 	revision uint64
 	uses     []use
-	kept     bool // because it is in use
+	seen     map[item]bool // of the uses
+	kept     bool          // because it is in use
 }
 
-// A use is a later grant of a created role or permission that still exists. The zero item stands for a role that has it.
+// A use is a later grant of a created role or permission. The zero item stands for a role that has it.
 type use struct {
 	item
 	revision uint64
+	exists   bool // now; if not, the undo may give it back
 }
 
 func trackCreations(steps []Step) creations {
 	all := creations{}
 	for i, s := range steps {
 		if c := s.Change; c.Action == historyv1.Action_CREATED && (c.Type == historyv1.RecordType_ROLE || c.Type == historyv1.RecordType_PERMISSION) {
-			all[idOf(c.Id)] = &creation{step: i, revision: s.Revision}
+			all[idOf(c.Id)] = &creation{step: i, revision: s.Revision, seen: map[item]bool{}}
 		}
 	}
 	return all
 }
 
-// findUses notes the uses in a later entry. The undo takes at most so many grants away itself: one use more is a conflict for sure.
-func (all creations) findUses(r *Request, e *fsm.Entry, mostTaken int) {
+// findUses notes the uses in a later entry. The undo changes no more items than it tracks, so one use more is a conflict for sure.
+func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 	if len(all) == 0 {
 		return
 	}
 	add := func(id fsm.ID, it item, exists func() bool) {
-		if c := all[id]; c != nil && c.revision < e.Revision && len(c.uses) <= mostTaken && r.Budget.Spend(headerSteps) && exists() {
-			c.uses = append(c.uses, use{it, e.Revision})
+		c := all[id]
+		if c == nil || c.revision >= e.Revision || len(c.uses) > items.count || !r.Budget.Spend(headerSteps) || c.seen[it] {
+			return
+		}
+		if now := exists(); now || len(items.byItem[it]) > 0 {
+			c.uses, c.seen[it] = append(c.uses, use{it, e.Revision, now}), true
 		}
 	}
 	for c := range r.changesOf(e.Changes) {
-		if c.Type == fsm.TypeGrant && c.Action == fsm.Granted {
+		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
 			for it := range itemsOf(c) {
 				add(it.granted, it, func() bool { return r.isGranted(it) })
 			}
@@ -77,7 +83,7 @@ func (r *Request) partsOf(role fsm.ID) []fsm.ID {
 }
 
 // resolve turns the creation of what is in use into a conflict, and that of the parts of such a role.
-func (all creations) resolve(r *Request, steps []Step, taken map[item]bool, results []result) {
+func (all creations) resolve(r *Request, steps []Step, after map[item]bool, results []result) {
 	var keep func(id fsm.ID, later uint64)
 	keep = func(id fsm.ID, later uint64) {
 		c := all[id]
@@ -93,10 +99,14 @@ func (all creations) resolve(r *Request, steps []Step, taken map[item]bool, resu
 			keep(part, later)
 		}
 	}
+	remains := func(u use) bool {
+		exists, isChanged := after[u.item]
+		return exists || !isChanged && u.exists
+	}
 	for _, step := range steps {
 		id := idOf(step.Change.Id)
 		if c := all[id]; c != nil {
-			if i := slices.IndexFunc(c.uses, func(u use) bool { return !taken[u.item] }); i >= 0 {
+			if i := slices.IndexFunc(c.uses, remains); i >= 0 {
 				keep(id, c.uses[i].revision)
 			}
 		}

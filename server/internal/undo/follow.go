@@ -98,7 +98,10 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 // noteSelf reports whether a change undoes or redoes the tracker's own step.
 func (t *tracker) noteSelf(e *fsm.Entry, gives bool) bool {
 	toggles := !t.undone && t.self.isUndoneBy(e, gives) || t.undone && t.self.isRedoneBy(e, gives)
-	t.undone = t.undone != toggles
+	if toggles {
+		_, t.partly = slices.BinarySearch(e.UndoesPartly, t.revision)
+		t.undone = !t.undone
+	}
 	return toggles
 }
 
@@ -119,20 +122,30 @@ func (ts *trackers) deprovision(r *Request, s selection, revision uint64) {
 
 // relocate takes trackers along with a move or a rename.
 func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
-	changes, source := e.Changes[cause.First:][:cause.Count], selection{on: cause.From}
+	changes, source, destination := e.Changes[cause.First:][:cause.Count], selection{on: cause.From}, selection{on: cause.To}
 	target := func(it item) item { return item{it.principal, cause.To + it.on[len(cause.From):], it.granted} }
 	if cause.Kind == fsm.PrincipalRenamed {
-		source, target = selection{principal: cause.From}, func(it item) item { return item{cause.To, it.on, it.granted} }
+		source, destination = selection{principal: cause.From}, selection{principal: cause.To}
+		target = func(it item) item { return item{cause.To, it.on, it.granted} }
+	}
+	if cause.From == "" {
+		ts.note(r, e, changes, false)
+		return
 	}
 	candidates := ts.selected(r, source, e.Revision)
-	if len(candidates) == 0 {
-		ts.note(r, e, changes, false)
+	if len(candidates)+len(ts.selected(r, destination, e.Revision)) == 0 {
 		return
 	}
 	changed := map[item]*fsm.Change{}
 	for c := range r.changesOf(changes) {
 		for it := range itemsOf(c) {
 			changed[it] = c
+		}
+	}
+	for from, c := range changed {
+		isSource := from.principal == cause.From || source.on != "" && isWithin(from.on, cause.From)
+		if _, after := transition(c); isSource && !after.exists && changed[target(from)] == nil {
+			ts.merge(e, from, target(from))
 		}
 	}
 	items := map[item]bool{}
@@ -148,6 +161,9 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 		}
 		same := ts.detach(from, e.Revision)
 		for _, t := range same {
+			if cause.More {
+				t.copiedFrom = from
+			}
 			switch t.item = to; {
 			case arrival != nil && arrival.Action == fsm.Updated: // it extended one that was there
 				t.later = append(t.later, laterChange{revision: e.Revision, value: value{true, arrival.Until}})
@@ -161,6 +177,24 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 	ts.note(r, e, changes, false) // for what was tracked at the target before
 	for _, t := range moved {
 		ts.add(t)
+	}
+}
+
+// merge notes that an item was moved onto an identical one. That changes nothing there, but from then on it also stands for the change
+// that made the moved one, unless that is undone, too.
+func (ts *trackers) merge(e *fsm.Entry, from, to item) {
+	if source := ts.of(from, e.Revision); len(source) > 0 && !source[0].before.exists {
+		return
+	}
+	for _, t := range ts.of(to, e.Revision) {
+		if t.copiedFrom == from || !t.after.exists {
+			continue
+		}
+		now := t.after
+		if n := len(t.later); n > 0 {
+			now = t.later[n-1].value
+		}
+		t.later = append(t.later, laterChange{revision: e.Revision, value: now})
 	}
 }
 

@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -10,32 +12,48 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
+// A Move takes a resource from one path to another.
+type Move struct{ From, To string }
+
 // A move is one that the undo takes back, or makes again. Its inverse only carries what it carried. So anything that was granted, revoked,
 // closed or opened at either end since would be left behind, or come back, or fall on the wrong resource.
 type move struct {
+	Move            // as the entry made it
 	revision uint64 // of the entry that is to be undone
-	from, to string
+	order    int64  // among the moves of that entry
+	isExact  bool   // below level 17, the paths are inferred
 	blocked  uint64 // the revision of such a change, if there is one
 }
 
-// movesIn returns the moves of an entry, for the entry at a revision that is to be undone.
-func (r *Request) movesIn(stored fsm.StoredEntry, e *fsm.Entry, revision uint64) (moves []*move) {
+// An undoer is an entry that is to be undone, and whether it has reversed an earlier entry or made its changes again.
+type undoer struct {
+	revision uint64
+	reverses bool
+}
+
+// movesIn returns the moves of an entry, as the undoer made them.
+func (r *Request) movesIn(stored fsm.StoredEntry, e *fsm.Entry, by undoer) (moves []*move) {
 	if e.Call == fsm.KindMoveResource && len(e.Causes) == 0 { // from below level 17
 		e, _ = r.read(stored)
 	}
-	for _, cause := range e.Causes {
+	for i, cause := range e.Causes {
 		if cause.Kind != fsm.ResourceMoved || !r.concerns(&cause) {
 			continue
 		}
-		if cause = withNames(e, cause); cause.From != "" {
-			moves = append(moves, &move{revision: revision, from: cause.From, to: cause.To})
+		named := withNames(e, cause)
+		m := &move{Move: Move{named.From, named.To}, revision: by.revision, order: int64(e.Revision)<<16 + int64(i), isExact: cause.From != ""}
+		if by.reverses {
+			m.From, m.To, m.order = m.To, m.From, -m.order
+		}
+		if m.From != "" {
+			moves = append(moves, m)
 		}
 	}
 	return moves
 }
 
-// movesBehind returns the moves in entries that were undone or redone by those that are to be undone. These are the values of the map.
-func (r *Request) movesBehind(undoneBy map[uint64][]uint64) (moves []*move) {
+// movesBehind returns the moves of the entries at some revisions, as their undoers made them, and those of what these have undone.
+func (r *Request) movesBehind(undoneBy map[uint64][]undoer) (moves []*move) {
 	if len(undoneBy) == 0 {
 		return nil
 	}
@@ -45,23 +63,40 @@ func (r *Request) movesBehind(undoneBy map[uint64][]uint64) (moves []*move) {
 		if len(undoneBy) == 0 || epoch != r.State.Epoch || !r.Budget.Spend(entrySteps) {
 			break
 		}
-		undoing, ok := undoneBy[revision]
+		undoers, ok := undoneBy[revision]
 		if !ok {
 			continue
 		}
 		delete(undoneBy, revision)
-		header := stored.Header()
-		for _, by := range slices.Compact(slices.Sorted(slices.Values(undoing))) {
-			if !r.Budget.Spend(headerSteps + len(header.Causes) + len(header.Undoes)) {
-				return nil
+		header, seen := stored.Header(), map[undoer]bool{}
+		for _, by := range undoers {
+			if seen[by] || !r.Budget.Spend(headerSteps+len(header.Causes)+len(header.Undoes)) {
+				continue
 			}
-			moves = append(moves, r.movesIn(stored, header, by)...)
+			seen[by], moves = true, append(moves, r.movesIn(stored, header, by)...)
 			for _, earlier := range header.Undoes {
-				undoneBy[earlier] = append(undoneBy[earlier], by)
+				undoneBy[earlier] = append(undoneBy[earlier], undoer{by.revision, !by.reverses})
 			}
 		}
 	}
 	return moves
+}
+
+// inverseMoves returns the moves that the inverses of some steps amount to.
+func (t *timeline) inverseMoves(steps []Step) (inverse []Move) {
+	revisions := map[uint64]bool{}
+	for _, s := range steps {
+		revisions[s.Revision] = !t.undone[s.Revision]
+	}
+	latestFirst := func(a, b *move) int {
+		return cmp.Or(cmp.Compare(b.revision, a.revision), cmp.Compare(b.order, a.order))
+	}
+	for _, m := range slices.SortedFunc(slices.Values(t.moves), latestFirst) {
+		if revisions[m.revision] && m.isExact && m.blocked == 0 {
+			inverse = append(inverse, Move{m.To, m.From})
+		}
+	}
+	return slices.Compact(inverse) // a large move has several entries
 }
 
 // dropBlockedMoves returns the steps without those of blocked moves, and a conflict for each of these moves. The entry of a blocked move
@@ -70,10 +105,17 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 	if len(later.moves) == 0 {
 		return steps, nil
 	}
-	byPath, byRevision := map[string][]*move{}, map[uint64][]*move{}
+	byPath, byRevision, crossing := map[string][]*move{}, map[uint64][]*move{}, map[string][]*move{}
 	for _, m := range later.moves {
-		byPath[m.from], byPath[m.to] = append(byPath[m.from], m), append(byPath[m.to], m)
+		byPath[m.From], byPath[m.To] = append(byPath[m.From], m), append(byPath[m.To], m)
 		byRevision[m.revision] = append(byRevision[m.revision], m)
+		for _, ends := range []Move{m.Move, {m.To, m.From}} {
+			for above := range pathsUp(ends.From) {
+				if r.Budget.Spend(1) && !isWithin(ends.To, above) {
+					crossing[above] = append(crossing[above], m)
+				}
+			}
+		}
 	}
 	for i := range slices.Backward(later.entries) {
 		e := &later.entries[i]
@@ -82,7 +124,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 			continue
 		}
 		if entry, ok := r.read(e.stored); ok {
-			r.block(entry, byPath)
+			r.block(entry, byPath, crossing)
 		} else {
 			return nil, nil
 		}
@@ -91,7 +133,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 	reported := map[*move]bool{}
 	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
 		for _, m := range byRevision[s.Revision] {
-			if !r.Budget.Spend(1) || m.blocked == 0 || !isWithin(s.Change.ResourceUri, m.from) && !isWithin(s.Change.ResourceUri, m.to) {
+			if !r.Budget.Spend(1) || m.blocked == 0 || !isWithin(s.Change.ResourceUri, m.From) && !isWithin(s.Change.ResourceUri, m.To) {
 				continue
 			}
 			if !reported[m] && !later.undone[m.revision] { // one that is undone already is not to be moved back once more
@@ -103,13 +145,13 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 	}), conflicts
 }
 
-// block marks the moves at whose paths a later entry has changed something.
-func (r *Request) block(e *fsm.Entry, byPath map[string][]*move) {
+// block marks the moves at whose paths a later entry has changed something, and those into or out of a resource that it closed or opened.
+func (r *Request) block(e *fsm.Entry, byPath, crossing map[string][]*move) {
 	if e.Call == fsm.KindEndAccess || slices.ContainsFunc(e.Causes, func(c fsm.Cause) bool { return c.Kind == fsm.PrincipalRenamed }) {
 		return // the steps follow these
 	}
-	blockAt := func(path string) {
-		for _, m := range byPath[path] {
+	block := func(moves []*move) {
+		for _, m := range moves {
 			// An undo of changes that came after the move leaves things as the move did.
 			cancels := len(e.Undoes) > 0 && e.Undoes[0] > m.revision
 			if r.Budget.Spend(1) && m.blocked == 0 && m.revision < e.Revision && !cancels {
@@ -117,14 +159,14 @@ func (r *Request) block(e *fsm.Entry, byPath map[string][]*move) {
 			}
 		}
 	}
-	blockAbove := func(path string) {
-		for ; strings.HasPrefix(path, "/"); path = path[:strings.LastIndexByte(path, '/')] {
-			blockAt(path)
-		}
-	}
 	for c := range r.changesOf(e.Changes) {
-		if c.Type == fsm.TypeGrant || c.Type == fsm.TypeResource {
-			blockAbove(c.Grant.URI)
+		if c.Type == fsm.TypeResource {
+			block(crossing[c.Grant.URI])
+		} else if c.Type != fsm.TypeGrant {
+			continue
+		}
+		for path := range pathsUp(c.Grant.URI) {
+			block(byPath[path])
 		}
 	}
 	// A move or removal above the emptied source changes nothing there, but the grants have no place to go back to.
@@ -133,20 +175,28 @@ func (r *Request) block(e *fsm.Entry, byPath map[string][]*move) {
 			continue
 		}
 		for _, end := range []string{cause.From, cause.To} {
-			blockAbove(end)
-			for path := range byPath {
-				if r.Budget.Spend(1) && end != "" && isWithin(path, end) {
-					blockAt(path)
+			for path, moves := range byPath {
+				if r.Budget.Spend(1) && end != "" && (isWithin(path, end) || isWithin(end, path)) {
+					block(moves)
 				}
 			}
 		}
 	}
 }
 
+// pathsUp yields a path and those above it, without the root.
+func pathsUp(path string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for len(path) > 1 && yield(path) {
+			path = path[:strings.LastIndexByte(path, '/')]
+		}
+	}
+}
+
 func (r *Request) moveConflict(m *move) *changesv1.Conflict {
 	what := "a move"
-	if r.MaySee(m.from) && r.MaySee(m.to) {
-		what = "the move between " + strconv.Quote(m.from) + " and " + strconv.Quote(m.to)
+	if r.MaySee(m.From) && r.MaySee(m.To) {
+		what = "the move between " + strconv.Quote(m.From) + " and " + strconv.Quote(m.To)
 	}
 	return conflict(m.revision, MovedSince, m.blocked,
 		"%s cannot be undone, since grants or closed resources there were changed at revision %d: move the resource back instead", what, m.blocked)

@@ -11,8 +11,8 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// resolve returns what remains of a step after the later history. It adds the items that the undo takes away to taken.
-func (ts *trackers) resolve(r *Request, i int, step Step, taken map[item]bool) (res result) {
+// resolve returns what remains of a step after the later history. It notes in after whether the items that it changes exist then.
+func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (res result) {
 	var places []item // where its items are now: nearly always in one place
 	rebased, kept := map[item][]fsm.ID{}, 0
 	for _, t := range ts.ofStep[i] {
@@ -23,7 +23,7 @@ func (ts *trackers) resolve(r *Request, i int, step Step, taken map[item]bool) (
 		if !applies {
 			continue
 		}
-		taken[t.item] = !t.before.exists
+		after[t.item] = t.before.exists
 		place := item{principal: t.principal, on: t.on}
 		if rebased[place] == nil {
 			places = append(places, place)
@@ -67,7 +67,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	}
 	takes, top := t.after.outlasts(wanted), len(t.later)-1
 	switch {
-	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
+	case t.undone && !t.partly, wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
 		return false, nil
 	case t.removed != 0 && !takes && t.givesAccess():
 		return false, conflict(step.Revision, RemovedSince, t.removed,

@@ -23,10 +23,13 @@ type tracker struct {
 	// self has the undos of the step itself, and undone says that the last of them stands.
 	self   chain
 	undone bool
+	partly bool // that undo left out some changes of the step's entry, maybe this one
 	// removed is the revision at which its principal, group or resource was removed, if any.
 	removed uint64
 	// deleting says that the step is an early part of a deletion by a provider, whose last part is no later removal.
 	deleting bool
+	// copiedFrom is where an early part of a move found the item. A closed resource stays closed there, too, until the last part.
+	copiedFrom item
 }
 
 type laterChange struct {

@@ -48,14 +48,22 @@ type Request struct {
 	Budget *fsm.Budget
 }
 
-// Rebase returns the steps, the latest first, as they are to be undone now, and the conflicts of those that cannot be. The result is
-// incomplete if the budget has run out.
-func (r *Request) Rebase(steps []Step) (rebased []Step, conflicts []*changesv1.Conflict) {
+// A Plan is what an undo is to do now.
+type Plan struct {
+	Steps     []Step // the latest first
+	Conflicts []*changesv1.Conflict
+	// Moves are what the inverses of the steps amount to, in order. They change what the resources inherit, which a preview has to show.
+	Moves []Move
+}
+
+// Rebase returns the plan for some steps, the latest first. It is incomplete if the budget has run out.
+func (r *Request) Rebase(steps []Step) (plan Plan) {
 	if len(steps) == 0 {
-		return nil, nil
+		return plan
 	}
 	later := r.readTimeline()
-	steps, conflicts = r.dropBlockedMoves(later, steps)
+	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
+	plan.Moves = later.inverseMoves(steps)
 	items, created := trackItems(steps, later), trackCreations(steps)
 	ofSteps := map[uint64]bool{} // their entries, and those that undid or redid them
 	for _, step := range steps {
@@ -68,24 +76,24 @@ func (r *Request) Rebase(steps []Step) (rebased []Step, conflicts []*changesv1.C
 		}
 		entry, ok := r.read(e.stored)
 		if !ok {
-			return nil, nil
+			return Plan{}
 		}
 		if e.own {
 			items.resume(r, entry)
 			continue
 		}
 		items.follow(r, entry, later.undone[entry.Revision])
-		created.findUses(r, entry, items.count)
+		created.findUses(r, entry, items)
 	}
-	taken, results := map[item]bool{}, make([]result, len(steps))
+	after, results := map[item]bool{}, make([]result, len(steps))
 	for i, step := range steps {
-		results[i] = items.resolve(r, i, step, taken)
+		results[i] = items.resolve(r, i, step, after)
 	}
-	created.resolve(r, steps, taken, results)
+	created.resolve(r, steps, after, results)
 	for _, result := range results {
-		rebased, conflicts = append(rebased, result.steps...), append(conflicts, result.conflicts...)
+		plan.Steps, plan.Conflicts = append(plan.Steps, result.steps...), append(plan.Conflicts, result.conflicts...)
 	}
-	return rebased, conflicts
+	return plan
 }
 
 // A result is what remains of one step.
@@ -124,7 +132,7 @@ func (r *Request) readTimeline() *timeline {
 	}
 	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do
 	project, providers := string(r.Project.ID[:]), string(builtIn.ID[:])
-	undos, redone := []*fsm.Entry(nil), map[uint64][]uint64{}
+	undos, redone := []*fsm.Entry(nil), map[uint64][]undoer{}
 	for stored := range entries {
 		if !r.Budget.Spend(entrySteps) {
 			break
@@ -140,9 +148,9 @@ func (r *Request) readTimeline() *timeline {
 			t.deleting[e.revision] = !slices.ContainsFunc(entry.Changes, func(c fsm.Change) bool { return c.Action == fsm.Deleted })
 		}
 		if e.own {
-			t.moves = append(t.moves, r.movesIn(stored, header, e.revision)...)
+			t.moves = append(t.moves, r.movesIn(stored, header, undoer{revision: e.revision})...)
 			for _, revision := range header.Undoes {
-				redone[revision] = append(redone[revision], e.revision)
+				redone[revision] = append(redone[revision], undoer{e.revision, true})
 			}
 		}
 		if len(e.undoes) > 0 {
