@@ -124,7 +124,7 @@ func TestImportReplaces(t *testing.T) {
 	says(t, cli.ExitOK, append(replace, "--dry-run"), "fay gains document.read on /workspace/4", "ben loses document.read on /workspace")
 	says(t, cli.ExitOK, replace, "imported 4 rows: 4 changes")
 	ends := saved(t, "ends.csv", "user,role,path,until\nanna,editor,/workspace/1,2098-01-01T00:00Z\ndora,editor,/workspace/2,\nemil,editor,/workspace/3,\nfay,viewer,/workspace/4,\n")
-	says(t, cli.ExitDenied, []string{"import", ends, "--replace-below", "/workspace", "--dry-run", "--exit-code"}, "nobody gains or loses access\n2 grants would end at another time\n"+
+	says(t, cli.ExitDenied, []string{"import", ends, "--replace-below", "/workspace", "--dry-run", "--exit-code"}, "access expires earlier for 1 principal, access lasts longer for 1 principal\n", "2 grants would end at another time\n"+
 		"  dora: role editor on /workspace/2 without an end\n  anna: role editor on /workspace/1 until 209")
 	says(t, cli.ExitOK, append(replace, "--dry-run"), "nothing would change")
 	want := `PRINCIPAL  RESOURCE

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/rand"
 	"encoding/hex"
+	"strings"
 	"time"
 
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -20,7 +22,16 @@ const (
 	asideTime = 3 * time.Second
 	// minPatience is how long a call waits for its turn if nobody has set a time limit.
 	minPatience = time.Minute
+	// OutagePatience is how long a command with many calls waits for a cluster that cannot write: while it elects a leader, or while a
+	// node starts again.
+	OutagePatience = 2 * time.Minute
 )
+
+// IsPassing reports whether a call may succeed later.
+func IsPassing(err error) bool {
+	code := status.Code(err)
+	return (code == codes.Unavailable || code == codes.DeadlineExceeded) && !strings.Contains(err.Error(), "interrupted")
+}
 
 // WithRequestID gives a call an id, unless it has one. However often the call is made with it, the
 // cluster does once what it asks for.

@@ -6,10 +6,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
@@ -101,6 +100,9 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 				if undone, err = undoInParts(cmd, client, request); err != nil {
 					return err
 				}
+				if len(undone.Undone)+len(undone.Conflicts) == 0 { // the response to a repeated request has neither
+					undone.Undone, undone.Conflicts = tried.Undone, tried.Conflicts
+				}
 			}
 			defer did.say(c, cmd, request, undone.Conflicts, dryRun)
 			defer sayOtherProjects(cmd, request, undone)
@@ -110,7 +112,7 @@ are undone in parts, the latest first. Each part is made as a whole.`,
 					lines = append(lines, nothingToUndo(request, did))
 				}
 				return cli.WriteLines(cmd, lines)
-			}), requireComplete(undone))
+			}), requireComplete(undone), requireComplete(tried))
 		})),
 	}
 	c.AddFlags(cmd)
@@ -128,20 +130,39 @@ func tryUndo(cmd *cobra.Command, client changesv1.ChangesServiceClient, request 
 	tried, err := client.Undo(cmd.Context(), request)
 	next := proto.CloneOf(request)
 	next.SkipEffect = true
-	if code := status.Code(err); !request.SkipEffect && (code == codes.DeadlineExceeded || code == codes.Unavailable) {
-		if tried, err = client.Undo(cmd.Context(), next); err == nil {
+	if api.IsPassing(err) {
+		if tried, err = client.Undo(cmd.Context(), next); err == nil && !request.SkipEffect {
 			cmd.PrintErrln("note: the preview of who gains and loses access timed out")
 		}
 	}
 	// Earlier releases, which send no next revision, would try later parts without the first.
 	for part := tried; err == nil && part.NextRevision != 0; {
 		next.Cursor = part.NextCursor
-		if part, err = client.Undo(cmd.Context(), next); err == nil {
+		if part, err = undoPart(cmd, client, next); err == nil {
 			tried.Conflicts = withConflicts(tried.Conflicts, part.Conflicts)
 			tried.OtherProjects = union(tried.OtherProjects, part.OtherProjects)
 		}
 	}
 	return tried, err
+}
+
+// undoPart makes one call, and makes it again while the cluster is overloaded or has no leader.
+func undoPart(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
+	ctx := api.WithRequestID(cmd.Context()) // so that a part whose response was lost is not made twice
+	for began, attempt := time.Now(), 0; ; attempt++ {
+		undone, err := client.Undo(ctx, request)
+		if !api.IsPassing(err) || time.Since(began) >= api.OutagePatience {
+			return undone, err
+		}
+		if attempt == 0 {
+			cmd.PrintErrf("waiting: %v\n", err)
+		}
+		select {
+		case <-ctx.Done():
+			return nil, err
+		case <-time.After(time.Second):
+		}
+	}
 }
 
 // withConflicts adds the conflicts of the next part. A move or an event that spans both parts is reported in each.
@@ -186,7 +207,7 @@ func undoInParts(cmd *cobra.Command, client changesv1.ChangesServiceClient, requ
 	all, left := &changesv1.UndoResponse{}, "the earlier changes"
 	request.Operation = seed.NewID().String()
 	for {
-		undone, err := client.Undo(cmd.Context(), request)
+		undone, err := undoPart(cmd, client, request)
 		if err != nil {
 			if request.Cursor != "" {
 				cmd.PrintErrf("undone: the latest %s. Not undone: %s. Run the command again to go on\n", cli.Count(len(all.Undone), "call"), left)

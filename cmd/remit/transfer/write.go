@@ -17,12 +17,8 @@ import (
 	"github.com/remit-io/remit/proto/reason"
 )
 
-const (
-	// maxChanges is how many changes one call makes. It takes as many principals, with a role and a permission each.
-	maxChanges = 10_000
-	// patience is how long an import waits for a cluster that cannot write: while it elects a leader, or while a node starts again.
-	patience = 2 * time.Minute
-)
+// maxChanges is how many changes one call makes. It takes as many principals, with a role and a permission each.
+const maxChanges = 10_000
 
 // A writer makes changes under one operation. All of them can be made again: what exists already is no error.
 type writer struct {
@@ -87,7 +83,7 @@ func (w *writer) apply(cmd *cobra.Command, changes []*changesv1.Change) (applied
 		return err
 	}
 	began, told := time.Now(), false
-	for attempt(w.client) != nil && isPassing(err) && time.Since(began) < patience {
+	for attempt(w.client) != nil && api.IsPassing(err) && time.Since(began) < api.OutagePatience {
 		if !told {
 			w.bar.end()
 			cmd.PrintErrf("waiting: %v\n", err)
@@ -107,12 +103,6 @@ func (w *writer) apply(cmd *cobra.Command, changes []*changesv1.Change) (applied
 		}
 	}
 	return applied, err
-}
-
-// isPassing reports whether a call may succeed later.
-func isPassing(err error) bool {
-	code := status.Code(err)
-	return (code == codes.Unavailable || code == codes.DeadlineExceeded) && !strings.Contains(err.Error(), "interrupted")
 }
 
 // count counts what a call for some entries has changed.

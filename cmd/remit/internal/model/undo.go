@@ -28,12 +28,13 @@ const (
 	PrincipalRemoved Outcome = "conflict: the principal was removed"
 	UserDeleted      Outcome = "conflict: SCIM deleted the principal"
 	GroupDeleted     Outcome = "conflict: the group was deleted"
+	RoleDeleted      Outcome = "conflict: the role was deleted"
 	ResourceRemoved  Outcome = "conflict: the resource was removed"
 	MoveOverlapped   Outcome = "conflict: the source or target of a move was changed"
 	StillUsed        Outcome = "conflict: a role or group is in use"
 )
 
-// Outcomes are all of them.
+// Outcomes are those that every run has to meet. RoleDeleted is too rare for a short one.
 var Outcomes = []Outcome{
 	Inverted, MovedBack, Redone, NothingToDo, FollowedMove, FollowedRename, LeftMerged, RevokedShorter, LeftExpired, PassedUndone,
 	ChangedAgain, PrincipalRemoved, UserDeleted, GroupDeleted, ResourceRemoved, MoveOverlapped, StillUsed,
@@ -127,6 +128,13 @@ func (u *Undo) edit(place int, s step) {
 			item = next
 			continue
 		}
+		if takes && later.mergesInto(item) && u.isLater(later) {
+			// Whether the moved one is undone too is not worked out here.
+			u.Unspecified = u.Unspecified || later.inverts != nil || slices.ContainsFunc(u.steps[:n], func(other step) bool {
+				return slices.Contains(u.undone, other.change) && other.item != s.item && other.item.Kind == item.Kind && other.item.What == item.What
+			})
+			changed = true
+		}
 		if later.item == item && later.inverts != nil && slices.Contains(u.undone, u.steps[*later.inverts].change) {
 			u.note(NothingToDo) // an earlier edit of the item is to be undone too, and is already
 			return
@@ -151,6 +159,8 @@ func (u *Undo) edit(place int, s step) {
 		}
 	}
 	switch now := u.State[item]; {
+	case takes && item.Kind == Grant && !u.State.Defines(State{item: Never}):
+		u.Unspecified = true // the grant may still be stored for the role's return, and the model does not keep those
 	case now == want || takes && (now == Absent || now < want && !changed):
 		u.note(NothingToDo)
 	case removed != "" && want > now:
@@ -159,7 +169,8 @@ func (u *Undo) edit(place int, s step) {
 		u.conflict(ChangedAgain, item)
 	case item.Kind == Member && !u.State.Defines(State{item: Never}):
 		u.conflict(GroupDeleted, item)
-	case item.Kind == Grant && !u.State.Defines(State{item: Never}): // its role is gone, and so is the grant
+	case item.Kind == Grant && !u.State.Defines(State{item: Never}):
+		u.conflict(RoleDeleted, item)
 	default:
 		if slices.ContainsFunc(u.steps[place+1:], func(other step) bool { return other.item == item && u.isLater(other) }) && len(met) == 0 {
 			u.note(PassedUndone)
@@ -167,6 +178,13 @@ func (u *Undo) edit(place int, s step) {
 		u.note(append(met, Inverted)...)
 		u.invert(place, step{item: item}, u.State.Set(item, want))
 	}
+}
+
+// mergesInto reports whether a move or a rename has brought an identical item to one that was there.
+func (s step) mergesInto(i Item) bool {
+	return s.before.Has(i) && slices.ContainsFunc(s.before.Items(i.Kind), func(other Item) bool {
+		return other != i && s.follow(other) == i && !s.after.Has(other)
+	})
 }
 
 // removes says why a grant or membership must not be given back after a step, if so.
@@ -189,7 +207,7 @@ func (s step) removes(i Item) Outcome {
 // move undoes a move, as a whole or not at all.
 func (u *Undo) move(place int, s step) {
 	for _, later := range u.inPart(place) {
-		if later.touches(s.From) || later.touches(s.To) {
+		if later.blocks(s) {
 			u.conflict(MoveOverlapped, s.Action)
 			return
 		}
@@ -197,7 +215,7 @@ func (u *Undo) move(place int, s step) {
 	before, after := s.before, s.after
 	for _, n := range u.after(place) {
 		later := u.steps[n]
-		if later.touches(s.From) || later.touches(s.To) {
+		if later.blocks(s) {
 			u.conflict(MoveOverlapped, s.Action)
 			return
 		}
@@ -211,6 +229,12 @@ func (u *Undo) move(place int, s step) {
 	}
 	u.note(MovedBack)
 	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)
+}
+
+// blocks reports whether a step has touched either end of a move, or has closed or opened a resource that it entered or left.
+func (s step) blocks(move step) bool {
+	crossed := s.item.Kind == Closed && Below(move.From, s.item.Path) != Below(move.To, s.item.Path)
+	return crossed || s.touches(move.From) || s.touches(move.To)
 }
 
 // touches reports whether a step has changed anything on a path or below it, or has moved or removed a path that overlaps it.
