@@ -109,9 +109,14 @@ func (s *story) make(words []string) {
 	case "expire": // all that expires within two days
 		s.log.put(s.t, &fsm.EndAccess{Scope: s.scope(), Time: time.Now().Add(48 * time.Hour).UnixMilli()})
 	case "undo":
-		n, _ := strconv.Atoi(a)
-		if _, err := s.undo(false, s.revisions[n-1]); err != nil {
-			s.t.Fatalf("undo %d: %v", n, err)
+		var revisions []uint64
+		for _, word := range words[1:] {
+			if n, err := strconv.Atoi(word); err == nil {
+				revisions = append(revisions, s.revisions[n-1])
+			}
+		}
+		if _, err := s.undo(false, revisions...); err != nil {
+			s.t.Fatalf("%q: %v", words, err)
 		}
 	default:
 		s.t.Fatalf("unknown verb %q", verb)
@@ -237,6 +242,8 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"merged, and it extended the other", "grant a /z 1d; *grant a /x; move /x /z", "CHANGED_SINCE", "a /z"},
 		{"gone before the move", "grant a /z; grant b /x; *grant a /x; *revoke a /x; move /x /z", "", "a /z, b /z"},
 		{"revoked, moved and given back", "grant b /x; *grant a /x; revoke a /x; move /x /z; undo 3", "", "b /z"},
+		{"undone with others, moved and redone", "grant b /x; grant c /y; *grant a /x; undo 2 3; move /x /z; undo 4", "", "b /z, c /y"},
+		{"extended, shortened, and the extension undone", "*grant a /x 1d; grant a /x; revoke a /x 2d; undo 2", "", ""},
 		{"the move is undone", "*grant a /x; move /x /z; undo 2", "", ""},
 		{"the move is redone", "*grant a /x; move /x /z; undo 2; undo 3", "", ""},
 		{"a renamed user", "provision u; *grant corp/u /x; *add corp/u; rename u v; rename v w", "", ""},

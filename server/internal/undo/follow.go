@@ -77,9 +77,14 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 		}
 		return
 	}
-	if top >= 0 && t.later[top].isUndoneBy(e, gives) {
-		t.popped, t.later = append(t.popped, t.later[top]), t.later[:top]
-		return
+	for i := top; i >= 0; i-- {
+		if t.later[i].isUndoneBy(e, gives) {
+			t.popped, t.later = append(t.popped, t.later[i]), t.later[:i]
+			return
+		}
+		if gives || !t.later[i].shortens { // an undo that takes more also takes back what was shortened in between
+			break
+		}
 	}
 	for i := range slices.Backward(t.popped) {
 		if t.popped[i].isRedoneBy(e, gives) {
@@ -90,6 +95,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 		}
 	}
 	if t.noteSelf(e, gives) || lastOwn > t.revision { // what it undoes was never pushed
+		t.resume(before)
 		return
 	}
 	t.later = append(t.later, laterChange{e.Revision, after, after.exists && !gives, chain{gives: gives, made: []uint64{e.Revision}}})
@@ -212,9 +218,7 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 				if !isSelected {
 					t.noteSelf(e, after.outlasts(before))
 				}
-				if !before.exists && len(t.later) == 1 && t.later[0].revision == 0 {
-					t.later = nil
-				}
+				t.resume(before)
 			}
 		}
 	}

@@ -74,6 +74,13 @@ func undoesAny(e *fsm.Entry, revisions []uint64) bool {
 // suspend makes the step look undone already. After a move without the item, an identical one at the target is somebody else's.
 func (t *tracker) suspend() { t.later = append(t.later, laterChange{value: t.before}) }
 
+// resume ends a suspension if an undo of the tracked changes has given the item back, from a value.
+func (t *tracker) resume(from value) {
+	if !from.exists && len(t.later) == 1 && t.later[0].revision == 0 {
+		t.later = nil
+	}
+}
+
 // trackers are those of all steps, indexed by what later changes name.
 type trackers struct {
 	ofStep            [][]*tracker

@@ -161,7 +161,7 @@ func (u *Undo) edit(place int, s step) {
 	switch now := u.State[item]; {
 	case takes && item.Kind == Grant && !u.State.Defines(State{item: Never}):
 		u.Unspecified = true // the grant may still be stored for the role's return, and the model does not keep those
-	case now == want || takes && (now == Absent || now < want && !changed):
+	case now == want || takes && (now == Absent || now < want && !changed) || !takes && now > want && !changed:
 		u.note(NothingToDo)
 	case removed != "" && want > now:
 		u.conflict(removed, item)
