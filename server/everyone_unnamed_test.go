@@ -93,7 +93,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 				"ListGroupMembers name": "group:staff", "permission": "read", "permissions": "read", "resource_uri": "/public", "resource_uris": "/public",
 				"principal_id": "anna", "user_id": "anna", "ListHolders role": "viewer", "Search search": "everyone", "ListEvents principal_id": "", "PollEvents principal_id": "",
 				"ListEvents resource_uri": "", "PollEvents resource_uri": "", "ListEvents permission": "", "PollEvents permission": "", "reviews": "false", "escalations": "false",
-				"GetUsage this_node_only": "false", "ListEvents following": "false",
+				"GetUsage this_node_only": "false", "ListEvents following": "false", "stored": "false", "grants_only": "false",
 			}
 			calls := 0
 			for method, rule := range rights.Rules {
@@ -123,6 +123,11 @@ func TestNothingNamesEveryone(t *testing.T) {
 				if calls++; testing.Verbose() {
 					t.Logf("%s: %.300s", method, data)
 				}
+			}
+			look("stored holders", do(api, access.ListHolders, &accessv1.ListHoldersRequest{ProjectName: project, ResourceUri: "/public", Stored: true}).String())
+			for _, req := range []*accessv1.ListResourcesRequest{{Everyone: true}, {PrincipalId: "anna"}} {
+				req.ProjectName, req.Stored, req.IncludeSources = project, true, true
+				look("stored resources", do(api, access.ListResources, req).String())
 			}
 			if calls < 20 {
 				t.Errorf("only %d calls were made", calls)

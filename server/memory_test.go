@@ -17,6 +17,16 @@ import (
 // of two more.
 func fullAt(state int64) uint64 { return uint64(state+2) / 3 * 8 }
 
+// limitMemory also tells the members: the running server's look at them would overwrite the limit otherwise.
+func (n *node) limitMemory(limit uint64) {
+	n.cluster.change(func(f *fakeCluster) {
+		for _, m := range f.members {
+			m.MemoryLimitBytes = limit
+		}
+	})
+	n.server.memory.least.Store(limit)
+}
+
 // Where the memory is full, what makes the state grow is refused and nothing else is:
 // checks, reads, revokes and deletes go on, and make room again.
 func TestFullMemory(t *testing.T) {
@@ -25,7 +35,7 @@ func TestFullMemory(t *testing.T) {
 		for i := range 10 {
 			api.grant("carl", fmt.Sprintf("/%d", i), []string{"read"}, nil)
 		}
-		api.server.memory.least.Store(fullAt(api.store.State().Bytes() - 3))
+		api.limitMemory(fullAt(api.store.State().Bytes() - 3))
 		growing := &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{ProjectName: project, UserId: "dora", ResourceUri: "/a", Permissions: []string{"read"}}
 		commands := len(api.log.commands(t))
 		api.refuse(t, api.ctx, growing, "CLUSTER_FULL")
@@ -52,7 +62,7 @@ func TestKeysWhenFull(t *testing.T) {
 	for i := range 200 {
 		api.grant("carl", fmt.Sprintf("/%d", i), []string{"read"}, nil)
 	}
-	api.server.memory.least.Store(fullAt(api.store.State().Bytes() - 3))
+	api.limitMemory(fullAt(api.store.State().Bytes() - 3))
 	api.refuse(t, api.ctx, &organisationv1.CreateProjectRequest{OrganisationId: api.org(), Name: "more"}, "CLUSTER_FULL")
 	api.key(project, "")
 }
@@ -90,7 +100,7 @@ func TestOneOrganisationDoesNotTakeAll(t *testing.T) {
 		do(api, api.GrantUserPermissionsAndRolesOnResource, grant(i))
 	}
 	_, other := api.organisation("acme")
-	api.server.memory.least.Store(fullAt(api.store.State().Bytes()))
+	api.limitMemory(fullAt(api.store.State().Bytes()))
 	do(api, api.GrantUserPermissionsAndRolesOnResource, grant(1000))
 	api.refuse(t, api.ctx, grant(1001), "CLUSTER_FULL", api.org())
 	create := func(i int) error {
@@ -187,16 +197,16 @@ func TestRestoreNeedsMemory(t *testing.T) {
 		{state, 1, 2 * uint64(state), "the backup's state takes"},
 		{state + int64(size) - 3, size, uint64(state), "beside the state's"},
 	} {
-		api.server.memory.least.Store(fullAt(test.mark))
+		api.limitMemory(fullAt(test.mark))
 		_, err := api.operate().BeginRestore(api.ctx, &clusterv1.BeginRestoreRequest{Size: test.size, StateBytes: test.stateBytes})
 		wantReason(t, err, "BACKUP_TOO_LARGE")
 	}
 	// One that is as large as it can become fits into a node without any other.
-	api.server.memory.least.Store(fullAt(1 << 20))
+	api.limitMemory(fullAt(1 << 20))
 	if err := api.server.memory.mayRestore(1<<19, 1<<20+1000); err != nil {
 		t.Error(err)
 	}
-	api.server.memory.least.Store(fullAt(state + int64(size)))
+	api.limitMemory(fullAt(state + int64(size)))
 	if _, err := api.commit(api.begin(snapshot, 1000), snapshot); err != nil {
 		t.Error(err)
 	}
