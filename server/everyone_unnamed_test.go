@@ -124,9 +124,9 @@ func TestNothingNamesEveryone(t *testing.T) {
 					t.Logf("%s: %.300s", method, data)
 				}
 			}
-			look("stored holders", do(api, access.ListHolders, &accessv1.ListHoldersRequest{ProjectName: project, ResourceUri: "/public", Stored: true}).String())
+			look("stored holders", do(api, access.ListHolders, &accessv1.ListHoldersRequest{ProjectName: project, ResourceUri: "/public", Stored: true, AcceptClosedResources: true}).String())
 			for _, req := range []*accessv1.ListResourcesRequest{{Everyone: true}, {PrincipalId: "anna"}} {
-				req.ProjectName, req.Stored, req.IncludeSources = project, true, true
+				req.ProjectName, req.Stored, req.IncludeSources, req.AcceptClosedResources = project, true, true, true
 				look("stored resources", do(api, access.ListResources, req).String())
 			}
 			if calls < 20 {

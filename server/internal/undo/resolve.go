@@ -16,6 +16,9 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 	var places []item // where its items are now: nearly always in one place
 	rebased, kept := map[item][]fsm.ID{}, 0
 	for _, t := range ts.ofStep[i] {
+		if _, isChanged := after[t.item]; t.undone && !t.partly && !isChanged {
+			continue // it is undone, and the inverse of no later step brings it back
+		}
 		applies, conflict := t.resolve(r, step)
 		if conflict != nil && len(res.conflicts) == 0 && !t.undone { // what came after its undo does not concern it
 			res.conflicts = append(res.conflicts, conflict)
@@ -67,7 +70,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	}
 	takes, top := t.after.outlasts(wanted), len(t.later)-1
 	switch {
-	case t.undone && !t.partly, wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
+	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
 		return false, nil
 	case t.removed != 0 && !takes && t.givesAccess():
 		return false, conflict(step.Revision, RemovedSince, t.removed,
