@@ -1,6 +1,7 @@
 // Builds the console into ../static, which Go embeds. With --check it writes nothing, and fails if that folder differs.
 import { readFile, writeFile } from 'node:fs/promises';
 import { build } from 'esbuild';
+import { minify } from 'terser';
 
 const out = new URL('../static/', import.meta.url);
 const result = await build({
@@ -12,14 +13,20 @@ const result = await build({
   minify: true,
   format: 'esm',
   target: ['chrome120', 'firefox125', 'safari17.5'],
-  jsx: 'automatic',
-  jsxImportSource: 'preact',
+  // Calls of h() take children as arguments, which is smaller than the automatic runtime that tsconfig.json names.
+  tsconfigRaw: { compilerOptions: { jsx: 'react', jsxFactory: 'h', jsxFragmentFactory: 'Fragment' } },
+  inject: ['src/jsx.ts'],
   legalComments: 'none',
   charset: 'utf8',
   outdir: 'static',
   write: false,
 });
-const files = result.outputFiles.map((file) => [file.path.split('/').pop(), Buffer.from(file.contents)]);
+const files = [];
+for (const { path, text } of result.outputFiles) {
+  // After Terser, the script compresses about 5% better than esbuild's output does.
+  const code = path.endsWith('.js') ? (await minify(text, { module: true, ecma: 2020 })).code : text;
+  files.push([path.split('/').pop(), Buffer.from(code)]);
+}
 for (const name of ['index.html', 'icon.svg']) {
   files.push([name, await readFile(new URL(`src/${name}`, import.meta.url))]);
 }

@@ -1,7 +1,7 @@
 // The console: who is signed in, where they are, and the frame around each view.
 import { render, type ComponentChildren, type ComponentType } from 'preact';
 import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { LocationProvider, useLocation } from 'preact-iso';
+import { LocationProvider, useLocation } from 'preact-iso/router';
 import { useCaller, type Caller } from './caller';
 import type { Member } from './messages';
 import { Link, Listed, Name, Until } from './parts/names';

@@ -1,7 +1,7 @@
 // Who is signed in, and what all views share.
 import { createContext, type ComponentChildren } from 'preact';
 import { useContext, useReducer } from 'preact/hooks';
-import { useLocation } from 'preact-iso';
+import { useLocation } from 'preact-iso/router';
 import { queryOf, root, type Api, type Values } from './api';
 import type { Identity } from './messages';
 
