@@ -22,6 +22,26 @@ async function holdersOf(node: Node, uri: string): Promise<string[]> {
   return holders.map((holder: { principal_id: string; resource_uri: string }) => holder.principal_id);
 }
 
+test('the headline names groups that have no stored members', async ({ node, signedIn: page }) => {
+  await apply(node, [
+    { create_permission: { name: 'empty.read' } },
+    { create_role: { name: 'empty', permissions: ['empty.read'] } },
+    { create_group: { name: 'group:empty-a' } },
+    { create_group: { name: 'group:empty-b' } },
+    grant('group:empty-a', '/empty/a', ['empty']),
+    grant('group:empty-b', '/empty/b', ['empty']),
+  ]);
+  for (const [view, opens, words] of [
+    ['principal?id=group:empty-b', 'Delete the group', 'group:empty-b loses access'],
+    ['role?name=empty', 'Delete', 'group:empty-a and other groups lose access'],
+  ] as const) {
+    await open(page, view);
+    await page.getByRole('button', { name: opens, exact: true }).click();
+    await expect(effect(page).getByRole('status'), view).toHaveText(words);
+    await page.keyboard.press('Escape');
+  }
+});
+
 test('a dialog says who loses what before anything changes', async ({ node, signedIn: page }) => {
   const many = Array.from({ length: 60 }, (_, i) => `effect ${i + 100}`);
   await apply(node, [

@@ -4,8 +4,19 @@ import { Problem, Unreachable, isTooOld } from '../api';
 import type { Difference, Effect } from '../messages';
 import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
-import { count } from '../words';
+import { count, inText } from '../words';
 import { Among, If, Name, PermissionName, Principal, Resource, Unlinking, Until } from './names';
+
+/**
+ * groupsAmong names the groups that gain, or lose, in some differences. The counts leave groups out, but callers can name
+ * one in a check, so people are affected even if it has no stored members.
+ */
+function groupsAmong(differences: Difference[], gained: boolean): string[] {
+  const ids = differences.filter((one) => one.gained === gained).map((one) => one.principal_id);
+  const [first, second] = new Set(ids.filter((id) => id.startsWith('group:')));
+  // A page may not have all of them, so they are not counted.
+  return first ? [inText(first), ...(second ? ['other groups'] : [])] : [];
+}
 
 /** wordsOf says how many gain and lose access, as the command line does. */
 function wordsOf(effect: Effect): string {
@@ -17,13 +28,17 @@ function wordsOf(effect: Effect): string {
     ] as const
   ).flatMap(([isAll, n, verb]) => {
     if (isAll) return [`everyone ${verb}s access`];
-    return n === 0 ? [] : [`${more ? 'at least ' : ''}${count(n, 'principal')} ${verb}${n === 1 ? 's' : ''} access`];
+    const groups = groupsAmong([...(effect.moved_differences ?? []), ...effect.differences], verb === 'gain');
+    const who = n ? `${more ? 'at least ' : ''}${count(n, 'principal')}` : groups.join(' and ');
+    return who ? [`${who} ${verb}${(n || groups.length) === 1 ? 's' : ''} access`] : [];
   });
   for (const [n, when] of [
     [effect.expiring_earlier, 'earlier'],
     [effect.expiring_later, 'later'],
   ]) {
-    if (Number(n ?? 0) > 0) parts.push(`the access of ${count(Number(n), 'principal')} expires ${when}`);
+    const groups = groupsAmong(effect.expiry_differences ?? [], when === 'later');
+    const who = Number(n) ? count(Number(n), 'principal') : groups.join(' and ');
+    if (who) parts.push(`the access of ${who} expires ${when}`);
   }
   if (effect.timed_out) return [...parts, 'the preview ran out of time, so there may be more'].join(', ');
   return (
