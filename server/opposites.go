@@ -101,6 +101,10 @@ func (u *undoing) canReach(revision uint64, change *historyv1.Change) bool {
 			return false
 		}
 	}
+	if group := change.Record.GetName(); change.Type == historyv1.RecordType_MEMBERSHIP && change.Action == historyv1.Action_GRANTED {
+		_, exists := u.now.project.Group(group)
+		return exists || u.records[group] != nil // otherwise, the membership went with it
+	}
 	for _, record := range slices.Concat(change.Permissions, change.Roles) {
 		if u.exists(record) {
 			continue

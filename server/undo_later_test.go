@@ -39,7 +39,7 @@ func newStory(t *testing.T, level uint32) *story {
 	return s
 }
 
-// tell makes changes, which are separated by semicolons. "undo N" undoes the Nth of the story.
+// tell makes changes, which are separated by semicolons. "undo N" undoes the Nth of the story, and "undo N skip" skips its conflicts.
 func (s *story) tell(lines string) {
 	s.t.Helper()
 	for line := range strings.SplitSeq(lines, ";") {
@@ -115,7 +115,7 @@ func (s *story) make(words []string) {
 				revisions = append(revisions, s.revisions[n-1])
 			}
 		}
-		if _, err := s.undo(false, revisions...); err != nil {
+		if _, err := s.undo(b == "skip", revisions...); err != nil {
 			s.t.Fatalf("%q: %v", words, err)
 		}
 	default:
@@ -245,6 +245,7 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"undone with others, moved and redone", "grant b /x; grant c /y; *grant a /x; undo 2 3; move /x /z; undo 4", "", "b /z, c /y"},
 		{"extended, shortened, and the extension undone", "*grant a /x 1d; grant a /x; revoke a /x 2d; undo 2", "", ""},
 		{"the move is undone", "*grant a /x; move /x /z; undo 2", "", ""},
+		{"the move is redone, and the rest is not", "*grant a /x; grant b /y; move /x /z; undo 2 3; remove b; undo 4 skip", "", ""},
 		{"the move is redone", "*grant a /x; move /x /z; undo 2; undo 3", "", ""},
 		{"a renamed user", "provision u; *grant corp/u /x; *add corp/u; rename u v; rename v w", "", ""},
 		{"a renamed user's revoked grant", "provision u; grant corp/u /x; *revoke corp/u /x; rename u v; provision u", "", "corp/v /x"},
@@ -261,6 +262,7 @@ func TestUndoAfterLaterChanges(t *testing.T) {
 		{"a move, moved on", "grant a /x; *move /x /y; move /y /z", "MOVED_SINCE", "a /z"},
 		{"a move, undone already", "grant a /x; *move /x /z; undo 2; grant b /x", "", "a /x, b /x"},
 		{"a move, removed above the source", "grant a /x/y; grant b /x; *move /x/y /z; remove /x", "MOVED_SINCE", "a /z"},
+		{"a move, with a grant redone since", "grant b /x; *grant a /x; undo 2; *move /x /z; undo 3", "MOVED_SINCE", "b /z"},
 		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
 		{"a move, renamed since", "provision u; grant corp/u /x; *move /x /z; rename u v", "", "corp/v /x"},
 		{"a grant before a blocked move", "grant b /x; *grant a /x; *move /x /z; close /z", "MOVED_SINCE", "b /z, closed /z"},

@@ -120,7 +120,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 	for i := range slices.Backward(later.entries) {
 		e := &later.entries[i]
 		e.own = e.own && !slices.ContainsFunc(byRevision[e.revision], func(m *move) bool { return m.blocked != 0 })
-		if e.own || later.undone[e.revision] {
+		if e.own && !e.redoes || later.undone[e.revision] {
 			continue
 		}
 		if entry, ok := r.read(e.stored); ok {

@@ -50,6 +50,7 @@ type Undo struct {
 	Unspecified bool
 	change      int
 	undone      []int
+	replaced    []Item // the groups that cannot come back, since others have their names
 }
 
 // Undo undoes the commands with some numbers, the latest first, as the command with another number. The project stays as it is.
@@ -167,6 +168,8 @@ func (u *Undo) edit(place int, s step) {
 		u.conflict(removed, item)
 	case changed:
 		u.conflict(ChangedAgain, item)
+	case slices.ContainsFunc(u.replaced, item.uses):
+		u.conflict(GroupDeleted, item)
 	case item.Kind == Member && !u.State.Defines(State{item: Never}):
 		u.conflict(GroupDeleted, item)
 	case item.Kind == Grant && !u.State.Defines(State{item: Never}):
@@ -255,6 +258,7 @@ func (u *Undo) definition(place int, s step) {
 	switch {
 	case s.item.Kind == Group && want != Absent && u.State.Has(s.item):
 		u.conflict(ChangedAgain, s.item) // this is another group
+		u.replaced = append(u.replaced, s.item)
 	case u.State[s.item] == want:
 		u.note(NothingToDo)
 	case want == Absent && slices.ContainsFunc(u.State.Items(), isUse):

@@ -1,0 +1,119 @@
+package undo
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// A timeline is the project's history from the oldest entry of the undo on.
+type timeline struct {
+	entries []timelineEntry // the oldest first
+	own     map[uint64]bool // the revisions of those that are own
+	undone  map[uint64]bool // the entries that are completely undone, and were not redone since
+	// deleting are the entries of the undo in which a provider, or its user or group, lost grants because it was being deleted.
+	deleting map[uint64]bool
+	moves    []*move // that the undo takes back
+}
+
+type timelineEntry struct {
+	stored   fsm.StoredEntry
+	revision uint64
+	redoes   bool // it undoes an undo that is no part of this one
+	// own says that the entry is no later change: it is to be undone, or it has undone or redone only such entries.
+	own    bool
+	undoes []uint64
+}
+
+func (r *Request) readTimeline() *timeline {
+	t := &timeline{own: map[uint64]bool{}, undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
+	entries, complete := r.State.HistoryAfter(r.State.Epoch, r.Oldest-1)
+	if !complete {
+		panic("undo: the history lacks entries that were just found in it")
+	}
+	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do
+	project, providers := string(r.Project.ID[:]), string(builtIn.ID[:])
+	undos, redone := []*fsm.Entry(nil), map[uint64][]undoer{}
+	unselected := map[uint64]bool{} // undos
+	for stored := range entries {
+		if !r.Budget.Spend(entrySteps) {
+			break
+		}
+		if stored.Organisation() != r.Organisation.ID || !stored.Mentions(project) && !stored.Mentions(providers) {
+			continue
+		}
+		r.Budget.Spend(headerSteps)
+		header := stored.Header()
+		e := timelineEntry{stored: stored, revision: header.Revision, own: r.Selects(header), undoes: header.Undoes}
+		if e.own && (header.Call == fsm.KindDeletePushed || header.Call == fsm.KindDeleteProvider) {
+			entry, _ := r.read(stored)
+			t.deleting[e.revision] = !slices.ContainsFunc(entry.Changes, func(c fsm.Change) bool { return c.Action == fsm.Deleted })
+		}
+		if e.own {
+			t.moves = append(t.moves, r.movesIn(stored, header, undoer{revision: e.revision})...)
+			for _, revision := range header.Undoes {
+				redone[revision] = append(redone[revision], undoer{e.revision, true})
+			}
+		}
+		if len(e.undoes) > 0 {
+			undos = append(undos, header)
+			if !e.own {
+				unselected[e.revision] = true
+				e.redoes = slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return unselected[revision] })
+			}
+			e.own = e.own || !slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return !t.own[revision] })
+		}
+		if e.own {
+			t.own[e.revision] = true
+		}
+		t.entries = append(t.entries, e)
+	}
+	t.findUndone(r, undos)
+	t.moves = append(t.moves, r.movesBehind(redone)...)
+	return t
+}
+
+// findUndone finds the entries that some undos, the oldest first, leave undone.
+func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
+	partlyUndoneBy := map[uint64][]uint64{}
+	for _, e := range slices.Backward(undos) {
+		if t.undone[e.Revision] {
+			continue
+		}
+		// If this undo was itself undone in part, some of the entries stand again. Only their changes tell which.
+		redone := map[itemChange]bool{}
+		for _, revision := range partlyUndoneBy[e.Revision] {
+			for _, c := range t.itemChanges(r, revision) {
+				redone[c] = true
+			}
+		}
+		for _, revision := range e.Undoes {
+			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); partly {
+				partlyUndoneBy[revision] = append(partlyUndoneBy[revision], e.Revision)
+			} else if len(redone) == 0 || !slices.ContainsFunc(t.itemChanges(r, revision), func(c itemChange) bool { return redone[c] }) {
+				t.undone[revision] = true
+			}
+		}
+	}
+}
+
+type itemChange struct {
+	item
+	action fsm.Action
+}
+
+// itemChanges returns what the entry at a revision did, if the timeline has it.
+func (t *timeline) itemChanges(r *Request, revision uint64) (all []itemChange) {
+	i, found := slices.BinarySearchFunc(t.entries, revision, func(e timelineEntry, revision uint64) int { return cmp.Compare(e.revision, revision) })
+	if !found || r.Budget.Err() != nil {
+		return nil
+	}
+	entry, _ := r.read(t.entries[i].stored)
+	for c := range r.changesOf(entry.Changes) {
+		for it := range itemsOf(c) {
+			all = append(all, itemChange{it, c.Action})
+		}
+	}
+	return all
+}
