@@ -89,12 +89,13 @@ const roughly = Until(2000)
 
 // undone returns what an undo makes of a state at the earliest and at the latest time that the leader may take it for.
 func (c *court) undone(call *Call, s *State, revision uint64) (early, late State) {
-	return c.undo(call.Target, s, max(c.endedBefore(call)-roughly, Absent)), c.undo(call.Target, s, c.latestTime(revision))
+	return c.undo(call, s, revision, max(c.endedBefore(call)-roughly, Absent)), c.undo(call, s, revision, c.latestTime(revision))
 }
 
-// undo returns a state after the event at a revision was undone, with the other parts of its import.
-func (c *court) undo(revision uint64, s *State, now Until) State {
-	i, found := slices.BinarySearchFunc(c.History, revision, byRevision)
+// undo returns a state after the target of a call was undone, with the other parts of its import. A fact whose change was undone before
+// stays as it is, whatever happened to it since.
+func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
+	i, found := slices.BinarySearchFunc(c.History, call.Target, byRevision)
 	if !found {
 		return *s
 	}
@@ -106,7 +107,47 @@ func (c *court) undo(revision uint64, s *State, now Until) State {
 	for _, e := range slices.Backward(events) {
 		next = next.undone(c.timeline.at(e.Revision-1), c.timeline.at(e.Revision), now)
 	}
+	for f, undone := range c.undoneBefore(call, events, c.History[i+1:], revision) {
+		if undone {
+			next[f] = s[f]
+		}
+	}
 	return next
+}
+
+// undoneBefore says for which facts other calls have undone the changes of some events up to a revision, without a redo.
+func (c *court) undoneBefore(call *Call, events, later []Event, revision uint64) map[Fact]bool {
+	// These say which events made the change of a fact, and which took it back.
+	type change struct {
+		revision uint64
+		fact     Fact
+	}
+	made, reverted, undone := map[change]bool{}, map[change]bool{}, map[Fact]bool{}
+	for _, e := range events {
+		for _, step := range e.Steps {
+			for _, part := range events { // an undo can name any part of an import
+				made[change{part.Revision, step.Fact}] = true
+			}
+		}
+	}
+	for _, e := range later {
+		if e.Revision > revision {
+			break
+		}
+		other := c.writes[e.Label]
+		if other == nil || other.Kind != Undo || other.Label == call.Label {
+			continue
+		}
+		for _, step := range e.Steps {
+			switch target, this := (change{other.Target, step.Fact}), (change{e.Revision, step.Fact}); {
+			case made[target]:
+				reverted[this], undone[step.Fact] = true, true
+			case reverted[target]:
+				made[this], undone[step.Fact] = true, false
+			}
+		}
+	}
+	return undone
 }
 
 // restored returns the state after a restore: that of the backup, without what has ended. The event does not list that. But

@@ -102,6 +102,31 @@ func TestNoChangeWaitsForARemovedNode(t *testing.T) {
 	}
 }
 
+// A second undo leaves what somebody has granted anew. After a redo, it has to take it back again.
+func TestUndoOfWhatIsUndone(t *testing.T) {
+	for between, c := range map[string]struct {
+		call     Call
+		findings int
+	}{
+		"a grant": {Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}}, 0},
+		"a redo":  {Call{Kind: Undo, Target: 11}, 1},
+	} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("undo", 2, 11, Call{Kind: Undo, Target: 10})
+		s.add("between", 3, 12, c.call)
+		s.add("idle undo", 4, 12, Call{Kind: Undo, Target: 10})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, ForEver}}},
+			{Revision: 11, Label: "undo", Steps: []Step{{own, true, Absent}}},
+			{Revision: 12, Label: "between", Steps: []Step{{own, false, ForEver}}},
+		}
+		if findings := Judge(&s.Record).Findings; len(findings) != c.findings {
+			t.Errorf("with %s in between, it finds %q", between, findings)
+		}
+	}
+}
+
 func TestBrokenPromises(t *testing.T) {
 	for _, c := range []struct {
 		name    string
