@@ -20,16 +20,18 @@ __all__ = ["async_fake", "fake", "patch"]
 _Client = TypeVar("_Client", Remit, AsyncRemit)
 
 _URL = "http://double.invalid"
+# A fake computes in the caller's process. On a busy machine, a large batch takes longer than a node would be given.
+_TIMEOUT = 60.0
 
 
 def fake(*changes: Change) -> Remit:
     """Return a double that starts with these changes. The permissions that they name are created."""
-    return Remit(_URL, key="double", project="", insecure=True, transport=_transport(changes))
+    return Remit(_URL, key="double", project="", insecure=True, timeout=_TIMEOUT, transport=_transport(changes))
 
 
 def async_fake(*changes: Change) -> AsyncRemit:
     """Return what `fake` does, for asyncio."""
-    return AsyncRemit(_URL, key="double", project="", insecure=True, transport=_transport(changes))
+    return AsyncRemit(_URL, key="double", project="", insecure=True, timeout=_TIMEOUT, transport=_transport(changes))
 
 
 @contextmanager
@@ -50,7 +52,7 @@ def patch(client: _Client, *changes: Change) -> Iterator[_Client]:
 def _transport(changes: tuple[Change, ...]) -> httpx.MockTransport:
     transport = httpx.MockTransport(Node().handle)
     named = {name for c in changes if isinstance(c, Grant | Revoke | CreateRole) for name in c.permissions}
-    client = Remit(_URL, key="double", project="", insecure=True, transport=transport)
+    client = Remit(_URL, key="double", project="", insecure=True, timeout=_TIMEOUT, transport=transport)
     client.apply(map(CreatePermission, sorted(named)))
     client.apply(changes)
     return transport
