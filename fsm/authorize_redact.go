@@ -39,7 +39,7 @@ func (b *batch) hideMoved(o *organisationDraft, p *projectDraft, err *Error, fro
 	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayRead("principal.list", ManagementURI(o.ID)) {
 		return err
 	}
-	return err.hiding("principal", "resource")
+	return err.hiding("principal", "resource", "name", "scope")
 }
 
 // requireMembership fails unless the caller may change a group that it did not name. The denial names the group only to a caller who

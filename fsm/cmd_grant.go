@@ -20,6 +20,9 @@ func (b *batch) putGrant(o *organisationDraft, p *projectDraft, principal, patte
 	if _, err := b.validKeyOf(o.ID, principal); err != nil {
 		return err
 	}
+	if err := p.requireGrantInScope(principal, pattern, numbers); err != nil {
+		return err
+	}
 	if p.isDeletedGroup(principal) {
 		return groupBeingDeleted.with(principal)
 	}

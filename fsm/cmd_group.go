@@ -25,7 +25,7 @@ func IsGroup(principal string) bool { return strings.HasPrefix(principal, GroupP
 
 // groups are those of a project, with their members. They never change: each command makes new ones.
 type groups struct {
-	records orderedMap[*Group] // by name
+	records orderedMap[*Group] // by groupKey
 	bytes   int64              // of the records
 	// memberships have a member as the principal, and a group as the pattern: a check goes from the member to its groups.
 	memberships index.Index
@@ -39,6 +39,7 @@ type PutGroup struct {
 	Scope
 	Name        string `msgpack:"name"`
 	Description string `msgpack:"description"`
+	Scoped      bool   `msgpack:"scoped,omitempty"` // as in PutRole
 }
 
 // DeleteGroup deletes a group with its memberships and grants. It also revokes the grants to a group that was never created.
@@ -114,18 +115,24 @@ func (c *PutGroup) apply(b *batch) Result {
 	if err := firstOf(err, ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
+	if err := b.validateScopedName(p, c.Name, c.Scoped); err != nil {
+		return failed(err)
+	}
 	if p.isDeletedGroup(c.Name) {
 		return failed(groupBeingDeleted.with(c.Name))
 	}
 	group := &Group{c.Name, c.Description}
 	old, exists := p.Group(c.Name)
-	if !exists && p.groups != nil && p.groups.records.tree.Len() >= MaxGroups {
+	if !exists && b.state.Level < levelOfScopes && p.groups != nil && p.groups.records.tree.Len() >= MaxGroups {
 		return failed(tooManyGroups.with(p.Name, MaxGroups))
 	}
 	if err := b.checkQuotas(o, Usage{Bytes: group.bytes() - old.bytes()}); err != nil {
 		return failed(err)
 	}
-	p.editGroups().put(group)
+	if c.Scoped {
+		p.useScopes()
+	}
+	p.editGroups().put(p.groupKey(c.Name), group)
 	change := Change{Action: Created, Type: TypeGroup, Scope: c.Scope, Content: group.content()}
 	if exists {
 		change.Action, change.Before = Updated, old.content()
@@ -138,9 +145,12 @@ func (c *PutGroup) apply(b *batch) Result {
 
 func (g *Group) content() Content { return Content{Name: g.Name, Description: g.Description} }
 
+// groupKey returns the key of a group in the records.
+func (p *Project) groupKey(name string) string { return p.roles.order.key(name) }
+
 // put adds a group, or replaces the one of the name.
-func (g *groups) put(group *Group) {
-	old, _ := g.records.tree.Set(group.Name, group)
+func (g *groups) put(key string, group *Group) {
+	old, _ := g.records.tree.Set(key, group)
 	g.bytes += group.bytes() - old.bytes()
 }
 
@@ -164,7 +174,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	}
 	kept := b.keep(p, c.Name)
 	next := p.editGroups()
-	if old, ok := next.records.tree.Delete(c.Name); ok {
+	if old, ok := next.records.tree.Delete(p.groupKey(c.Name)); ok {
 		next.bytes -= old.bytes()
 	}
 	next.deleted = append([]string{c.Name}, next.deleted...) // first, so that only large groups stay in the list
@@ -187,13 +197,18 @@ func (b *batch) uncreateGroup(scope Scope, p *projectDraft, group *Group) Result
 		}
 		return failed(groupIsMember.with(group.Name, other))
 	}
+	b.deleteEmptyGroup(scope, p, group)
+	return Result{}
+}
+
+// deleteEmptyGroup deletes the record of a group that is part of no membership.
+func (b *batch) deleteEmptyGroup(scope Scope, p *projectDraft, group *Group) {
 	next := p.editGroups()
-	next.records.tree.Delete(group.Name)
+	next.records.tree.Delete(p.groupKey(group.Name))
 	next.bytes -= group.bytes()
 	var kept fieldWriter
 	kept.end(true)
 	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group.content(), kept: kept})
-	return Result{}
 }
 
 func (p *Project) hasDeletedGroups() bool { return p.groups != nil && len(p.groups.deleted) > 0 }
@@ -242,15 +257,15 @@ func (p *Project) Group(name string) (*Group, bool) {
 	if p.groups == nil {
 		return nil, false
 	}
-	return p.groups.records.get(name)
+	return p.groups.records.get(p.groupKey(name))
 }
 
-// Groups yields the project's own groups in order of name, starting after the given name.
+// Groups yields the project's own groups in order of name, starting after the given name. Scoped groups come last, in order of scope.
 func (p *Project) Groups(after string) iter.Seq[*Group] {
 	if p.groups == nil {
 		return func(func(*Group) bool) {}
 	}
-	return p.groups.records.after(after)
+	return p.groups.records.after(p.groupKey(after))
 }
 
 // GroupsOf yields the names of the groups that a principal is in directly, in order, starting after the given one.

@@ -19,6 +19,9 @@ func (c *AddMembers) apply(b *batch) Result {
 			return failed(err)
 		}
 	}
+	if err := p.requireMembersInScope(c.Group, members); err != nil {
+		return failed(err)
+	}
 	search := membershipSearch{left: maxSearched}
 	above, levels, err := search.reach(c.Group, func(group string) iter.Seq[string] { return p.GroupsOf(group, "") })
 	if err != nil {

@@ -16,7 +16,15 @@ type RemovePrincipal struct {
 	Principal string `msgpack:"principal"`
 }
 
-// RemoveResource revokes all that was granted on a resource and below it.
+// RemovePrincipalFrom is RemovePrincipal for one resource: it takes the grants on it and below it, and the memberships in the groups whose
+// scope is there.
+type RemovePrincipalFrom struct {
+	Scope
+	Principal string `msgpack:"principal"`
+	URI       string `msgpack:"uri"`
+}
+
+// RemoveResource revokes all that was granted on a resource and below it, and deletes the roles and groups whose scope is there.
 type RemoveResource struct {
 	Scope
 	URI string `msgpack:"uri"`
@@ -63,13 +71,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	}
 	first := len(b.changes)
 	b.remove(o, p, found)
-	if len(groups) > 0 {
-		memberships := p.groups.memberships.Build()
-		for _, group := range groups {
-			b.removeMember(c.Scope, p, memberships, c.Principal, group)
-		}
-		p.editGroups().memberships = memberships.Index()
-	}
+	b.leaveGroups(c.Scope, p, c.Principal, groups)
 	// Also if there was nothing to remove, no undo may give a leaver an earlier grant back. Callers who cannot revoke must not be able
 	// to fill the history with that.
 	if len(b.changes) > first || b.state.Level >= levelOfCauses && b.requireOn("principal.assignment.delete", o, p, "/") == nil {
@@ -78,11 +80,51 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
 }
 
+func (c *RemovePrincipalFrom) apply(b *batch) Result {
+	o, p, uri, err := b.resource(c.Scope, c.URI, levelOfScopes, removedFromRoot)
+	if err := firstOf(err, ValidatePrincipal(c.Principal, b.state.Level)); err != nil {
+		return failed(err)
+	}
+	if IsGroup(c.Principal) || IsKeyPrincipal(c.Principal) {
+		return failed(noPerson.with(c.Principal))
+	}
+	groups := p.groupsWithin(c.Principal, uri)
+	if err = b.requireOn("principal.assignment.delete", o, p, uri); err == nil && len(groups) > 0 {
+		err = b.requireOn("group.update", o, p, uri)
+	}
+	if err != nil {
+		return failed(err)
+	}
+	found, left, more := p.atOnce(maxRemovedAtOnce, p.heldWithin(c.Principal, uri))
+	if more {
+		left = 0
+	}
+	more, groups = more || len(groups) > left, groups[:min(len(groups), left)]
+	first := len(b.changes)
+	b.remove(o, p, found)
+	b.leaveGroups(c.Scope, p, c.Principal, groups)
+	b.addCause(Cause{Kind: PrincipalRemovedFrom, Project: p.ID, From: c.Principal, To: uri, More: more, First: first, Count: len(b.changes) - first})
+	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
+}
+
+func (b *batch) leaveGroups(scope Scope, p *projectDraft, member string, groups []string) {
+	if len(groups) == 0 {
+		return
+	}
+	memberships := p.groups.memberships.Build()
+	for _, group := range groups {
+		b.removeMember(scope, p, memberships, member, group)
+	}
+	p.editGroups().memberships = memberships.Index()
+}
+
 // A share is what one command takes of a grant: all of it, unless that is too much.
 type share struct {
 	index.Grant
 	numbers []number
 }
+
+func numbersIn(g index.Grant) []number { return packed.Set(g.Value).Numbers() }
 
 func (b *batch) remove(o *organisationDraft, p *projectDraft, found []share) {
 	for _, g := range found {
@@ -130,12 +172,13 @@ func (c *RemoveResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if err := b.requireOn("principal.assignment.delete", o, p, uri); err != nil {
+	if err := firstOf(b.requireOn("principal.assignment.delete", o, p, uri), b.mayDeleteScoped(o, p, uri)); err != nil {
 		return failed(err)
 	}
-	found, _, more := p.atOnce(maxRemovedAtOnce, p.within(uri))
+	found, left, more := p.atOnce(maxRemovedAtOnce, p.within(uri))
 	first := len(b.changes)
 	b.remove(o, p, found)
+	more = more || b.deleteScoped(c.Scope, p, uri, left)
 	b.caused(first, Cause{Kind: ResourceRemoved, Project: p.ID, From: uri, More: more})
 	return Result{Removed: len(found), More: more, isRemoval: true}
 }
@@ -156,7 +199,7 @@ func (c *MoveResource) apply(b *batch) Result {
 		return failed(err)
 	}
 	found, _, more := p.atOnce(maxRemovedAtOnce/2, p.within(from)) // each is a revoke and a grant
-	if err := b.mayMove(o, p, found, from, to); err != nil {
+	if err := firstOf(b.requireMoveInScope(o, p, from, to, found, more), b.mayMove(o, p, found, from, to)); err != nil {
 		return failed(err)
 	}
 	first := len(b.changes)
@@ -238,6 +281,21 @@ func (d *projectDraft) within(uri string) iter.Seq[index.Grant] {
 		for pattern, principal := range d.builder.Within(uri) {
 			value, _ := d.builder.Get(principal, pattern)
 			if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
+				return
+			}
+		}
+	}
+}
+
+// heldWithin yields one principal's grants on a resource and below it.
+func (d *projectDraft) heldWithin(principal, uri string) iter.Seq[index.Grant] {
+	return func(yield func(index.Grant) bool) {
+		grants := d.builder.Index()
+		if value, ok := grants.Get(principal, uri); ok && !yield(index.Grant{Principal: principal, Pattern: uri, Value: value}) {
+			return
+		}
+		for pattern, value := range grants.Held(principal, uri+"/") {
+			if !index.Covers(uri, pattern) || !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
 				return
 			}
 		}

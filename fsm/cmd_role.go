@@ -112,7 +112,10 @@ func (c *PutRole) apply(b *batch) Result {
 	if err := role.validate(b.state.Level); err != nil {
 		return failed(err) // first, so that the error does not reveal whether the role exists
 	}
-	old, exists := p.roles.names.get(c.Name)
+	if err := firstOf(b.validateScopedName(p, c.Name, c.Scoped), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
+		return failed(err)
+	}
+	old, exists := p.roles.named(c.Name)
 	if exists {
 		// The role may have been created or changed since the call was checked.
 		if err := b.require("role.update", ManagementURI(c.Organisation, "role", old.ID.String())); err != nil {
@@ -128,6 +131,9 @@ func (c *PutRole) apply(b *batch) Result {
 		if role.number, err = newNumber(p, p.roles, c.ID, true); err != nil {
 			return failed(err)
 		}
+	}
+	if c.Scoped {
+		p.useScopes()
 	}
 	return b.putRole(c.Scope, p, old, role, others)
 }
@@ -157,7 +163,10 @@ func (c *UpdateRole) apply(b *batch) Result {
 		}
 		role.Name = c.Name
 	}
-	if other, ok := p.roles.names.get(role.Name); ok && other.ID != c.ID {
+	if err := firstOf(b.validateScopedName(p, role.Name, false), p.requireSameScope(old.Name, role.Name), p.requireIncludesInScope(role.Name, c.Includes)); err != nil {
+		return failed(err)
+	}
+	if other, ok := p.roles.named(role.Name); ok && other.ID != c.ID {
 		return failed(roleExists.with(role.Name))
 	}
 	if err := b.mayAddToRole(c.Scope, p, old, c.Permissions); err != nil {
@@ -180,25 +189,30 @@ func (c *DeleteRole) apply(b *batch) Result {
 		return failed(err)
 	}
 	if role, ok := p.roles.byID(c.ID); ok {
-		removed := p.permissions.existing(role.ownPermissions())
-		others, err := p.recompose(&Role{number: role.number})
-		if err != nil {
-			return failed(err)
-		}
-		p.roles.remove(role)
-		p.composed = packed.Without(p.composed, []number{role.number})
-		p.conditional = packed.Without(p.conditional, []number{role.number})
-		for _, other := range others {
-			p.storeRole(other)
-		}
-		var kept *deletedRole
-		if b.state.Level >= levelOfTransactions { // for whoever undoes it
-			kept = &deletedRole{role.ownPermissions(), role.includes, role.conditionTexts()}
-		}
-		b.deleted(p, role.ID, role.number, kept)
-		b.changed(Change{Action: Deleted, Type: TypeRole, Scope: c.Scope, ID: role.ID, Content: role.content(), Removed: removed})
+		return Result{Err: b.deleteRole(c.Scope, p, role)}
 	}
 	return Result{}
+}
+
+func (b *batch) deleteRole(scope Scope, p *projectDraft, role *Role) *Error {
+	removed := p.permissions.existing(role.ownPermissions())
+	others, err := p.recompose(&Role{number: role.number})
+	if err != nil {
+		return err
+	}
+	p.roles.remove(role)
+	p.composed = packed.Without(p.composed, []number{role.number})
+	p.conditional = packed.Without(p.conditional, []number{role.number})
+	for _, other := range others {
+		p.storeRole(other)
+	}
+	var kept *deletedRole
+	if b.state.Level >= levelOfTransactions { // for whoever undoes it
+		kept = &deletedRole{role.ownPermissions(), role.includes, role.conditionTexts()}
+	}
+	b.deleted(p, role.ID, role.number, kept)
+	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content(), Removed: removed})
+	return nil
 }
 
 // numbersOf returns the numbers of permissions or roles by id. All of them must exist.

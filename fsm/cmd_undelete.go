@@ -93,7 +93,7 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	if err := role.validate(b.state.Level); err != nil {
 		return failed(err)
 	}
-	if _, exists := p.roles.names.get(c.Name); exists {
+	if _, exists := p.roles.named(c.Name); exists {
 		return failed(roleExists.with(c.Name))
 	}
 	kept := p.deletions

@@ -58,6 +58,7 @@ const (
 	KindDeleteProvider
 	KindPush
 	KindDeletePushed
+	KindRemovePrincipalFrom
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -121,6 +122,8 @@ var commandTypes = [...]struct {
 	KindDeleteProvider:     {new(DeleteProvider), 0},
 	KindPush:               {new(Push), 0},
 	KindDeletePushed:       {new(DeletePushed), 0},
+
+	KindRemovePrincipalFrom: {new(RemovePrincipalFrom), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -28,6 +28,7 @@ const (
 	ResourceRemoved
 	PrincipalRenamed
 	PrincipalRemoved
+	PrincipalRemovedFrom // the resource in To
 )
 
 // caused records the cause of the current command's changes, from the one at index first on.

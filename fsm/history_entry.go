@@ -439,7 +439,7 @@ func (r *fieldReader) record(what string, data []byte, fields []any) {
 		case *int64:
 			*v = value
 		case *CauseKind:
-			if *v = CauseKind(value); value < int64(ResourceMoved) || value > int64(PrincipalRemoved) {
+			if *v = CauseKind(value); value < int64(ResourceMoved) || value > int64(PrincipalRemovedFrom) {
 				in.fail("unknown cause kind %d", value)
 			}
 		case *ID:

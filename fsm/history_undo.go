@@ -77,7 +77,7 @@ func (t target) isIn(changed map[target]bool) bool {
 // addTargets adds what an entry has changed, moved or removed.
 func (e *Entry) addTargets(to map[target]bool) {
 	for _, c := range e.Causes {
-		if c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved {
+		if c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved || c.Kind == PrincipalRemovedFrom {
 			to[target{principal: c.From}] = true
 		} else {
 			to[target{on: c.From}] = true

@@ -239,6 +239,32 @@ var (
 		"the backup requires level %s, but the cluster is at level %s: upgrade every node", "required", "level")
 )
 
+// Scopes of roles and groups.
+var (
+	scopeNotNamed = newProblem("INVALID_SCOPE", CodeInvalidArgument,
+		"invalid scope %q: expected a resource below '/', such as /ws/1. To use a role or group everywhere, create it without a scope", "scope")
+	localNameWrong = newProblem("INVALID_NAME.LOCAL", CodeInvalidArgument,
+		"invalid name %q: the name of a scoped role or group cannot be empty or contain '/'. Specify the scope separately", "name")
+	scopedNameWrong = newProblem("INVALID_NAME.SCOPED", CodeInvalidArgument,
+		"invalid scoped name %q: expected a name, '@' and a resource without wildcards or a trailing slash, as in reviewer@/ws/1 or group:eng@/ws/1", "name")
+	scopedNameTaken = newProblem("SCOPED_NAME_IN_USE", CodeFailedPrecondition,
+		"project %q cannot start to use scopes, because the unscoped role or group %q has the form of a scoped name: rename or delete it first",
+		"project_name", "name")
+	grantOutsideScope = newProblem("OUTSIDE_SCOPE", CodeInvalidArgument,
+		"%q can be used only on or below its scope '%s', not on '%s'", "name", "scope", "resource")
+	includeOutsideScope = newProblem("OUTSIDE_SCOPE.INCLUDE", CodeInvalidArgument,
+		"role %q can be included only by roles whose scope is '%s' or below it, not by %q", "name", "scope", "role_name")
+	memberOutsideScope = newProblem("OUTSIDE_SCOPE.MEMBER", CodeInvalidArgument,
+		"%q can be a member only of groups whose scope is '%s' or below it, not of %q", "name", "scope", "group")
+	scopeImmutable = newProblem("SCOPE_IMMUTABLE", CodeInvalidArgument,
+		"cannot rename %q to %q, because a scope never changes: keep the same scope in the new name, or create a new role", "role_name", "new_name")
+	scopeMoved = newProblem("MOVE_OF_SCOPE", CodeFailedPrecondition,
+		"cannot move '%s', because roles or groups have their scope on or below it, and a scope never changes: "+
+			"delete them first, or move only the resources below their scope", "resource")
+	removedFromRoot = newProblem("INVALID_SCOPE.ROOT", CodeInvalidArgument,
+		"cannot remove a principal from '/': specify a resource below it, or remove the principal from the whole project")
+)
+
 // Groups and roles cannot contain themselves.
 var (
 	groupInItself = newProblem("GROUP_IN_ITSELF", CodeFailedPrecondition,

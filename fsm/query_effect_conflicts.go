@@ -201,6 +201,8 @@ func (d *dependencies) outdatedBy(c Cause, changes []Change) bool {
 	switch {
 	case c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved:
 		return d.gainers[c.From] || d.gainers[c.To]
+	case c.Kind == PrincipalRemovedFrom:
+		return d.gainers[c.From]
 	case c.Kind == ResourceRemoved:
 		return c.From != "" && d.any(d.resources, func(pattern string) bool { return index.Covers(c.From, pattern) })
 	case c.From == "": // below level 17, only the changes tell what was moved

@@ -96,6 +96,7 @@ type projectRecord struct {
 	Deletions  *deletions `msgpack:"deletions,omitempty"` // from level 5 on
 	// DeletedGroups still have members or grants. From level 7 on.
 	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
+	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
 }
 
 type permissionRecord struct {
@@ -211,7 +212,7 @@ func (w *snapshotWriter) header(s *State) {
 }
 
 func (w *snapshotWriter) project(p *Project) {
-	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, p.deletions, nil}
+	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, p.deletions, nil, p.UsesScopes()}
 	if p.hasDeletedGroups() {
 		r.DeletedGroups = p.groups.deleted
 	}

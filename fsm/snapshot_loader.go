@@ -184,6 +184,12 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 		}
 		p = Project{ID: r.ID, Name: r.Name, Created: r.Created, nextNumber: r.NextNumber, deletions: r.Deletions, sweep: r.Sweep}
 		p.permissions, p.roles = p.permissions.copy(), p.roles.copy()
+		if r.Scopes {
+			if b.state.Level < levelOfScopes {
+				return fmt.Errorf("level %d does not support scopes", b.state.Level)
+			}
+			p.useScopes()
+		}
 		if len(r.DeletedGroups) > 0 {
 			p.groups = newGroups()
 			p.groups.deleted = r.DeletedGroups
@@ -279,7 +285,7 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 func unique[T catalogueRecord](c catalogue[T], t T) error {
 	id, name, n := t.identity()
 	_, sameID := c.byID(id)
-	_, sameName := c.names.get(name)
+	_, sameName := c.named(name)
 	_, sameNumber := c.byNumber(n)
 	if sameID || sameName || sameNumber {
 		return fmt.Errorf("%q has a duplicate ID, name or number", name)
@@ -344,7 +350,7 @@ func (b *snapshotLoader) addGroup(r *groupRecord) error {
 	if b.project.groups == nil {
 		b.project.groups = newGroups()
 	}
-	b.project.groups.put(&Group{r.Name, r.Description})
+	b.project.groups.put(b.project.groupKey(r.Name), &Group{r.Name, r.Description})
 	return nil
 }
 

@@ -187,7 +187,7 @@ func (p *Project) Permissions(after string) iter.Seq[*Permission] {
 	return p.permissions.after(after)
 }
 
-// Roles yields the roles in order of name, starting after the given name.
+// Roles yields the roles in order of name, starting after the given name. Scoped roles come last, in order of scope.
 func (p *Project) Roles(after string) iter.Seq[*Role] { return p.roles.after(after) }
 
 // RolePermissions returns the permissions of a role, sorted by name.

@@ -29,7 +29,8 @@ type catalogue[T catalogueRecord] struct {
 	numbers *btree.Map[number, T]
 	// nameCache has the names again, in a hash map. Without it, the search in the tree would take a fifth of a check.
 	nameCache *nameCache[T]
-	bytes     int64 // about what it takes in memory
+	bytes     int64     // about what it takes in memory
+	order     nameOrder // of names
 }
 
 // A nameCache is made by a later lookup after a change: many changes in a row have a few lookups each, and would make it each time.
@@ -44,7 +45,7 @@ const (
 )
 
 func (c catalogue[T]) copy() catalogue[T] {
-	return catalogue[T]{c.names.copy(), c.ids.copy(), copyTree(c.numbers), c.nameCache, c.bytes}
+	return catalogue[T]{c.names.copy(), c.ids.copy(), copyTree(c.numbers), c.nameCache, c.bytes, c.order}
 }
 
 // find looks up an id if the text has the form of one, and a name if not. Names never have that
@@ -58,20 +59,26 @@ func (c catalogue[T]) find(s string) (T, bool) {
 
 func (c catalogue[T]) byName(name string) (T, bool) {
 	if c.nameCache == nil || c.names.tree.Len() > maxCachedNames {
-		return c.names.get(name)
+		return c.named(name)
 	}
 	names := c.nameCache.names.Load()
 	if names == nil {
 		if c.nameCache.lookups.Add(1) <= lookupsBefore {
-			return c.names.get(name)
+			return c.named(name)
 		}
 		names = &map[string]T{}
-		c.names.tree.Scan(func(name string, t T) bool { (*names)[name] = t; return true })
+		for t := range c.names.from("") {
+			_, name, _ := t.identity()
+			(*names)[name] = t
+		}
 		c.nameCache.names.Store(names) // another goroutine may have stored the same
 	}
 	t, ok := (*names)[name]
 	return t, ok
 }
+
+// named is byName without the cache, for commands.
+func (c catalogue[T]) named(name string) (T, bool) { return c.names.get(c.order.key(name)) }
 
 func (c catalogue[T]) byID(id ID) (T, bool) { return c.ids.get(id.mapKey()) }
 
@@ -82,7 +89,7 @@ func (c catalogue[T]) byNumber(n number) (t T, ok bool) {
 	return c.numbers.Get(n)
 }
 
-func (c catalogue[T]) after(name string) iter.Seq[T] { return c.names.after(name) }
+func (c catalogue[T]) after(name string) iter.Seq[T] { return c.names.after(c.order.key(name)) }
 
 // existing returns the records with these numbers, sorted by name. It leaves out deleted ones.
 func (c catalogue[T]) existing(numbers []number) []T {
@@ -116,7 +123,7 @@ func (c *catalogue[T]) put(t T) {
 		c.remove(old)
 	}
 	c.nameCache = new(nameCache[T])
-	c.names.tree.Set(name, t)
+	c.names.tree.Set(c.order.key(name), t)
 	c.ids.tree.Set(id.mapKey(), t)
 	c.numbers.Set(n, t)
 	c.bytes += t.bytes()
@@ -125,7 +132,7 @@ func (c *catalogue[T]) put(t T) {
 func (c *catalogue[T]) remove(t T) {
 	c.nameCache = new(nameCache[T])
 	id, name, n := t.identity()
-	c.names.tree.Delete(name)
+	c.names.tree.Delete(c.order.key(name))
 	c.ids.tree.Delete(id.mapKey())
 	c.numbers.Delete(n)
 	c.bytes -= t.bytes()

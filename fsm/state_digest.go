@@ -92,6 +92,9 @@ type digest struct{ h hash.Hash }
 
 func (d digest) project(p *Project, level uint32) {
 	d.add("project", p.ID[:], []byte(p.Name), number64(p.Created))
+	if p.UsesScopes() {
+		d.add("scopes")
+	}
 	for k := range p.Keys("") {
 		invalidated := int64(0)
 		if k.Invalidated {

@@ -32,6 +32,8 @@ func accessRoutes(conn grpc.ClientConnInterface) []route {
 		service.at("/principals/stop", methods{http.MethodPost: unary(client.StopPrincipal)}),
 		service.at("/principals/start", methods{http.MethodPost: unary(client.StartPrincipal)}),
 		service.at("/stopped-principals", methods{http.MethodGet: unary(client.ListStoppedPrincipals)}),
+		service.at("/scoped-roles", methods{http.MethodPost: unary(client.CreateScopedRole), http.MethodGet: unary(client.ListScopedRoles)}),
+		service.at("/scoped-groups", methods{http.MethodPost: unary(client.CreateScopedGroup), http.MethodGet: unary(client.ListScopedGroups)}),
 		service.at("/groups", methods{
 			http.MethodPost: unary(client.CreateGroup),
 			http.MethodGet:  unary(client.ListGroups),

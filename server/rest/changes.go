@@ -23,6 +23,7 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 	return []route{
 		service.at("/changes", methods{http.MethodPost: unary(client.Apply)}),
 		service.at("/principals/{principal_id}", methods{http.MethodDelete: unary(client.RemovePrincipal)}),
+		service.at("/resources/remove-principal", methods{http.MethodPost: unary(client.RemovePrincipalFromResource)}),
 		service.at("/resources", methods{http.MethodDelete: unary(client.RemoveResource)}),
 		service.at("/export", methods{http.MethodGet: unary(client.Export)}).withLines(http.MethodGet, exportLines(client)),
 		service.at("/import", methods{http.MethodPost: importOnce(client)}).withLines(http.MethodPost, importLines(conn)),

@@ -3099,7 +3099,9 @@ type Group struct {
 	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	// When listing the groups of one member, the expiry time of that membership. Unset if it does not
 	// expire.
-	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	Until *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
+	// The group's scope, which is also the end of its name. Unset if it is unscoped.
+	Scope         *string `protobuf:"bytes,4,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3153,6 +3155,13 @@ func (x *Group) GetUntil() *timestamppb.Timestamp {
 		return x.Until
 	}
 	return nil
+}
+
+func (x *Group) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // CreateGroupRequest describes the group to create or update.
@@ -4837,6 +4846,628 @@ func (x *ListStoppedPrincipalsResponse) GetToken() string {
 	return ""
 }
 
+// CreateScopedRoleRequest describes a scoped role.
+type CreateScopedRoleRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The scope: a resource without wildcards, such as /ws/1. It never changes.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The name within the scope, without "/". The full name can have up to 256 bytes.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// A human-readable description of the role.
+	Description string `protobuf:"bytes,4,opt,name=description,proto3" json:"description,omitempty"`
+	// The role's permissions, by name or ID. At most 1,000.
+	Permissions []string `protobuf:"bytes,5,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	// The roles to include, by full name or ID, as in CreateRoleRequest. Each must be unscoped, or
+	// have its scope on or above this role's.
+	IncludedRoles *v1.IncludedRoles `protobuf:"bytes,6,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,7,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,8,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateScopedRoleRequest) Reset() {
+	*x = CreateScopedRoleRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateScopedRoleRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateScopedRoleRequest) ProtoMessage() {}
+
+func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateScopedRoleRequest.ProtoReflect.Descriptor instead.
+func (*CreateScopedRoleRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
+}
+
+func (x *CreateScopedRoleRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleRequest) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleRequest) GetPermissions() []string {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
+func (x *CreateScopedRoleRequest) GetIncludedRoles() *v1.IncludedRoles {
+	if x != nil {
+		return x.IncludedRoles
+	}
+	return nil
+}
+
+func (x *CreateScopedRoleRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CreateScopedRoleRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// CreateScopedRoleResponse contains the role.
+type CreateScopedRoleResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The role, with its full name.
+	Role *v1.Role `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateScopedRoleResponse) Reset() {
+	*x = CreateScopedRoleResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateScopedRoleResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateScopedRoleResponse) ProtoMessage() {}
+
+func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateScopedRoleResponse.ProtoReflect.Descriptor instead.
+func (*CreateScopedRoleResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
+}
+
+func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
+	if x != nil {
+		return x.Role
+	}
+	return nil
+}
+
+func (x *CreateScopedRoleResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListScopedRolesRequest selects scoped roles.
+type ListScopedRolesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// A resource without wildcards. With "/", all scoped roles are listed.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// Return only full names that contain this string, as in ListRolesRequest.
+	Search *string `protobuf:"bytes,3,opt,name=search,proto3,oneof" json:"search,omitempty"`
+	// The page to return.
+	Pagination *v12.PaginationRequest `protobuf:"bytes,4,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The consistency level of the read.
+	Consistency v1.Consistency `protobuf:"varint,5,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The data read is at least as fresh.
+	Token         string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScopedRolesRequest) Reset() {
+	*x = ListScopedRolesRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScopedRolesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScopedRolesRequest) ProtoMessage() {}
+
+func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScopedRolesRequest.ProtoReflect.Descriptor instead.
+func (*ListScopedRolesRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
+}
+
+func (x *ListScopedRolesRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListScopedRolesRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *ListScopedRolesRequest) GetSearch() string {
+	if x != nil && x.Search != nil {
+		return *x.Search
+	}
+	return ""
+}
+
+func (x *ListScopedRolesRequest) GetPagination() *v12.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListScopedRolesRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *ListScopedRolesRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListScopedRolesResponse contains a page of scoped roles.
+type ListScopedRolesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The roles, sorted by scope and name.
+	Roles []*v1.Role `protobuf:"bytes,1,rep,name=roles,proto3" json:"roles,omitempty"`
+	// The cursor for the next page.
+	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScopedRolesResponse) Reset() {
+	*x = ListScopedRolesResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScopedRolesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScopedRolesResponse) ProtoMessage() {}
+
+func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScopedRolesResponse.ProtoReflect.Descriptor instead.
+func (*ListScopedRolesResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
+}
+
+func (x *ListScopedRolesResponse) GetRoles() []*v1.Role {
+	if x != nil {
+		return x.Roles
+	}
+	return nil
+}
+
+func (x *ListScopedRolesResponse) GetPagination() *v12.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListScopedRolesResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// CreateScopedGroupRequest describes a scoped group.
+type CreateScopedGroupRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The scope: a resource without wildcards, such as /ws/1. It never changes.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The name within the scope, such as group:eng, without "/". The full name can have up to 256
+	// bytes.
+	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// A human-readable description of the group, up to 1,024 bytes.
+	Description string `protobuf:"bytes,4,opt,name=description,proto3" json:"description,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,6,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateScopedGroupRequest) Reset() {
+	*x = CreateScopedGroupRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateScopedGroupRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateScopedGroupRequest) ProtoMessage() {}
+
+func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateScopedGroupRequest.ProtoReflect.Descriptor instead.
+func (*CreateScopedGroupRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
+}
+
+func (x *CreateScopedGroupRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupRequest) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CreateScopedGroupRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// CreateScopedGroupResponse contains the group.
+type CreateScopedGroupResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The group, with its full name.
+	Group *Group `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CreateScopedGroupResponse) Reset() {
+	*x = CreateScopedGroupResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CreateScopedGroupResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CreateScopedGroupResponse) ProtoMessage() {}
+
+func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CreateScopedGroupResponse.ProtoReflect.Descriptor instead.
+func (*CreateScopedGroupResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
+}
+
+func (x *CreateScopedGroupResponse) GetGroup() *Group {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *CreateScopedGroupResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListScopedGroupsRequest selects scoped groups.
+type ListScopedGroupsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// A resource without wildcards. With "/", all scoped groups are listed.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// Return only the groups of which this principal is a direct member, sorted by full name.
+	Member string `protobuf:"bytes,3,opt,name=member,proto3" json:"member,omitempty"`
+	// The page to return.
+	Pagination *v12.PaginationRequest `protobuf:"bytes,4,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The consistency level of the read.
+	Consistency v1.Consistency `protobuf:"varint,5,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The data read is at least as fresh.
+	Token         string `protobuf:"bytes,6,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScopedGroupsRequest) Reset() {
+	*x = ListScopedGroupsRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScopedGroupsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScopedGroupsRequest) ProtoMessage() {}
+
+func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScopedGroupsRequest.ProtoReflect.Descriptor instead.
+func (*ListScopedGroupsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
+}
+
+func (x *ListScopedGroupsRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListScopedGroupsRequest) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *ListScopedGroupsRequest) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *ListScopedGroupsRequest) GetPagination() *v12.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListScopedGroupsRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *ListScopedGroupsRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListScopedGroupsResponse contains a page of scoped groups.
+type ListScopedGroupsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The groups.
+	Groups []*Group `protobuf:"bytes,1,rep,name=groups,proto3" json:"groups,omitempty"`
+	// The cursor for the next page.
+	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListScopedGroupsResponse) Reset() {
+	*x = ListScopedGroupsResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListScopedGroupsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListScopedGroupsResponse) ProtoMessage() {}
+
+func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListScopedGroupsResponse.ProtoReflect.Descriptor instead.
+func (*ListScopedGroupsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
+}
+
+func (x *ListScopedGroupsResponse) GetGroups() []*Group {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *ListScopedGroupsResponse) GetPagination() *v12.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListScopedGroupsResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
@@ -5158,12 +5789,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\a \x01(\tR\n" +
 	"onBehalfOf\"*\n" +
 	"\x12SignReviewResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"~\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\xa3\x01\n" +
 	"\x05Group\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x125\n" +
-	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01B\b\n" +
-	"\x06_until\"\xa7\x01\n" +
+	"\x05until\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x19\n" +
+	"\x05scope\x18\x04 \x01(\tH\x01R\x05scope\x88\x01\x01B\b\n" +
+	"\x06_untilB\b\n" +
+	"\x06_scope\"\xa7\x01\n" +
 	"\x12CreateGroupRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -5315,6 +5948,66 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xc2\x02\n" +
+	"\x17CreateScopedRoleRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x04 \x01(\tR\vdescription\x12 \n" +
+	"\vpermissions\x18\x05 \x03(\tR\vpermissions\x12I\n" +
+	"\x0eincluded_roles\x18\x06 \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\a \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\b \x01(\tR\n" +
+	"onBehalfOfB\x11\n" +
+	"\x0f_included_roles\"Z\n" +
+	"\x18CreateScopedRoleResponse\x12(\n" +
+	"\x04role\x18\x01 \x01(\v2\x14.permissions.v1.RoleR\x04role\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xa4\x02\n" +
+	"\x16ListScopedRolesRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1b\n" +
+	"\x06search\x18\x03 \x01(\tH\x00R\x06search\x88\x01\x01\x12E\n" +
+	"\n" +
+	"pagination\x18\x04 \x01(\v2 .pagination.v1.PaginationRequestH\x01R\n" +
+	"pagination\x88\x01\x01\x12=\n" +
+	"\vconsistency\x18\x05 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\tR\x05tokenB\t\n" +
+	"\a_searchB\r\n" +
+	"\v_pagination\"\xb2\x01\n" +
+	"\x17ListScopedRolesResponse\x12*\n" +
+	"\x05roles\x18\x01 \x03(\v2\x14.permissions.v1.RoleR\x05roles\x12F\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
+	"pagination\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xc3\x01\n" +
+	"\x18CreateScopedGroupRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12 \n" +
+	"\vdescription\x18\x04 \x01(\tR\vdescription\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x06 \x01(\tR\n" +
+	"onBehalfOf\"Y\n" +
+	"\x19CreateScopedGroupResponse\x12&\n" +
+	"\x05group\x18\x01 \x01(\v2\x10.access.v1.GroupR\x05group\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\x95\x02\n" +
+	"\x17ListScopedGroupsRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x16\n" +
+	"\x06member\x18\x03 \x01(\tR\x06member\x12E\n" +
+	"\n" +
+	"pagination\x18\x04 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
+	"pagination\x88\x01\x01\x12=\n" +
+	"\vconsistency\x18\x05 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\x06 \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xb1\x01\n" +
+	"\x18ListScopedGroupsResponse\x12(\n" +
+	"\x06groups\x18\x01 \x03(\v2\x10.access.v1.GroupR\x06groups\x12F\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
+	"pagination\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
 	"\v_pagination*\x9e\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -5323,7 +6016,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0eHELD_ELSEWHERE\x10\x03\x12\f\n" +
 	"\bNOT_HELD\x10\x04\x12\v\n" +
 	"\aSTOPPED\x10\x05\x12\x15\n" +
-	"\x11CONDITION_NOT_MET\x10\x062\xb2\x0e\n" +
+	"\x11CONDITION_NOT_MET\x10\x062\xa6\x11\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
@@ -5349,7 +6042,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11SetRoleConditions\x12#.access.v1.SetRoleConditionsRequest\x1a$.access.v1.SetRoleConditionsResponse\x12R\n" +
 	"\rStopPrincipal\x12\x1f.access.v1.StopPrincipalRequest\x1a .access.v1.StopPrincipalResponse\x12U\n" +
 	"\x0eStartPrincipal\x12 .access.v1.StartPrincipalRequest\x1a!.access.v1.StartPrincipalResponse\x12j\n" +
-	"\x15ListStoppedPrincipals\x12'.access.v1.ListStoppedPrincipalsRequest\x1a(.access.v1.ListStoppedPrincipalsResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
+	"\x15ListStoppedPrincipals\x12'.access.v1.ListStoppedPrincipalsRequest\x1a(.access.v1.ListStoppedPrincipalsResponse\x12[\n" +
+	"\x10CreateScopedRole\x12\".access.v1.CreateScopedRoleRequest\x1a#.access.v1.CreateScopedRoleResponse\x12X\n" +
+	"\x0fListScopedRoles\x12!.access.v1.ListScopedRolesRequest\x1a\".access.v1.ListScopedRolesResponse\x12^\n" +
+	"\x11CreateScopedGroup\x12#.access.v1.CreateScopedGroupRequest\x1a$.access.v1.CreateScopedGroupResponse\x12[\n" +
+	"\x10ListScopedGroups\x12\".access.v1.ListScopedGroupsRequest\x1a#.access.v1.ListScopedGroupsResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
 
 var (
 	file_proto_access_v1_access_service_proto_rawDescOnce sync.Once
@@ -5364,7 +6061,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 64)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(*BatchCheckRequest)(nil),             // 1: access.v1.BatchCheckRequest
@@ -5424,154 +6121,182 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*StartPrincipalResponse)(nil),        // 55: access.v1.StartPrincipalResponse
 	(*ListStoppedPrincipalsRequest)(nil),  // 56: access.v1.ListStoppedPrincipalsRequest
 	(*ListStoppedPrincipalsResponse)(nil), // 57: access.v1.ListStoppedPrincipalsResponse
-	nil,                                   // 58: access.v1.Question.ValuesEntry
-	nil,                                   // 59: access.v1.Problem.MetadataEntry
-	nil,                                   // 60: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 61: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 62: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 63: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 64: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	(v1.Consistency)(0),                   // 65: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 66: permissions.v1.Acting
-	(*v11.NamedRecord)(nil),               // 67: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 68: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 69: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 70: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 71: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 72: permissions.v1.Role
+	(*CreateScopedRoleRequest)(nil),       // 58: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 59: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 60: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 61: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 62: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 63: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 64: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 65: access.v1.ListScopedGroupsResponse
+	nil,                                   // 66: access.v1.Question.ValuesEntry
+	nil,                                   // 67: access.v1.Problem.MetadataEntry
+	nil,                                   // 68: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 69: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 70: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 71: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 72: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	(v1.Consistency)(0),                   // 73: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 74: permissions.v1.Acting
+	(*v11.NamedRecord)(nil),               // 75: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 76: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 77: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 78: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 79: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 80: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 81: permissions.v1.IncludedRoles
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	2,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	65,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	66,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	58,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	73,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	66,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
 	4,   // 4: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	5,   // 5: access.v1.Answer.error:type_name -> access.v1.Problem
-	59,  // 6: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	65,  // 7: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	66,  // 8: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	60,  // 9: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	65,  // 10: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	66,  // 11: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	61,  // 12: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	67,  // 6: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	73,  // 7: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 8: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	68,  // 9: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	73,  // 10: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 11: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	69,  // 12: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
 	10,  // 13: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	11,  // 14: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	9,   // 15: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	67,  // 16: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	67,  // 17: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	68,  // 18: access.v1.Source.granted:type_name -> history.v1.Event
-	67,  // 19: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	69,  // 20: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	75,  // 16: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	75,  // 17: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	76,  // 18: access.v1.Source.granted:type_name -> history.v1.Event
+	75,  // 19: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	77,  // 20: access.v1.Source.until:type_name -> google.protobuf.Timestamp
 	0,   // 21: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	67,  // 22: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	68,  // 23: access.v1.Denial.revoked:type_name -> history.v1.Event
+	75,  // 22: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	76,  // 23: access.v1.Denial.revoked:type_name -> history.v1.Event
 	10,  // 24: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	12,  // 25: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	67,  // 26: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	70,  // 27: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 28: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	62,  // 29: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	75,  // 26: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	78,  // 27: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 28: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	70,  // 29: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
 	15,  // 30: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	71,  // 31: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	79,  // 31: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	10,  // 32: access.v1.Holder.sources:type_name -> access.v1.Source
-	70,  // 33: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 34: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	66,  // 35: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	63,  // 36: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	71,  // 37: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	78,  // 33: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 34: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 35: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	71,  // 36: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	79,  // 37: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	15,  // 38: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	70,  // 39: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 40: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	66,  // 41: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	64,  // 42: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	71,  // 43: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	78,  // 39: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 40: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	74,  // 41: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	72,  // 42: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	79,  // 43: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	21,  // 44: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	65,  // 45: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	73,  // 45: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	23,  // 46: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	69,  // 47: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	68,  // 48: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	69,  // 49: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	65,  // 50: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	70,  // 51: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 52: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	71,  // 53: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	70,  // 54: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 55: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	77,  // 47: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	76,  // 48: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	77,  // 49: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	73,  // 50: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	78,  // 51: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 52: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 53: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	78,  // 54: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 55: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	30,  // 56: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	71,  // 57: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	69,  // 58: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	67,  // 59: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	67,  // 60: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	69,  // 61: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	79,  // 57: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	77,  // 58: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	75,  // 59: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	75,  // 60: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	77,  // 61: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	33,  // 62: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	65,  // 63: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	73,  // 63: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	33,  // 64: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	70,  // 65: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 66: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	78,  // 65: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 66: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	33,  // 67: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	71,  // 68: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	69,  // 69: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	69,  // 70: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	70,  // 71: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 72: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 68: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	77,  // 69: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	77,  // 70: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	78,  // 71: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 72: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	48,  // 73: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	71,  // 74: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	69,  // 75: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	72,  // 76: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	79,  // 74: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	77,  // 75: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	80,  // 76: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	53,  // 77: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	69,  // 78: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	70,  // 79: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	65,  // 80: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	71,  // 81: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,   // 82: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	6,   // 83: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	8,   // 84: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	13,  // 85: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	16,  // 86: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	18,  // 87: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	20,  // 88: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	24,  // 89: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	26,  // 90: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	28,  // 91: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	31,  // 92: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	34,  // 93: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	36,  // 94: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	38,  // 95: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	40,  // 96: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	42,  // 97: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	44,  // 98: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	46,  // 99: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	49,  // 100: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	51,  // 101: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	54,  // 102: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	56,  // 103: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	3,   // 104: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	7,   // 105: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	9,   // 106: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	14,  // 107: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	17,  // 108: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	19,  // 109: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	22,  // 110: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	25,  // 111: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	27,  // 112: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	29,  // 113: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	32,  // 114: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	35,  // 115: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	37,  // 116: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	39,  // 117: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	41,  // 118: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	43,  // 119: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	45,  // 120: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	47,  // 121: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	50,  // 122: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	52,  // 123: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	55,  // 124: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	57,  // 125: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	104, // [104:126] is the sub-list for method output_type
-	82,  // [82:104] is the sub-list for method input_type
-	82,  // [82:82] is the sub-list for extension type_name
-	82,  // [82:82] is the sub-list for extension extendee
-	0,   // [0:82] is the sub-list for field type_name
+	77,  // 78: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	78,  // 79: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 80: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 81: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	81,  // 82: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	80,  // 83: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	78,  // 84: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 85: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 86: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	79,  // 87: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	33,  // 88: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	78,  // 89: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	73,  // 90: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	33,  // 91: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	79,  // 92: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	1,   // 93: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	6,   // 94: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	8,   // 95: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	13,  // 96: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	16,  // 97: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	18,  // 98: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	20,  // 99: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	24,  // 100: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	26,  // 101: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	28,  // 102: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	31,  // 103: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	34,  // 104: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	36,  // 105: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	38,  // 106: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	40,  // 107: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	42,  // 108: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	44,  // 109: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	46,  // 110: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	49,  // 111: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	51,  // 112: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	54,  // 113: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	56,  // 114: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	58,  // 115: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	60,  // 116: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	62,  // 117: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	64,  // 118: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	3,   // 119: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	7,   // 120: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	9,   // 121: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	14,  // 122: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	17,  // 123: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	19,  // 124: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	22,  // 125: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	25,  // 126: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	27,  // 127: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	29,  // 128: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	32,  // 129: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	35,  // 130: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	37,  // 131: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	39,  // 132: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	41,  // 133: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	43,  // 134: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	45,  // 135: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	47,  // 136: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	50,  // 137: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	52,  // 138: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	55,  // 139: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	57,  // 140: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	59,  // 141: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	61,  // 142: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	63,  // 143: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	65,  // 144: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	119, // [119:145] is the sub-list for method output_type
+	93,  // [93:119] is the sub-list for method input_type
+	93,  // [93:93] is the sub-list for extension type_name
+	93,  // [93:93] is the sub-list for extension extendee
+	0,   // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -5612,13 +6337,18 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[54].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   64,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -43,6 +43,10 @@ const (
 	AccessService_StopPrincipal_FullMethodName         = "/access.v1.AccessService/StopPrincipal"
 	AccessService_StartPrincipal_FullMethodName        = "/access.v1.AccessService/StartPrincipal"
 	AccessService_ListStoppedPrincipals_FullMethodName = "/access.v1.AccessService/ListStoppedPrincipals"
+	AccessService_CreateScopedRole_FullMethodName      = "/access.v1.AccessService/CreateScopedRole"
+	AccessService_ListScopedRoles_FullMethodName       = "/access.v1.AccessService/ListScopedRoles"
+	AccessService_CreateScopedGroup_FullMethodName     = "/access.v1.AccessService/CreateScopedGroup"
+	AccessService_ListScopedGroups_FullMethodName      = "/access.v1.AccessService/ListScopedGroups"
 )
 
 // AccessServiceClient is the client API for AccessService service.
@@ -93,7 +97,7 @@ type AccessServiceClient interface {
 	// DeleteGroup deletes a group. Its members lose the access that they had through it. A new group
 	// with the same name starts with no members or grants.
 	DeleteGroup(ctx context.Context, in *DeleteGroupRequest, opts ...grpc.CallOption) (*DeleteGroupResponse, error)
-	// ListGroups lists all groups, or the groups of one member, sorted by name.
+	// ListGroups lists the unscoped groups, or all groups of one member, sorted by name.
 	ListGroups(ctx context.Context, in *ListGroupsRequest, opts ...grpc.CallOption) (*ListGroupsResponse, error)
 	// AddGroupMembers adds members to a group. Existing members remain members.
 	AddGroupMembers(ctx context.Context, in *AddGroupMembersRequest, opts ...grpc.CallOption) (*AddGroupMembersResponse, error)
@@ -114,6 +118,19 @@ type AccessServiceClient interface {
 	StartPrincipal(ctx context.Context, in *StartPrincipalRequest, opts ...grpc.CallOption) (*StartPrincipalResponse, error)
 	// ListStoppedPrincipals lists the stopped principals, sorted by name.
 	ListStoppedPrincipals(ctx context.Context, in *ListStoppedPrincipalsRequest, opts ...grpc.CallOption) (*ListStoppedPrincipalsResponse, error)
+	// CreateScopedRole creates a role that can be granted and included only on or below a resource,
+	// its scope. If the role already exists, its definition is replaced. All other calls take the
+	// role's full name, such as reviewer@/ws/1.
+	CreateScopedRole(ctx context.Context, in *CreateScopedRoleRequest, opts ...grpc.CallOption) (*CreateScopedRoleResponse, error)
+	// ListScopedRoles lists the roles whose scope is on or below a resource, sorted by scope and name.
+	ListScopedRoles(ctx context.Context, in *ListScopedRolesRequest, opts ...grpc.CallOption) (*ListScopedRolesResponse, error)
+	// CreateScopedGroup creates a group that can receive grants and be nested only on or below a
+	// resource, its scope. If the group already exists, its description is replaced. All other calls
+	// take the group's full name, such as group:eng@/ws/1.
+	CreateScopedGroup(ctx context.Context, in *CreateScopedGroupRequest, opts ...grpc.CallOption) (*CreateScopedGroupResponse, error)
+	// ListScopedGroups lists the groups whose scope is on or below a resource, sorted by scope and
+	// name.
+	ListScopedGroups(ctx context.Context, in *ListScopedGroupsRequest, opts ...grpc.CallOption) (*ListScopedGroupsResponse, error)
 }
 
 type accessServiceClient struct {
@@ -344,6 +361,46 @@ func (c *accessServiceClient) ListStoppedPrincipals(ctx context.Context, in *Lis
 	return out, nil
 }
 
+func (c *accessServiceClient) CreateScopedRole(ctx context.Context, in *CreateScopedRoleRequest, opts ...grpc.CallOption) (*CreateScopedRoleResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CreateScopedRoleResponse)
+	err := c.cc.Invoke(ctx, AccessService_CreateScopedRole_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) ListScopedRoles(ctx context.Context, in *ListScopedRolesRequest, opts ...grpc.CallOption) (*ListScopedRolesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListScopedRolesResponse)
+	err := c.cc.Invoke(ctx, AccessService_ListScopedRoles_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) CreateScopedGroup(ctx context.Context, in *CreateScopedGroupRequest, opts ...grpc.CallOption) (*CreateScopedGroupResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(CreateScopedGroupResponse)
+	err := c.cc.Invoke(ctx, AccessService_CreateScopedGroup_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) ListScopedGroups(ctx context.Context, in *ListScopedGroupsRequest, opts ...grpc.CallOption) (*ListScopedGroupsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListScopedGroupsResponse)
+	err := c.cc.Invoke(ctx, AccessService_ListScopedGroups_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AccessServiceServer is the server API for AccessService service.
 // All implementations should embed UnimplementedAccessServiceServer
 // for forward compatibility.
@@ -392,7 +449,7 @@ type AccessServiceServer interface {
 	// DeleteGroup deletes a group. Its members lose the access that they had through it. A new group
 	// with the same name starts with no members or grants.
 	DeleteGroup(context.Context, *DeleteGroupRequest) (*DeleteGroupResponse, error)
-	// ListGroups lists all groups, or the groups of one member, sorted by name.
+	// ListGroups lists the unscoped groups, or all groups of one member, sorted by name.
 	ListGroups(context.Context, *ListGroupsRequest) (*ListGroupsResponse, error)
 	// AddGroupMembers adds members to a group. Existing members remain members.
 	AddGroupMembers(context.Context, *AddGroupMembersRequest) (*AddGroupMembersResponse, error)
@@ -413,6 +470,19 @@ type AccessServiceServer interface {
 	StartPrincipal(context.Context, *StartPrincipalRequest) (*StartPrincipalResponse, error)
 	// ListStoppedPrincipals lists the stopped principals, sorted by name.
 	ListStoppedPrincipals(context.Context, *ListStoppedPrincipalsRequest) (*ListStoppedPrincipalsResponse, error)
+	// CreateScopedRole creates a role that can be granted and included only on or below a resource,
+	// its scope. If the role already exists, its definition is replaced. All other calls take the
+	// role's full name, such as reviewer@/ws/1.
+	CreateScopedRole(context.Context, *CreateScopedRoleRequest) (*CreateScopedRoleResponse, error)
+	// ListScopedRoles lists the roles whose scope is on or below a resource, sorted by scope and name.
+	ListScopedRoles(context.Context, *ListScopedRolesRequest) (*ListScopedRolesResponse, error)
+	// CreateScopedGroup creates a group that can receive grants and be nested only on or below a
+	// resource, its scope. If the group already exists, its description is replaced. All other calls
+	// take the group's full name, such as group:eng@/ws/1.
+	CreateScopedGroup(context.Context, *CreateScopedGroupRequest) (*CreateScopedGroupResponse, error)
+	// ListScopedGroups lists the groups whose scope is on or below a resource, sorted by scope and
+	// name.
+	ListScopedGroups(context.Context, *ListScopedGroupsRequest) (*ListScopedGroupsResponse, error)
 }
 
 // UnimplementedAccessServiceServer should be embedded to have
@@ -487,6 +557,18 @@ func (UnimplementedAccessServiceServer) StartPrincipal(context.Context, *StartPr
 }
 func (UnimplementedAccessServiceServer) ListStoppedPrincipals(context.Context, *ListStoppedPrincipalsRequest) (*ListStoppedPrincipalsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListStoppedPrincipals not implemented")
+}
+func (UnimplementedAccessServiceServer) CreateScopedRole(context.Context, *CreateScopedRoleRequest) (*CreateScopedRoleResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateScopedRole not implemented")
+}
+func (UnimplementedAccessServiceServer) ListScopedRoles(context.Context, *ListScopedRolesRequest) (*ListScopedRolesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListScopedRoles not implemented")
+}
+func (UnimplementedAccessServiceServer) CreateScopedGroup(context.Context, *CreateScopedGroupRequest) (*CreateScopedGroupResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method CreateScopedGroup not implemented")
+}
+func (UnimplementedAccessServiceServer) ListScopedGroups(context.Context, *ListScopedGroupsRequest) (*ListScopedGroupsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListScopedGroups not implemented")
 }
 func (UnimplementedAccessServiceServer) testEmbeddedByValue() {}
 
@@ -904,6 +986,78 @@ func _AccessService_ListStoppedPrincipals_Handler(srv interface{}, ctx context.C
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_CreateScopedRole_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreateScopedRoleRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).CreateScopedRole(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_CreateScopedRole_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).CreateScopedRole(ctx, req.(*CreateScopedRoleRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_ListScopedRoles_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListScopedRolesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ListScopedRoles(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ListScopedRoles_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ListScopedRoles(ctx, req.(*ListScopedRolesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_CreateScopedGroup_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CreateScopedGroupRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).CreateScopedGroup(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_CreateScopedGroup_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).CreateScopedGroup(ctx, req.(*CreateScopedGroupRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_ListScopedGroups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListScopedGroupsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ListScopedGroups(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ListScopedGroups_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ListScopedGroups(ctx, req.(*ListScopedGroupsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AccessService_ServiceDesc is the grpc.ServiceDesc for AccessService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -998,6 +1152,22 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListStoppedPrincipals",
 			Handler:    _AccessService_ListStoppedPrincipals_Handler,
+		},
+		{
+			MethodName: "CreateScopedRole",
+			Handler:    _AccessService_CreateScopedRole_Handler,
+		},
+		{
+			MethodName: "ListScopedRoles",
+			Handler:    _AccessService_ListScopedRoles_Handler,
+		},
+		{
+			MethodName: "CreateScopedGroup",
+			Handler:    _AccessService_CreateScopedGroup_Handler,
+		},
+		{
+			MethodName: "ListScopedGroups",
+			Handler:    _AccessService_ListScopedGroups_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

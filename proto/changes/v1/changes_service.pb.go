@@ -388,6 +388,9 @@ type Change struct {
 	//	*Change_StopPrincipal
 	//	*Change_StartPrincipal
 	//	*Change_CreateActorKey
+	//	*Change_CreateScopedRole
+	//	*Change_CreateScopedGroup
+	//	*Change_RemovePrincipalFromResource
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
@@ -663,6 +666,33 @@ func (x *Change) GetCreateActorKey() *v13.CreateActorKeyRequest {
 	return nil
 }
 
+func (x *Change) GetCreateScopedRole() *v12.CreateScopedRoleRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_CreateScopedRole); ok {
+			return x.CreateScopedRole
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetCreateScopedGroup() *v12.CreateScopedGroupRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_CreateScopedGroup); ok {
+			return x.CreateScopedGroup
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetRemovePrincipalFromResource() *RemovePrincipalFromResourceRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_RemovePrincipalFromResource); ok {
+			return x.RemovePrincipalFromResource
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -800,6 +830,21 @@ type Change_CreateActorKey struct {
 	CreateActorKey *v13.CreateActorKeyRequest `protobuf:"bytes,26,opt,name=create_actor_key,json=createActorKey,proto3,oneof"`
 }
 
+type Change_CreateScopedRole struct {
+	// Create a scoped role, or replace its definition.
+	CreateScopedRole *v12.CreateScopedRoleRequest `protobuf:"bytes,27,opt,name=create_scoped_role,json=createScopedRole,proto3,oneof"`
+}
+
+type Change_CreateScopedGroup struct {
+	// Create a scoped group, or replace its description.
+	CreateScopedGroup *v12.CreateScopedGroupRequest `protobuf:"bytes,28,opt,name=create_scoped_group,json=createScopedGroup,proto3,oneof"`
+}
+
+type Change_RemovePrincipalFromResource struct {
+	// Remove the grants and memberships of a principal on and below a resource.
+	RemovePrincipalFromResource *RemovePrincipalFromResourceRequest `protobuf:"bytes,29,opt,name=remove_principal_from_resource,json=removePrincipalFromResource,proto3,oneof"`
+}
+
 func (*Change_CreatePermission) isChange_Change() {}
 
 func (*Change_UpdatePermission) isChange_Change() {}
@@ -849,6 +894,12 @@ func (*Change_StopPrincipal) isChange_Change() {}
 func (*Change_StartPrincipal) isChange_Change() {}
 
 func (*Change_CreateActorKey) isChange_Change() {}
+
+func (*Change_CreateScopedRole) isChange_Change() {}
+
+func (*Change_CreateScopedGroup) isChange_Change() {}
+
+func (*Change_RemovePrincipalFromResource) isChange_Change() {}
 
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
@@ -1245,6 +1296,9 @@ type Result struct {
 	//	*Result_StopPrincipal
 	//	*Result_StartPrincipal
 	//	*Result_CreateActorKey
+	//	*Result_CreateScopedRole
+	//	*Result_CreateScopedGroup
+	//	*Result_RemovePrincipalFromResource
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1503,6 +1557,33 @@ func (x *Result) GetCreateActorKey() *v13.CreateActorKeyResponse {
 	return nil
 }
 
+func (x *Result) GetCreateScopedRole() *v12.CreateScopedRoleResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_CreateScopedRole); ok {
+			return x.CreateScopedRole
+		}
+	}
+	return nil
+}
+
+func (x *Result) GetCreateScopedGroup() *v12.CreateScopedGroupResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_CreateScopedGroup); ok {
+			return x.CreateScopedGroup
+		}
+	}
+	return nil
+}
+
+func (x *Result) GetRemovePrincipalFromResource() *RemovePrincipalFromResourceResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_RemovePrincipalFromResource); ok {
+			return x.RemovePrincipalFromResource
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -1627,6 +1708,21 @@ type Result_CreateActorKey struct {
 	CreateActorKey *v13.CreateActorKeyResponse `protobuf:"bytes,26,opt,name=create_actor_key,json=createActorKey,proto3,oneof"`
 }
 
+type Result_CreateScopedRole struct {
+	// The role.
+	CreateScopedRole *v12.CreateScopedRoleResponse `protobuf:"bytes,27,opt,name=create_scoped_role,json=createScopedRole,proto3,oneof"`
+}
+
+type Result_CreateScopedGroup struct {
+	// The group.
+	CreateScopedGroup *v12.CreateScopedGroupResponse `protobuf:"bytes,28,opt,name=create_scoped_group,json=createScopedGroup,proto3,oneof"`
+}
+
+type Result_RemovePrincipalFromResource struct {
+	// The number of grants and memberships removed.
+	RemovePrincipalFromResource *RemovePrincipalFromResourceResponse `protobuf:"bytes,29,opt,name=remove_principal_from_resource,json=removePrincipalFromResource,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -1674,6 +1770,12 @@ func (*Result_StopPrincipal) isResult_Result() {}
 func (*Result_StartPrincipal) isResult_Result() {}
 
 func (*Result_CreateActorKey) isResult_Result() {}
+
+func (*Result_CreateScopedRole) isResult_Result() {}
+
+func (*Result_CreateScopedGroup) isResult_Result() {}
+
+func (*Result_RemovePrincipalFromResource) isResult_Result() {}
 
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
@@ -1825,6 +1927,163 @@ func (x *RemovePrincipalResponse) GetToken() string {
 	return ""
 }
 
+// RemovePrincipalFromResourceRequest identifies a principal, and the resource to remove it from.
+type RemovePrincipalFromResourceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The principal. It cannot be a group or an API key.
+	PrincipalId string `protobuf:"bytes,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// The resource, without wildcards. Grants above it or with a wildcard in its place remain, as do
+	// memberships in other groups.
+	ResourceUri string `protobuf:"bytes,3,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	// A name, up to 256 bytes, that groups the changes of several calls into one operation, as in
+	// RemovePrincipalRequest.
+	Operation     string `protobuf:"bytes,6,opt,name=operation,proto3" json:"operation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemovePrincipalFromResourceRequest) Reset() {
+	*x = RemovePrincipalFromResourceRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovePrincipalFromResourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
+
+func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
+func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+func (x *RemovePrincipalFromResourceRequest) GetOperation() string {
+	if x != nil {
+		return x.Operation
+	}
+	return ""
+}
+
+// RemovePrincipalFromResourceResponse reports what changed.
+type RemovePrincipalFromResourceResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of grants and memberships removed.
+	Removed *int32 `protobuf:"varint,1,opt,name=removed,proto3,oneof" json:"removed,omitempty"`
+	// Whether more remain. If true, repeat the call.
+	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RemovePrincipalFromResourceResponse) Reset() {
+	*x = RemovePrincipalFromResourceResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RemovePrincipalFromResourceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
+
+func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
+func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
+	if x != nil && x.Removed != nil {
+		return *x.Removed
+	}
+	return 0
+}
+
+func (x *RemovePrincipalFromResourceResponse) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
+func (x *RemovePrincipalFromResourceResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 // RemoveResourceRequest identifies the resource to remove.
 type RemoveResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1846,7 +2105,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1858,7 +2117,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1871,7 +2130,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -1918,14 +2177,19 @@ type RemoveResourceResponse struct {
 	// Whether more remain. If true, repeat the call.
 	More bool `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	// The number of scoped roles deleted. Unset if it is zero, or if the request is a retry of an
+	// earlier one.
+	DeletedRoles *int32 `protobuf:"varint,4,opt,name=deleted_roles,json=deletedRoles,proto3,oneof" json:"deleted_roles,omitempty"`
+	// The number of scoped groups deleted, likewise.
+	DeletedGroups *int32 `protobuf:"varint,5,opt,name=deleted_groups,json=deletedGroups,proto3,oneof" json:"deleted_groups,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1937,7 +2201,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1950,7 +2214,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -1972,6 +2236,20 @@ func (x *RemoveResourceResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *RemoveResourceResponse) GetDeletedRoles() int32 {
+	if x != nil && x.DeletedRoles != nil {
+		return *x.DeletedRoles
+	}
+	return 0
+}
+
+func (x *RemoveResourceResponse) GetDeletedGroups() int32 {
+	if x != nil && x.DeletedGroups != nil {
+		return *x.DeletedGroups
+	}
+	return 0
 }
 
 // MoveResourceRequest identifies the resource to move and its destination.
@@ -1997,7 +2275,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2009,7 +2287,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2022,7 +2300,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -2083,7 +2361,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2095,7 +2373,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2108,7 +2386,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -2149,7 +2427,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2161,7 +2439,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2174,7 +2452,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -2218,7 +2496,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2230,7 +2508,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2243,7 +2521,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -2277,7 +2555,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2289,7 +2567,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2302,7 +2580,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -2346,7 +2624,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2358,7 +2636,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2371,7 +2649,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -2429,7 +2707,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2441,7 +2719,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2454,7 +2732,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -2572,7 +2850,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2584,7 +2862,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2597,7 +2875,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -2668,7 +2946,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2680,7 +2958,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2693,7 +2971,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -2741,7 +3019,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2753,7 +3031,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2766,7 +3044,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -2808,7 +3086,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2820,7 +3098,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2833,7 +3111,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -2873,7 +3151,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2885,7 +3163,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2898,7 +3176,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -2978,7 +3256,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2990,7 +3268,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3003,7 +3281,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -3062,7 +3340,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3352,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3365,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -3143,7 +3421,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3155,7 +3433,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3168,7 +3446,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -3231,7 +3509,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3243,7 +3521,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3256,7 +3534,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -3311,7 +3589,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3323,7 +3601,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3336,7 +3614,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -3410,7 +3688,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3422,7 +3700,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3435,7 +3713,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -3486,7 +3764,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3498,7 +3776,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3511,7 +3789,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -3552,7 +3830,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3564,7 +3842,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3577,7 +3855,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -3661,7 +3939,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xa3\x0f\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xc5\x11\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -3693,7 +3971,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x13set_role_conditions\x18\x17 \x01(\v2#.access.v1.SetRoleConditionsRequestH\x00R\x11setRoleConditions\x12H\n" +
 	"\x0estop_principal\x18\x18 \x01(\v2\x1f.access.v1.StopPrincipalRequestH\x00R\rstopPrincipal\x12K\n" +
 	"\x0fstart_principal\x18\x19 \x01(\v2 .access.v1.StartPrincipalRequestH\x00R\x0estartPrincipal\x12R\n" +
-	"\x10create_actor_key\x18\x1a \x01(\v2&.organisation.v1.CreateActorKeyRequestH\x00R\x0ecreateActorKey\x12\x19\n" +
+	"\x10create_actor_key\x18\x1a \x01(\v2&.organisation.v1.CreateActorKeyRequestH\x00R\x0ecreateActorKey\x12R\n" +
+	"\x12create_scoped_role\x18\x1b \x01(\v2\".access.v1.CreateScopedRoleRequestH\x00R\x10createScopedRole\x12U\n" +
+	"\x13create_scoped_group\x18\x1c \x01(\v2#.access.v1.CreateScopedGroupRequestH\x00R\x11createScopedGroup\x12u\n" +
+	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2..changes.v1.RemovePrincipalFromResourceRequestH\x00R\x1bremovePrincipalFromResource\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\x8f\x01\n" +
@@ -3741,7 +4022,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x16_previous_resource_uriB\b\n" +
 	"\x06_untilB\x11\n" +
 	"\x0f_previous_untilB\x0f\n" +
-	"\r_gained_until\"\xe3\x0e\n" +
+	"\r_gained_until\"\x88\x11\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -3772,7 +4053,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x13set_role_conditions\x18\x17 \x01(\v2$.access.v1.SetRoleConditionsResponseH\x00R\x11setRoleConditions\x12I\n" +
 	"\x0estop_principal\x18\x18 \x01(\v2 .access.v1.StopPrincipalResponseH\x00R\rstopPrincipal\x12L\n" +
 	"\x0fstart_principal\x18\x19 \x01(\v2!.access.v1.StartPrincipalResponseH\x00R\x0estartPrincipal\x12S\n" +
-	"\x10create_actor_key\x18\x1a \x01(\v2'.organisation.v1.CreateActorKeyResponseH\x00R\x0ecreateActorKeyB\b\n" +
+	"\x10create_actor_key\x18\x1a \x01(\v2'.organisation.v1.CreateActorKeyResponseH\x00R\x0ecreateActorKey\x12S\n" +
+	"\x12create_scoped_role\x18\x1b \x01(\v2#.access.v1.CreateScopedRoleResponseH\x00R\x10createScopedRole\x12V\n" +
+	"\x13create_scoped_group\x18\x1c \x01(\v2$.access.v1.CreateScopedGroupResponseH\x00R\x11createScopedGroup\x12v\n" +
+	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2/.changes.v1.RemovePrincipalFromResourceResponseH\x00R\x1bremovePrincipalFromResourceB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -3786,6 +4070,20 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\n" +
 	"\n" +
+	"\b_removed\"\xe5\x01\n" +
+	"\"RemovePrincipalFromResourceRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
+	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
+	"onBehalfOf\x12\x1c\n" +
+	"\toperation\x18\x06 \x01(\tR\toperation\"z\n" +
+	"#RemovePrincipalFromResourceResponse\x12\x1d\n" +
+	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
+	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05tokenB\n" +
+	"\n" +
 	"\b_removed\"\xb5\x01\n" +
 	"\x15RemoveResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -3793,13 +4091,17 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
-	"\toperation\x18\x05 \x01(\tR\toperation\"m\n" +
+	"\toperation\x18\x05 \x01(\tR\toperation\"\xe8\x01\n" +
 	"\x16RemoveResourceResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\tR\x05tokenB\n" +
+	"\x05token\x18\x03 \x01(\tR\x05token\x12(\n" +
+	"\rdeleted_roles\x18\x04 \x01(\x05H\x01R\fdeletedRoles\x88\x01\x01\x12*\n" +
+	"\x0edeleted_groups\x18\x05 \x01(\x05H\x02R\rdeletedGroups\x88\x01\x01B\n" +
 	"\n" +
-	"\b_removed\"\xdd\x01\n" +
+	"\b_removedB\x10\n" +
+	"\x0e_deleted_rolesB\x11\n" +
+	"\x0f_deleted_groups\"\xdd\x01\n" +
 	"\x13MoveResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12(\n" +
@@ -3949,10 +4251,11 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x125\n" +
 	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1a\n" +
 	"\beveryone\x18\a \x01(\bR\beveryoneB\b\n" +
-	"\x06_until2\x85\x06\n" +
+	"\x06_until2\x85\a\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
-	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12W\n" +
+	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
+	"\x1bRemovePrincipalFromResource\x12..changes.v1.RemovePrincipalFromResourceRequest\x1a/.changes.v1.RemovePrincipalFromResourceResponse\x12W\n" +
 	"\x0eRemoveResource\x12!.changes.v1.RemoveResourceRequest\x1a\".changes.v1.RemoveResourceResponse\x12Q\n" +
 	"\fMoveResource\x12\x1f.changes.v1.MoveResourceRequest\x1a .changes.v1.MoveResourceResponse\x12T\n" +
 	"\rCloseResource\x12 .changes.v1.CloseResourceRequest\x1a!.changes.v1.CloseResourceResponse\x12Q\n" +
@@ -3974,188 +4277,202 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
-	(*ApplyRequest)(nil),                // 0: changes.v1.ApplyRequest
-	(*Condition)(nil),                   // 1: changes.v1.Condition
-	(*GrantCondition)(nil),              // 2: changes.v1.GrantCondition
-	(*Change)(nil),                      // 3: changes.v1.Change
-	(*ApplyResponse)(nil),               // 4: changes.v1.ApplyResponse
-	(*Effect)(nil),                      // 5: changes.v1.Effect
-	(*Difference)(nil),                  // 6: changes.v1.Difference
-	(*Result)(nil),                      // 7: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),      // 8: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),     // 9: changes.v1.RemovePrincipalResponse
-	(*RemoveResourceRequest)(nil),       // 10: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),      // 11: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),         // 12: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),        // 13: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),        // 14: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),       // 15: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),         // 16: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),        // 17: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                 // 18: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                // 19: changes.v1.UndoResponse
-	(*Conflict)(nil),                    // 20: changes.v1.Conflict
-	(*UndeleteRequest)(nil),             // 21: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),            // 22: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),               // 23: changes.v1.ExportRequest
-	(*ExportResponse)(nil),              // 24: changes.v1.ExportResponse
-	(*Restrictions)(nil),                // 25: changes.v1.Restrictions
-	(*ImportRequest)(nil),               // 26: changes.v1.ImportRequest
-	(*ImportResponse)(nil),              // 27: changes.v1.ImportResponse
-	(*Line)(nil),                        // 28: changes.v1.Line
-	(*Definitions)(nil),                 // 29: changes.v1.Definitions
-	(*ConditionalRole)(nil),             // 30: changes.v1.ConditionalRole
-	(*Row)(nil),                         // 31: changes.v1.Row
-	(*v1.PaginationRequest)(nil),        // 32: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil), // 33: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil), // 34: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil), // 35: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),       // 36: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),       // 37: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),       // 38: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 39: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 40: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 41: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 42: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 43: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 44: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 45: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 46: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 47: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 48: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 49: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 50: organisation.v1.CreateActorKeyRequest
-	(*v1.PaginationResponse)(nil),                               // 51: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 52: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 53: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 54: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 55: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 56: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 57: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 58: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 59: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 60: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 61: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 62: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 63: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 64: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 65: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 66: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 67: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 68: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 69: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 70: organisation.v1.CreateActorKeyResponse
-	(*v14.Event)(nil),                                           // 71: history.v1.Event
-	(v13.Consistency)(0),                                        // 72: organisation.v1.Consistency
+	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
+	(*Condition)(nil),                                           // 1: changes.v1.Condition
+	(*GrantCondition)(nil),                                      // 2: changes.v1.GrantCondition
+	(*Change)(nil),                                              // 3: changes.v1.Change
+	(*ApplyResponse)(nil),                                       // 4: changes.v1.ApplyResponse
+	(*Effect)(nil),                                              // 5: changes.v1.Effect
+	(*Difference)(nil),                                          // 6: changes.v1.Difference
+	(*Result)(nil),                                              // 7: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 8: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 9: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 10: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 11: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 12: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 13: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 14: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 15: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 16: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 17: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 18: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 19: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 20: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 21: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 22: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 23: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 24: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 25: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 26: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 27: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 28: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 29: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 30: changes.v1.Line
+	(*Definitions)(nil),                                         // 31: changes.v1.Definitions
+	(*ConditionalRole)(nil),                                     // 32: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 33: changes.v1.Row
+	(*v1.PaginationRequest)(nil),                                // 34: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 35: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 36: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 37: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 38: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 39: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 40: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 41: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 42: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 43: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 44: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 45: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 46: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 47: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 48: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 49: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 50: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 51: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 52: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 53: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 54: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 55: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 56: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 57: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 58: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 59: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 60: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 61: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 62: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 63: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 64: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 65: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 66: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 67: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 68: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 69: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 70: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 71: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 72: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 73: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 74: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 75: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 76: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 77: history.v1.Event
+	(v13.Consistency)(0),                                        // 78: organisation.v1.Consistency
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,  // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	32, // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	34, // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,  // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,  // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	33, // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	34, // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	35, // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	36, // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	37, // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	38, // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	39, // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	40, // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	41, // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	42, // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	43, // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	44, // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	45, // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	46, // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	35, // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	36, // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	37, // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	38, // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	39, // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	40, // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	41, // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	42, // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	43, // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	44, // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	45, // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	46, // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	47, // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	48, // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,  // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	10, // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	12, // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	21, // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	12, // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	14, // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	23, // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
 	1,  // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
-	14, // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	16, // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	47, // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	48, // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	49, // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	50, // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	7,  // 29: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	5,  // 30: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,  // 31: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	51, // 32: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	6,  // 33: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	6,  // 34: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	52, // 35: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	52, // 36: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	52, // 37: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	53, // 38: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	54, // 39: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	55, // 40: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	56, // 41: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	57, // 42: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	58, // 43: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	59, // 44: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	60, // 45: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	61, // 46: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	62, // 47: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	63, // 48: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	64, // 49: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	65, // 50: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	66, // 51: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,  // 52: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	11, // 53: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	13, // 54: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	22, // 55: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	15, // 56: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	17, // 57: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	67, // 58: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	68, // 59: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	69, // 60: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	70, // 61: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	52, // 62: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	32, // 63: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	71, // 64: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	20, // 65: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,  // 66: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	32, // 67: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	72, // 68: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	31, // 69: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	51, // 70: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	29, // 71: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	25, // 72: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	31, // 73: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	33, // 74: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	36, // 75: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	41, // 76: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	30, // 77: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	36, // 78: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	52, // 79: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,  // 80: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,  // 81: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10, // 82: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	12, // 83: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	14, // 84: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	16, // 85: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	18, // 86: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	21, // 87: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	23, // 88: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	26, // 89: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	4,  // 90: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,  // 91: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11, // 92: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	13, // 93: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	15, // 94: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	17, // 95: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	19, // 96: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	22, // 97: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	24, // 98: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	27, // 99: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	90, // [90:100] is the sub-list for method output_type
-	80, // [80:90] is the sub-list for method input_type
-	80, // [80:80] is the sub-list for extension type_name
-	80, // [80:80] is the sub-list for extension extendee
-	0,  // [0:80] is the sub-list for field type_name
+	16, // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	18, // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	49, // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	50, // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	51, // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	52, // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	53, // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	54, // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	10, // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	7,  // 32: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	5,  // 33: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	6,  // 34: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	55, // 35: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	6,  // 36: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	6,  // 37: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	56, // 38: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	56, // 39: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	56, // 40: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	57, // 41: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	58, // 42: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	59, // 43: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	60, // 44: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	61, // 45: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	62, // 46: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	63, // 47: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	64, // 48: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	65, // 49: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	66, // 50: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	67, // 51: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	68, // 52: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	69, // 53: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	70, // 54: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	9,  // 55: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	13, // 56: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	15, // 57: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	24, // 58: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	17, // 59: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	19, // 60: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	71, // 61: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	72, // 62: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	73, // 63: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	74, // 64: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	75, // 65: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	76, // 66: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	11, // 67: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	56, // 68: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	34, // 69: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	77, // 70: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	22, // 71: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,  // 72: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	34, // 73: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78, // 74: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	33, // 75: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	55, // 76: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	31, // 77: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	27, // 78: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	33, // 79: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	35, // 80: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	38, // 81: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	43, // 82: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	32, // 83: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	38, // 84: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	56, // 85: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,  // 86: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,  // 87: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10, // 88: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12, // 89: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14, // 90: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16, // 91: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18, // 92: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20, // 93: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23, // 94: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25, // 95: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28, // 96: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	4,  // 97: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,  // 98: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11, // 99: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13, // 100: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15, // 101: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17, // 102: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19, // 103: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21, // 104: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24, // 105: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26, // 106: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29, // 107: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	97, // [97:108] is the sub-list for method output_type
+	86, // [86:97] is the sub-list for method input_type
+	86, // [86:86] is the sub-list for extension type_name
+	86, // [86:86] is the sub-list for extension extendee
+	0,  // [0:86] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -4196,6 +4513,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_StopPrincipal)(nil),
 		(*Change_StartPrincipal)(nil),
 		(*Change_CreateActorKey)(nil),
+		(*Change_CreateScopedRole)(nil),
+		(*Change_CreateScopedGroup)(nil),
+		(*Change_RemovePrincipalFromResource)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
@@ -4225,24 +4545,28 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_StopPrincipal)(nil),
 		(*Result_StartPrincipal)(nil),
 		(*Result_CreateActorKey)(nil),
+		(*Result_CreateScopedRole)(nil),
+		(*Result_CreateScopedGroup)(nil),
+		(*Result_RemovePrincipalFromResource)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[23].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[24].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   34,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -21,16 +21,17 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	ChangesService_Apply_FullMethodName           = "/changes.v1.ChangesService/Apply"
-	ChangesService_RemovePrincipal_FullMethodName = "/changes.v1.ChangesService/RemovePrincipal"
-	ChangesService_RemoveResource_FullMethodName  = "/changes.v1.ChangesService/RemoveResource"
-	ChangesService_MoveResource_FullMethodName    = "/changes.v1.ChangesService/MoveResource"
-	ChangesService_CloseResource_FullMethodName   = "/changes.v1.ChangesService/CloseResource"
-	ChangesService_OpenResource_FullMethodName    = "/changes.v1.ChangesService/OpenResource"
-	ChangesService_Undo_FullMethodName            = "/changes.v1.ChangesService/Undo"
-	ChangesService_Undelete_FullMethodName        = "/changes.v1.ChangesService/Undelete"
-	ChangesService_Export_FullMethodName          = "/changes.v1.ChangesService/Export"
-	ChangesService_Import_FullMethodName          = "/changes.v1.ChangesService/Import"
+	ChangesService_Apply_FullMethodName                       = "/changes.v1.ChangesService/Apply"
+	ChangesService_RemovePrincipal_FullMethodName             = "/changes.v1.ChangesService/RemovePrincipal"
+	ChangesService_RemovePrincipalFromResource_FullMethodName = "/changes.v1.ChangesService/RemovePrincipalFromResource"
+	ChangesService_RemoveResource_FullMethodName              = "/changes.v1.ChangesService/RemoveResource"
+	ChangesService_MoveResource_FullMethodName                = "/changes.v1.ChangesService/MoveResource"
+	ChangesService_CloseResource_FullMethodName               = "/changes.v1.ChangesService/CloseResource"
+	ChangesService_OpenResource_FullMethodName                = "/changes.v1.ChangesService/OpenResource"
+	ChangesService_Undo_FullMethodName                        = "/changes.v1.ChangesService/Undo"
+	ChangesService_Undelete_FullMethodName                    = "/changes.v1.ChangesService/Undelete"
+	ChangesService_Export_FullMethodName                      = "/changes.v1.ChangesService/Export"
+	ChangesService_Import_FullMethodName                      = "/changes.v1.ChangesService/Import"
 )
 
 // ChangesServiceClient is the client API for ChangesService service.
@@ -49,13 +50,17 @@ type ChangesServiceClient interface {
 	// offboard a user. Each call atomically removes up to about 1,000. Repeat the call while more is
 	// true.
 	RemovePrincipal(ctx context.Context, in *RemovePrincipalRequest, opts ...grpc.CallOption) (*RemovePrincipalResponse, error)
-	// RemoveResource removes all grants on and below a resource. Call it when your application
-	// deletes the resource. Each call atomically removes up to about 1,000. Repeat the call while
-	// more is true.
+	// RemovePrincipalFromResource removes a principal from one tenant: its grants on and below a
+	// resource, and its memberships in the groups whose scope is there. Each call atomically removes
+	// up to about 1,000. Repeat the call while more is true.
+	RemovePrincipalFromResource(ctx context.Context, in *RemovePrincipalFromResourceRequest, opts ...grpc.CallOption) (*RemovePrincipalFromResourceResponse, error)
+	// RemoveResource removes all grants on and below a resource, and deletes the roles and groups
+	// whose scope is there. Call it when your application deletes the resource. Each call atomically
+	// makes up to about 1,000 changes. Repeat the call while more is true.
 	RemoveResource(ctx context.Context, in *RemoveResourceRequest, opts ...grpc.CallOption) (*RemoveResourceResponse, error)
 	// MoveResource moves all grants on and below a resource to another path. Call it when your
 	// application moves or renames the resource. Each call atomically moves up to about 500. Repeat
-	// the call while more is true.
+	// the call while more is true. A move cannot change a scope, or take a grant out of one.
 	MoveResource(ctx context.Context, in *MoveResourceRequest, opts ...grpc.CallOption) (*MoveResourceResponse, error)
 	// CloseResource closes a resource, which blocks inheritance: only grants on or below it apply
 	// there. Wildcards do not match a closed resource.
@@ -101,6 +106,16 @@ func (c *changesServiceClient) RemovePrincipal(ctx context.Context, in *RemovePr
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(RemovePrincipalResponse)
 	err := c.cc.Invoke(ctx, ChangesService_RemovePrincipal_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) RemovePrincipalFromResource(ctx context.Context, in *RemovePrincipalFromResourceRequest, opts ...grpc.CallOption) (*RemovePrincipalFromResourceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RemovePrincipalFromResourceResponse)
+	err := c.cc.Invoke(ctx, ChangesService_RemovePrincipalFromResource_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -206,13 +221,17 @@ type ChangesServiceServer interface {
 	// offboard a user. Each call atomically removes up to about 1,000. Repeat the call while more is
 	// true.
 	RemovePrincipal(context.Context, *RemovePrincipalRequest) (*RemovePrincipalResponse, error)
-	// RemoveResource removes all grants on and below a resource. Call it when your application
-	// deletes the resource. Each call atomically removes up to about 1,000. Repeat the call while
-	// more is true.
+	// RemovePrincipalFromResource removes a principal from one tenant: its grants on and below a
+	// resource, and its memberships in the groups whose scope is there. Each call atomically removes
+	// up to about 1,000. Repeat the call while more is true.
+	RemovePrincipalFromResource(context.Context, *RemovePrincipalFromResourceRequest) (*RemovePrincipalFromResourceResponse, error)
+	// RemoveResource removes all grants on and below a resource, and deletes the roles and groups
+	// whose scope is there. Call it when your application deletes the resource. Each call atomically
+	// makes up to about 1,000 changes. Repeat the call while more is true.
 	RemoveResource(context.Context, *RemoveResourceRequest) (*RemoveResourceResponse, error)
 	// MoveResource moves all grants on and below a resource to another path. Call it when your
 	// application moves or renames the resource. Each call atomically moves up to about 500. Repeat
-	// the call while more is true.
+	// the call while more is true. A move cannot change a scope, or take a grant out of one.
 	MoveResource(context.Context, *MoveResourceRequest) (*MoveResourceResponse, error)
 	// CloseResource closes a resource, which blocks inheritance: only grants on or below it apply
 	// there. Wildcards do not match a closed resource.
@@ -248,6 +267,9 @@ func (UnimplementedChangesServiceServer) Apply(context.Context, *ApplyRequest) (
 }
 func (UnimplementedChangesServiceServer) RemovePrincipal(context.Context, *RemovePrincipalRequest) (*RemovePrincipalResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemovePrincipal not implemented")
+}
+func (UnimplementedChangesServiceServer) RemovePrincipalFromResource(context.Context, *RemovePrincipalFromResourceRequest) (*RemovePrincipalFromResourceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RemovePrincipalFromResource not implemented")
 }
 func (UnimplementedChangesServiceServer) RemoveResource(context.Context, *RemoveResourceRequest) (*RemoveResourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method RemoveResource not implemented")
@@ -325,6 +347,24 @@ func _ChangesService_RemovePrincipal_Handler(srv interface{}, ctx context.Contex
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ChangesServiceServer).RemovePrincipal(ctx, req.(*RemovePrincipalRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_RemovePrincipalFromResource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RemovePrincipalFromResourceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).RemovePrincipalFromResource(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_RemovePrincipalFromResource_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).RemovePrincipalFromResource(ctx, req.(*RemovePrincipalFromResourceRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -476,6 +516,10 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "RemovePrincipal",
 			Handler:    _ChangesService_RemovePrincipal_Handler,
+		},
+		{
+			MethodName: "RemovePrincipalFromResource",
+			Handler:    _ChangesService_RemovePrincipalFromResource_Handler,
 		},
 		{
 			MethodName: "RemoveResource",

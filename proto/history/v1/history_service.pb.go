@@ -249,6 +249,8 @@ const (
 	CauseType_PRINCIPAL_RENAMED CauseType = 3
 	// A principal was removed.
 	CauseType_PRINCIPAL_REMOVED CauseType = 4
+	// A principal was removed from one resource.
+	CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE CauseType = 5
 )
 
 // Enum value maps for CauseType.
@@ -259,13 +261,15 @@ var (
 		2: "RESOURCE_REMOVED",
 		3: "PRINCIPAL_RENAMED",
 		4: "PRINCIPAL_REMOVED",
+		5: "PRINCIPAL_REMOVED_FROM_RESOURCE",
 	}
 	CauseType_value = map[string]int32{
-		"CAUSE_TYPE_UNSPECIFIED": 0,
-		"RESOURCE_MOVED":         1,
-		"RESOURCE_REMOVED":       2,
-		"PRINCIPAL_RENAMED":      3,
-		"PRINCIPAL_REMOVED":      4,
+		"CAUSE_TYPE_UNSPECIFIED":          0,
+		"RESOURCE_MOVED":                  1,
+		"RESOURCE_REMOVED":                2,
+		"PRINCIPAL_RENAMED":               3,
+		"PRINCIPAL_REMOVED":               4,
+		"PRINCIPAL_REMOVED_FROM_RESOURCE": 5,
 	}
 )
 
@@ -657,7 +661,7 @@ type Cause struct {
 	// caller is not allowed to see them, and can be empty for changes made before cluster feature
 	// level 17.
 	From string `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
-	// The new path or name.
+	// The new path or name. For PRINCIPAL_REMOVED_FROM_RESOURCE, the resource.
 	To            string `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -2149,13 +2153,14 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\bPROVIDER\x10\x0e\x12\x11\n" +
 	"\rPROVIDER_USER\x10\x0f\x12\x12\n" +
 	"\x0ePROVIDER_GROUP\x10\x10\x12\x17\n" +
-	"\x13PROVIDER_MEMBERSHIP\x10\x11*\x7f\n" +
+	"\x13PROVIDER_MEMBERSHIP\x10\x11*\xa4\x01\n" +
 	"\tCauseType\x12\x1a\n" +
 	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +
 	"\x10RESOURCE_REMOVED\x10\x02\x12\x15\n" +
 	"\x11PRINCIPAL_RENAMED\x10\x03\x12\x15\n" +
-	"\x11PRINCIPAL_REMOVED\x10\x042\x9f\x03\n" +
+	"\x11PRINCIPAL_REMOVED\x10\x04\x12#\n" +
+	"\x1fPRINCIPAL_REMOVED_FROM_RESOURCE\x10\x052\x9f\x03\n" +
 	"\x0eHistoryService\x12K\n" +
 	"\n" +
 	"ListEvents\x12\x1d.history.v1.ListEventsRequest\x1a\x1e.history.v1.ListEventsResponse\x12P\n" +

@@ -208,7 +208,9 @@ type Role struct {
 	Until *timestamppb.Timestamp `protobuf:"bytes,121,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// The role's conditions, such as "amount <= 500". The role applies only if the values of a
 	// request satisfy all of them. Only SetRoleConditions changes them.
-	Conditions    []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The role's scope, which is also the end of its name. Unset if it is unscoped.
+	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -304,6 +306,13 @@ func (x *Role) GetConditions() []string {
 		return x.Conditions
 	}
 	return nil
+}
+
+func (x *Role) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // IncludedRoles lists the roles that a role includes. The role has all of their permissions,
@@ -1587,7 +1596,9 @@ type CreateRoleResponse struct {
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	// The role's conditions. The role applies only if the values of a request satisfy all of them.
 	// Use SetRoleConditions to change them.
-	Conditions    []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The role's scope, which is also the end of its name. Unset if it is unscoped.
+	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1683,6 +1694,13 @@ func (x *CreateRoleResponse) GetConditions() []string {
 		return x.Conditions
 	}
 	return nil
+}
+
+func (x *CreateRoleResponse) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // GetRoleRequest identifies the role to return.
@@ -1794,7 +1812,9 @@ type GetRoleResponse struct {
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	// The role's conditions. The role applies only if the values of a request satisfy all of them.
 	// Use SetRoleConditions to change them.
-	Conditions    []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The role's scope, which is also the end of its name. Unset if it is unscoped.
+	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1904,6 +1924,13 @@ func (x *GetRoleResponse) GetConditions() []string {
 		return x.Conditions
 	}
 	return nil
+}
+
+func (x *GetRoleResponse) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // UpdateRoleRequest describes the update to a role.
@@ -2037,7 +2064,9 @@ type UpdateRoleResponse struct {
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	// The role's conditions. The role applies only if the values of a request satisfy all of them.
 	// Use SetRoleConditions to change them.
-	Conditions    []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	Conditions []string `protobuf:"bytes,122,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	// The role's scope, which is also the end of its name. Unset if it is unscoped.
+	Scope         *string `protobuf:"bytes,123,opt,name=scope,proto3,oneof" json:"scope,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2133,6 +2162,13 @@ func (x *UpdateRoleResponse) GetConditions() []string {
 		return x.Conditions
 	}
 	return nil
+}
+
+func (x *UpdateRoleResponse) GetScope() string {
+	if x != nil && x.Scope != nil {
+		return *x.Scope
+	}
+	return ""
 }
 
 // DeleteRoleRequest identifies the role to delete.
@@ -3589,7 +3625,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x05until\x18j \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01B\f\n" +
 	"\n" +
 	"_sensitiveB\b\n" +
-	"\x06_until\"\x95\x03\n" +
+	"\x06_until\"\xba\x03\n" +
 	"\x04Role\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -3601,9 +3637,11 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x05until\x18y \x01(\v2\x1a.google.protobuf.TimestampH\x01R\x05until\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
-	"conditionsB\x11\n" +
+	"conditions\x12\x19\n" +
+	"\x05scope\x18{ \x01(\tH\x02R\x05scope\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
-	"\x06_until\"G\n" +
+	"\x06_untilB\b\n" +
+	"\x06_scope\"G\n" +
 	"\rIncludedRoles\x12\x14\n" +
 	"\x05roles\x18\x01 \x03(\tR\x05roles\x12 \n" +
 	"\vpermissions\x18\x02 \x03(\tR\vpermissions\"\xc2\x01\n" +
@@ -3719,7 +3757,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\xf8\x02\n" +
+	"\x0f_included_roles\"\x9d\x03\n" +
 	"\x12CreateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -3731,14 +3769,16 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
-	"conditionsB\x11\n" +
-	"\x0f_included_roles\"\xbb\x01\n" +
+	"conditions\x12\x19\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01B\x11\n" +
+	"\x0f_included_rolesB\b\n" +
+	"\x06_scope\"\xbb\x01\n" +
 	"\x0eGetRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12!\n" +
 	"\fcount_grants\x18d \x01(\bR\vcountGrants\x12=\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18o \x01(\tR\x05token\"\xd3\x03\n" +
+	"\x05token\x18o \x01(\tR\x05token\"\xf8\x03\n" +
 	"\x0fGetRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -3753,10 +3793,12 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x02R\rincludedRoles\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
-	"conditionsB\t\n" +
+	"conditions\x12\x19\n" +
+	"\x05scope\x18{ \x01(\tH\x03R\x05scope\x88\x01\x01B\t\n" +
 	"\a_grantsB\x0e\n" +
 	"\f_more_grantsB\x11\n" +
-	"\x0f_included_roles\"\xb6\x02\n" +
+	"\x0f_included_rolesB\b\n" +
+	"\x06_scope\"\xb6\x02\n" +
 	"\x11UpdateRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x12\n" +
@@ -3767,7 +3809,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18q \x01(\tR\n" +
 	"onBehalfOf\x12I\n" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01B\x11\n" +
-	"\x0f_included_roles\"\xf8\x02\n" +
+	"\x0f_included_roles\"\x9d\x03\n" +
 	"\x12UpdateRoleResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0forganisation_id\x18\x02 \x01(\tR\x0eorganisationId\x12\x12\n" +
@@ -3779,8 +3821,10 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x0eincluded_roles\x18x \x01(\v2\x1d.permissions.v1.IncludedRolesH\x00R\rincludedRoles\x88\x01\x01\x12\x1e\n" +
 	"\n" +
 	"conditions\x18z \x03(\tR\n" +
-	"conditionsB\x11\n" +
-	"\x0f_included_roles\"\x80\x01\n" +
+	"conditions\x12\x19\n" +
+	"\x05scope\x18{ \x01(\tH\x01R\x05scope\x88\x01\x01B\x11\n" +
+	"\x0f_included_rolesB\b\n" +
+	"\x06_scope\"\x80\x01\n" +
 	"\x11DeleteRoleRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +

@@ -70,7 +70,8 @@ type PermissionsServiceClient interface {
 	// DeleteRole deletes a role and immediately removes it from all grants. Deleting a role that does
 	// not exist succeeds.
 	DeleteRole(ctx context.Context, in *DeleteRoleRequest, opts ...grpc.CallOption) (*DeleteRoleResponse, error)
-	// ListRoles lists the roles of a project, sorted by name.
+	// ListRoles lists the unscoped roles of a project, sorted by name. ListScopedRoles lists the
+	// others.
 	ListRoles(ctx context.Context, in *ListRolesRequest, opts ...grpc.CallOption) (*ListRolesResponse, error)
 	// GrantUserPermissionsAndRolesOnResource grants permissions and roles to a principal on a
 	// resource and everything below it. The principal keeps its existing grants on the resource.
@@ -288,7 +289,8 @@ type PermissionsServiceServer interface {
 	// DeleteRole deletes a role and immediately removes it from all grants. Deleting a role that does
 	// not exist succeeds.
 	DeleteRole(context.Context, *DeleteRoleRequest) (*DeleteRoleResponse, error)
-	// ListRoles lists the roles of a project, sorted by name.
+	// ListRoles lists the unscoped roles of a project, sorted by name. ListScopedRoles lists the
+	// others.
 	ListRoles(context.Context, *ListRolesRequest) (*ListRolesResponse, error)
 	// GrantUserPermissionsAndRolesOnResource grants permissions and roles to a principal on a
 	// resource and everything below it. The principal keeps its existing grants on the resource.

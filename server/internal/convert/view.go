@@ -63,6 +63,18 @@ func resolve[T any](kind string, names []string, find func(string) (T, error), i
 	return ids, nil
 }
 
+// RoleContent resolves the permissions and included roles that a request names.
+func (v View) RoleContent(req interface {
+	GetPermissions() []string
+	GetIncludedRoles() *permissionsv1.IncludedRoles
+}) (permissions []fsm.ID, includes *fsm.IncludedRoles, err error) {
+	if permissions, err = v.PermissionIDs(req.GetPermissions()); err != nil || req.GetIncludedRoles() == nil {
+		return permissions, nil, err
+	}
+	roles, err := v.RoleIDs(req.GetIncludedRoles().Roles)
+	return permissions, &fsm.IncludedRoles{Roles: roles}, err
+}
+
 // IDs resolves the permissions and roles of a grant.
 func (v View) IDs(permissionNames, roleNames []string) (permissions, roles []fsm.ID, err error) {
 	if permissions, err = v.PermissionIDs(permissionNames); err != nil {
@@ -108,10 +120,18 @@ func (v View) RoleMessages(all []*fsm.Role) []*permissionsv1.Role {
 		messages = append(messages, &permissionsv1.Role{
 			Id: r.ID.String(), OrganisationId: v.Organisation.String(), Name: r.Name, Description: r.Description,
 			Permissions: v.PermissionMessages(v.Project.RolePermissions(r)), IncludedRoles: v.IncludedRoles(r), ProjectName: v.Project.Name,
-			Conditions: ConditionTexts(r),
+			Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name),
 		})
 	}
 	return messages
+}
+
+// ScopeOf returns the scope of a role or group, or nil if it is unscoped, so that the published responses stay as they are.
+func (v View) ScopeOf(name string) *string {
+	if scope := v.Project.ScopeOf(name); scope != "" {
+		return &scope
+	}
+	return nil
 }
 
 // IncludedRoles names the roles that a role includes. It returns nil if there are none, so that the published responses stay

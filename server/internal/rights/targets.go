@@ -249,6 +249,14 @@ var (
 		return at(c.root() + belowProject(r.GetProjectName(), r.GetNewResourceUri()))
 	}}
 
+	scope = Target{Path: "/organisation/{org}/project/{project}/resource{scope}", expand: func(c Call) []path {
+		r := c.Request.(interface {
+			GetProjectName() string
+			GetScope() string
+		})
+		return at(c.root() + belowProject(r.GetProjectName(), r.GetScope()))
+	}}
+
 	resource = Target{Path: "/organisation/{org}/project/{project}/resource{resource_uri}", expand: func(c Call) []path {
 		r := c.Request.(interface {
 			GetProjectName() string

@@ -24,8 +24,8 @@ import (
 // versionsInterval is how often the node looks for versions that it need not keep any more.
 const versionsInterval = time.Second
 
-// A listRequest asks for a page of a list.
-type listRequest interface {
+// A PagedRequest asks for a page of a list.
+type PagedRequest interface {
 	tokenRequest
 	GetPagination() *paginationv1.PaginationRequest
 }
@@ -79,7 +79,7 @@ type versionReader[T any] struct {
 // VersionPage is Page for a list whose pages all come from the revision of the first one. So whoever reads them to the
 // end has all of it, once. The caller's admin permissions are checked for each page, at the state of the call. It also returns the
 // token of the list's revision.
-func VersionPage[T any](ctx context.Context, s *Versions, c *Call, v convert.View, list Listing, req listRequest, from func(convert.View) (Source[T], error)) (
+func VersionPage[T any](ctx context.Context, s *Versions, c *Call, v convert.View, list Listing, req PagedRequest, from func(convert.View) (Source[T], error)) (
 	taken []T, next *paginationv1.PaginationResponse, token string, err error,
 ) {
 	limit, cursor, err := list.Page(c.State, req.GetPagination(), MaxLongPage)

@@ -25,6 +25,8 @@ func (ts *trackers) follow(r *Request, e *fsm.Entry, undone bool) {
 			ts.remove(r, selection{on: cause.From}, e.Revision)
 		case fsm.PrincipalRemoved:
 			ts.remove(r, selection{principal: cause.From}, e.Revision)
+		case fsm.PrincipalRemovedFrom:
+			ts.removeFrom(r, cause.From, cause.To, e.Revision)
 		}
 	}
 	ts.note(r, e, e.Changes[next:], undone)
@@ -114,6 +116,15 @@ func (t *tracker) noteSelf(e *fsm.Entry, gives bool) bool {
 func (ts *trackers) remove(r *Request, s selection, revision uint64) {
 	for _, t := range ts.selected(r, s, revision) {
 		t.removed = revision
+	}
+}
+
+// removeFrom is remove for a principal's grants on and below a resource, and its memberships in the groups whose scope is there.
+func (ts *trackers) removeFrom(r *Request, principal, uri string, revision uint64) {
+	for _, t := range ts.selected(r, selection{principal: principal}, revision) {
+		if isWithin(t.on, uri) || isWithin(r.Project.ScopeOfPrincipal(t.on), uri) {
+			t.removed = revision
+		}
 	}
 }
 

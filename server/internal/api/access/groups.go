@@ -18,11 +18,15 @@ import (
 func (s *Service) CreateGroup(ctx context.Context, req *accessv1.CreateGroupRequest) (*accessv1.CreateGroupResponse, error) {
 	c, v := rpc.InProject(ctx)
 	_, token, err := s.Write(ctx, c, &fsm.PutGroup{Scope: v.Scope(), Name: req.Name, Description: req.Description})
-	return &accessv1.CreateGroupResponse{Group: &accessv1.Group{Name: req.Name, Description: req.Description}, Token: token}, err
+	return &accessv1.CreateGroupResponse{Group: &accessv1.Group{Name: req.Name, Description: req.Description, Scope: v.ScopeOf(req.Name)}, Token: token}, err
 }
 
-func replayCreateGroup(_ *rpc.Call, req *accessv1.CreateGroupRequest, _ fsm.ID, token string) (*accessv1.CreateGroupResponse, error) {
-	return &accessv1.CreateGroupResponse{Group: &accessv1.Group{Name: req.Name, Description: req.Description}, Token: token}, nil
+func replayCreateGroup(c *rpc.Call, req *accessv1.CreateGroupRequest, _ fsm.ID, token string) (*accessv1.CreateGroupResponse, error) {
+	group := &accessv1.Group{Name: req.Name, Description: req.Description}
+	if v, ok := c.VisibleProject(req.ProjectName); ok {
+		group.Scope = v.ScopeOf(req.Name)
+	}
+	return &accessv1.CreateGroupResponse{Group: group, Token: token}, nil
 }
 
 // DeleteGroup deletes a group, with its memberships and grants. One that does not exist is no error.
@@ -95,8 +99,8 @@ func findGroup(v convert.View, name string) (*fsm.Group, error) {
 	return g, nil
 }
 
-func groupMessage(g *fsm.Group) *accessv1.Group {
-	return &accessv1.Group{Name: g.Name, Description: g.Description}
+func groupMessage(v convert.View, g *fsm.Group) *accessv1.Group {
+	return &accessv1.Group{Name: g.Name, Description: g.Description, Scope: v.ScopeOf(g.Name)}
 }
 
 // GetGroup returns a group.
@@ -106,49 +110,50 @@ func (s *Service) GetGroup(ctx context.Context, req *accessv1.GetGroupRequest) (
 	if err != nil {
 		return nil, err
 	}
-	return &accessv1.GetGroupResponse{Group: groupMessage(g), Token: s.TokenOf(v.State)}, nil
+	return &accessv1.GetGroupResponse{Group: groupMessage(v, g), Token: s.TokenOf(v.State)}, nil
 }
 
-// ListGroups returns a page of the groups, or of those that a principal is in directly, by name.
+// ListGroups returns a page of the unscoped groups, or of all that a principal is in directly, by name.
 func (s *Service) ListGroups(ctx context.Context, req *accessv1.ListGroupsRequest) (*accessv1.ListGroupsResponse, error) {
+	_, v := rpc.InProject(ctx)
+	return s.groupPage(ctx, rpc.ListingOf(v, "groups", req.Member), "", req)
+}
+
+type groupsRequest interface {
+	rpc.PagedRequest
+	GetMember() string
+}
+
+func (s *Service) groupPage(ctx context.Context, list rpc.Listing, scope string, req groupsRequest) (*accessv1.ListGroupsResponse, error) {
 	c, v := rpc.InProject(ctx)
-	if req.Member != "" {
-		if err := fsm.ValidatePrincipal(req.Member, fsm.MaxLevel); err != nil {
+	member := req.GetMember()
+	if member != "" {
+		if err := fsm.ValidatePrincipal(member, fsm.MaxLevel); err != nil {
 			return nil, err
 		}
 	}
 	var listed convert.View // as of the revision of the list
-	groups, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, rpc.ListingOf(v, "groups", req.Member), req, func(v convert.View) (rpc.Source[*fsm.Group], error) {
+	groups, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[*fsm.Group], error) {
 		listed = v
 		from := rpc.Source[*fsm.Group]{
-			After: v.Project.Groups,
+			After: func(place string) iter.Seq[*fsm.Group] { return v.Project.GroupsIn(scope, place) },
 			Place: func(g *fsm.Group) string { return g.Name },
 			Weigh: func(g *fsm.Group) int { return len(g.Name) + len(g.Description) },
 		}
-		if req.Member != "" {
-			from.After = func(place string) iter.Seq[*fsm.Group] { return groupsOf(v, req.Member, place) }
+		if member != "" {
+			from.After = func(place string) iter.Seq[*fsm.Group] { return groupsOf(v, member, scope, place) }
 		}
 		return from, nil
 	})
 	resp := &accessv1.ListGroupsResponse{Pagination: next, Token: token}
 	for _, g := range groups {
-		message := groupMessage(g)
-		if req.Member != "" {
-			message.Until = convert.Until(listed.Project.MembershipEnd(req.Member, g.Name))
+		message := groupMessage(listed, g)
+		if member != "" {
+			message.Until = convert.Until(listed.Project.MembershipEnd(member, g.Name))
 		}
 		resp.Groups = append(resp.Groups, message)
 	}
 	return resp, err
-}
-
-func groupsOf(v convert.View, member, after string) iter.Seq[*fsm.Group] {
-	return func(yield func(*fsm.Group) bool) {
-		for name := range v.Project.GroupsOf(member, after) {
-			if g, ok := v.Project.Group(name); ok && !yield(g) {
-				return
-			}
-		}
-	}
 }
 
 // ListGroupMembers returns a page of the members of a group.

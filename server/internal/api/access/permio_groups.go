@@ -104,7 +104,7 @@ func (p *Permio) ListGroupsForPrincipal(ctx context.Context, req *permiov1.ListG
 	if err := fsm.ValidatePrincipal(req.PrincipalId, fsm.MaxLevel); err != nil {
 		return nil, err
 	}
-	after := func(place string) iter.Seq[*fsm.Group] { return groupsOf(v, req.PrincipalId, place) }
+	after := func(place string) iter.Seq[*fsm.Group] { return groupsOf(v, req.PrincipalId, "", place) }
 	groups, next, err := pageOfGroups(w, v, rpc.ListingOf(v, "permio memberships", req.PrincipalId), req.Pagination, after, "")
 	return &permiov1.ListGroupsForPrincipalResponse{Groups: groups, Pagination: next, Token: p.service.TokenOf(c.State)}, err
 }

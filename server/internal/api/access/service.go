@@ -37,6 +37,8 @@ func (s *Service) Operations() rpc.Operations {
 		"GetGroup":              {Needs: rpc.Project},
 		"ListGroups":            {Needs: rpc.Project},
 		"ListGroupMembers":      {Needs: rpc.Project},
+		"ListScopedRoles":       {Needs: rpc.ProjectWork},
+		"ListScopedGroups":      {Needs: rpc.Project},
 		"ListEndings":           {Needs: rpc.ProjectWork},
 
 		"SignReview": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
@@ -49,6 +51,13 @@ func (s *Service) Operations() rpc.Operations {
 		"StartPrincipal": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("start_principal", s.StartPrincipal)},
 		"CreateGroup": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateGroup), Change: rpc.AsChange("create_group", s.CreateGroup),
+		},
+		"CreateScopedRole": {
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateScopedRole), Weigh: rpc.WeighRole,
+			Change: rpc.AsChange("create_scoped_role", s.CreateScopedRole),
+		},
+		"CreateScopedGroup": {
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateScopedGroup), Change: rpc.AsChange("create_scoped_group", s.CreateScopedGroup),
 		},
 		"DeleteGroup": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_group", s.DeleteGroup),

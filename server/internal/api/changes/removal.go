@@ -19,11 +19,44 @@ func replayRemovePrincipal(_ *rpc.Call, _ *changesv1.RemovePrincipalRequest, id 
 	return &changesv1.RemovePrincipalResponse{Removed: fsm.RemovalOf(id).Count, More: fsm.RemovalOf(id).More, Token: token}, nil
 }
 
-// RemoveResource removes all grants on a resource and below it, up to a thousand at a time.
+// RemovePrincipalFromResource removes a principal's grants on and below a resource, and its memberships in the groups whose scope is there.
+func (s *Service) RemovePrincipalFromResource(
+	ctx context.Context, req *changesv1.RemovePrincipalFromResourceRequest,
+) (*changesv1.RemovePrincipalFromResourceResponse, error) {
+	c, v := rpc.InProject(ctx)
+	result, token, err := s.Write(ctx, c, &fsm.RemovePrincipalFrom{Scope: v.Scope(), Principal: req.PrincipalId, URI: req.ResourceUri})
+	return &changesv1.RemovePrincipalFromResourceResponse{Removed: new(int32(result.Removed)), More: result.More, Token: token}, err
+}
+
+func replayRemovePrincipalFromResource(
+	_ *rpc.Call, _ *changesv1.RemovePrincipalFromResourceRequest, id fsm.ID, token string,
+) (*changesv1.RemovePrincipalFromResourceResponse, error) {
+	return &changesv1.RemovePrincipalFromResourceResponse{Removed: fsm.RemovalOf(id).Count, More: fsm.RemovalOf(id).More, Token: token}, nil
+}
+
+// RemoveResource removes all grants on a resource and below it, and then the roles and groups whose scope is there, up to a thousand at a
+// time.
 func (s *Service) RemoveResource(ctx context.Context, req *changesv1.RemoveResourceRequest) (*changesv1.RemoveResourceResponse, error) {
 	c, v := rpc.InProject(ctx)
 	result, token, err := s.Write(ctx, c, &fsm.RemoveResource{Scope: v.Scope(), URI: req.ResourceUri})
-	return &changesv1.RemoveResourceResponse{Removed: new(int32(result.Removed)), More: result.More, Token: token}, err
+	return &changesv1.RemoveResourceResponse{
+		Removed: new(int32(result.Removed)), More: result.More, Token: token,
+		DeletedRoles: countOf(result.Changes, fsm.TypeRole), DeletedGroups: countOf(result.Changes, fsm.TypeGroup),
+	}, err
+}
+
+// countOf returns how many changes are of one type, or nil if none is.
+func countOf(changes []fsm.Change, t fsm.RecordType) *int32 {
+	count := int32(0)
+	for i := range changes {
+		if changes[i].Type == t {
+			count++
+		}
+	}
+	if count == 0 {
+		return nil
+	}
+	return &count
 }
 
 func replayRemoveResource(_ *rpc.Call, _ *changesv1.RemoveResourceRequest, id fsm.ID, token string) (*changesv1.RemoveResourceResponse, error) {

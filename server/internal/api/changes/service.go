@@ -46,8 +46,12 @@ func (s *Service) Operations() rpc.Operations {
 		"RemovePrincipal": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipal), Change: rpc.AsChange("remove_principal", s.RemovePrincipal),
 		},
+		"RemovePrincipalFromResource": {
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipalFromResource),
+			Change: rpc.AsChange("remove_principal_from_resource", s.RemovePrincipalFromResource),
+		},
 		"RemoveResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemoveResource), Change: rpc.AsChange("remove_resource", s.RemoveResource),
+			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayWith(replayRemoveResource), Change: rpc.AsChange("remove_resource", s.RemoveResource),
 		},
 		"CloseResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("close_resource", s.CloseResource)},
 		"OpenResource":  {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("open_resource", s.OpenResource)},

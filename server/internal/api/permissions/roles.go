@@ -3,12 +3,9 @@ package permissions
 import (
 	"cmp"
 	"context"
-	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -23,7 +20,7 @@ func (s *Service) CreateRole(ctx context.Context, req *permissionsv1.CreateRoleR
 		c.Idle = true
 		return createdRole(v.RoleMessage(unchanged), s.TokenOf(c.State)), nil
 	}
-	permissions, includes, err := roleContent(v, req)
+	permissions, includes, err := v.RoleContent(req)
 	if err != nil {
 		return nil, asInvalid(c, err)
 	}
@@ -39,7 +36,7 @@ func (s *Service) CreateRole(ctx context.Context, req *permissionsv1.CreateRoleR
 func createdRole(r *permissionsv1.Role, token string) *permissionsv1.CreateRoleResponse {
 	return &permissionsv1.CreateRoleResponse{
 		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Token: token,
+		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: token,
 	}
 }
 
@@ -47,10 +44,7 @@ func replayCreateRole(c *rpc.Call, req *permissionsv1.CreateRoleRequest, id fsm.
 	if v, ok := c.VisibleProject(req.ProjectName); ok {
 		req, _, _ = keepOmitted(c, v, req) // a caller who may no longer read the role gets what it sent
 	}
-	return &permissionsv1.CreateRoleResponse{
-		Id: id.String(), OrganisationId: c.Caller.Organisation.ID.String(), Name: req.Name, Description: req.Description,
-		Permissions: permissionsOf(c, req), IncludedRoles: includedRolesOf(c, req, id), ProjectName: req.ProjectName, Token: token,
-	}, nil
+	return createdRole(c.ReplayedRole(req, id, req.Name), token), nil
 }
 
 // GetRole returns a role with its permissions.
@@ -63,7 +57,7 @@ func (s *Service) GetRole(ctx context.Context, req *permissionsv1.GetRoleRequest
 	r := v.RoleMessage(role)
 	resp := &permissionsv1.GetRoleResponse{
 		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Token: s.TokenOf(v.State),
+		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: s.TokenOf(v.State),
 	}
 	if req.CountGrants {
 		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, func(p *fsm.Project) int { return p.RoleGrants(role) })
@@ -79,7 +73,7 @@ func (s *Service) UpdateRole(ctx context.Context, req *permissionsv1.UpdateRoleR
 	if err != nil {
 		return nil, err
 	}
-	permissions, includes, err := roleContent(v, req)
+	permissions, includes, err := v.RoleContent(req)
 	if err != nil {
 		return nil, asInvalid(c, err)
 	}
@@ -89,30 +83,18 @@ func (s *Service) UpdateRole(ctx context.Context, req *permissionsv1.UpdateRoleR
 	if err != nil {
 		return nil, err
 	}
-	r := v.WrittenRole(result)
+	return updatedRole(v.WrittenRole(result), token), nil
+}
+
+func updatedRole(r *permissionsv1.Role, token string) *permissionsv1.UpdateRoleResponse {
 	return &permissionsv1.UpdateRoleResponse{
 		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Token: token,
-	}, nil
+		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: token,
+	}
 }
 
 func replayUpdateRole(c *rpc.Call, req *permissionsv1.UpdateRoleRequest, id fsm.ID, token string) (*permissionsv1.UpdateRoleResponse, error) {
-	return &permissionsv1.UpdateRoleResponse{
-		Id: id.String(), OrganisationId: c.Caller.Organisation.ID.String(), Name: roleNameOf(c, req, id), Description: req.Description,
-		Permissions: permissionsOf(c, req), IncludedRoles: includedRolesOf(c, req, id), ProjectName: req.ProjectName, Token: token,
-	}, nil
-}
-
-// roleContent resolves the permissions and included roles that a request names.
-func roleContent(v convert.View, req interface {
-	GetPermissions() []string
-	GetIncludedRoles() *permissionsv1.IncludedRoles
-}) (permissions []fsm.ID, includes *fsm.IncludedRoles, err error) {
-	if permissions, err = v.PermissionIDs(req.GetPermissions()); err != nil || req.GetIncludedRoles() == nil {
-		return permissions, nil, err
-	}
-	roles, err := v.RoleIDs(req.GetIncludedRoles().Roles)
-	return permissions, &fsm.IncludedRoles{Roles: roles}, err
+	return updatedRole(c.ReplayedRole(req, id, roleNameOf(c, req, id)), token), nil
 }
 
 // DeleteRole deletes a role, and revokes it wherever it was granted. One that does not exist is no
@@ -131,18 +113,11 @@ func (s *Service) DeleteRole(ctx context.Context, req *permissionsv1.DeleteRoleR
 	return &permissionsv1.DeleteRoleResponse{Token: token}, err
 }
 
-// ListRoles returns a page of the roles, by name.
+// ListRoles returns a page of the unscoped roles, by name.
 func (s *Service) ListRoles(ctx context.Context, req *permissionsv1.ListRolesRequest) (*permissionsv1.ListRolesResponse, error) {
 	_, v, w := rpc.Reading(ctx)
-	match := w.Search(req.GetSearch())
-	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "roles", req.GetSearch()), req.Pagination, rpc.Source[*fsm.Role]{
-		After: v.Project.Roles,
-		Place: func(r *fsm.Role) string { return r.Name },
-		Keep:  func(r *fsm.Role) bool { return match(r.Name) },
-		Weigh: func(r *fsm.Role) int { return v.WeighRoles([]*fsm.Role{r}) },
-	})
-	resp := &permissionsv1.ListRolesResponse{Roles: v.RoleMessages(taken), Pagination: next, Token: s.TokenOf(v.State)}
-	return resp, cmp.Or(err, w.Err())
+	roles, next, err := rpc.RolePage(w, v, rpc.ListingOf(v, "roles", req.GetSearch()), "", req.GetSearch(), req.Pagination)
+	return &permissionsv1.ListRolesResponse{Roles: roles, Pagination: next, Token: s.TokenOf(v.State)}, cmp.Or(err, w.Err())
 }
 
 func roleNameOf(c *rpc.Call, req *permissionsv1.UpdateRoleRequest, id fsm.ID) string {
@@ -152,46 +127,4 @@ func roleNameOf(c *rpc.Call, req *permissionsv1.UpdateRoleRequest, id fsm.ID) st
 		}
 	}
 	return cmp.Or(req.Name, req.Id)
-}
-
-// permissionsOf are the permissions that a role was given: as they are now, or by
-// name alone.
-func permissionsOf(c *rpc.Call, req interface {
-	GetProjectName() string
-	GetPermissions() []string
-}) (all []*permissionsv1.Permission) {
-	v, look := c.VisibleProject(req.GetProjectName())
-	for _, name := range req.GetPermissions() {
-		message := &permissionsv1.Permission{Name: name, OrganisationId: c.Caller.Organisation.ID.String(), ProjectName: req.GetProjectName()}
-		if look {
-			if p, ok := v.Project.Permission(name); ok {
-				message = v.PermissionMessage(p)
-			}
-		}
-		all = append(all, message)
-	}
-	byName := func(a, b *permissionsv1.Permission) int { return strings.Compare(a.Name, b.Name) }
-	slices.SortFunc(all, byName)
-	return slices.CompactFunc(all, func(a, b *permissionsv1.Permission) bool { return byName(a, b) == 0 })
-}
-
-// includedRolesOf are the roles that a role was to include, or those that it has, if it is still there.
-func includedRolesOf(c *rpc.Call, req interface {
-	GetProjectName() string
-	GetIncludedRoles() *permissionsv1.IncludedRoles
-}, id fsm.ID) *permissionsv1.IncludedRoles {
-	if req.GetIncludedRoles() == nil {
-		if v, ok := c.VisibleProject(req.GetProjectName()); ok {
-			if r, ok := v.Project.Role(id.String()); ok {
-				return v.IncludedRoles(r)
-			}
-		}
-	}
-	return req.GetIncludedRoles()
-}
-
-// weighRole counts the permissions of a role that is written: its response describes them all.
-func weighRole(request any) rpc.Weight {
-	named := len(request.(interface{ GetPermissions() []string }).GetPermissions())
-	return rpc.Weight{Names: named, Permissions: min(named, fsm.MaxCallRights)}
 }

@@ -43,10 +43,10 @@ func (s *Service) Operations() rpc.Operations {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_permission", s.DeletePermission),
 		},
 		"CreateRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateRole), Change: rpc.AsChange("create_role", s.CreateRole), Weigh: weighRole,
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateRole), Change: rpc.AsChange("create_role", s.CreateRole), Weigh: rpc.WeighRole,
 		},
 		"UpdateRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUpdateRole), Change: rpc.AsChange("update_role", s.UpdateRole), Weigh: weighRole,
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUpdateRole), Change: rpc.AsChange("update_role", s.UpdateRole), Weigh: rpc.WeighRole,
 		},
 		"DeleteRole": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_role", s.DeleteRole),
