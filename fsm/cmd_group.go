@@ -39,7 +39,6 @@ type PutGroup struct {
 	Scope
 	Name        string `msgpack:"name"`
 	Description string `msgpack:"description"`
-	Scoped      bool   `msgpack:"scoped,omitempty"` // as in PutRole
 }
 
 // DeleteGroup deletes a group with its memberships and grants. It also revokes the grants to a group that was never created.
@@ -110,12 +109,14 @@ func (d *projectDraft) editGroups() *groups {
 	return next
 }
 
-func (c *PutGroup) apply(b *batch) Result {
+func (c *PutGroup) apply(b *batch) Result { return c.put(b, false) }
+
+func (c *PutGroup) put(b *batch, optIn bool) Result {
 	o, p, err := b.groupProject(c.Scope, c.Name)
 	if err := firstOf(err, ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if err := b.validateScopedName(p, c.Name, c.Scoped); err != nil {
+	if err := b.validateScopedName(p, c.Name, optIn); err != nil {
 		return failed(err)
 	}
 	if p.isDeletedGroup(c.Name) {
@@ -129,7 +130,7 @@ func (c *PutGroup) apply(b *batch) Result {
 	if err := b.checkQuotas(o, Usage{Bytes: group.bytes() - old.bytes()}); err != nil {
 		return failed(err)
 	}
-	if c.Scoped {
+	if optIn {
 		p.useScopes()
 	}
 	p.editGroups().put(p.groupKey(c.Name), group)

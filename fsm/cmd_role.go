@@ -100,7 +100,9 @@ func (c *DeletePermission) apply(b *batch) Result {
 	return Result{}
 }
 
-func (c *PutRole) apply(b *batch) Result {
+func (c *PutRole) apply(b *batch) Result { return c.put(b, false) }
+
+func (c *PutRole) put(b *batch, optIn bool) Result {
 	o, p, err := b.editableProject(c.Scope)
 	if err != nil {
 		return failed(err)
@@ -112,7 +114,7 @@ func (c *PutRole) apply(b *batch) Result {
 	if err := role.validate(b.state.Level); err != nil {
 		return failed(err) // first, so that the error does not reveal whether the role exists
 	}
-	if err := firstOf(b.validateScopedName(p, c.Name, c.Scoped), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
+	if err := firstOf(b.validateScopedName(p, c.Name, optIn), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
 		return failed(err)
 	}
 	old, exists := p.roles.named(c.Name)
@@ -132,7 +134,7 @@ func (c *PutRole) apply(b *batch) Result {
 			return failed(err)
 		}
 	}
-	if c.Scoped {
+	if optIn {
 		p.useScopes()
 	}
 	return b.putRole(c.Scope, p, old, role, others)

@@ -7,6 +7,15 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
+// PutScopedRole is PutRole for a full name with a scope. It also turns scopes on for the project.
+type PutScopedRole PutRole
+
+// PutScopedGroup is the same for PutGroup.
+type PutScopedGroup PutGroup
+
+func (c *PutScopedRole) apply(b *batch) Result  { return (*PutRole)(c).put(b, true) }
+func (c *PutScopedGroup) apply(b *batch) Result { return (*PutGroup)(c).put(b, true) }
+
 // ParseScope validates the scope of a role or group, and returns its canonical URI.
 func ParseScope(text string) (string, error) {
 	scope, err := index.ParseURI(text)

@@ -106,8 +106,6 @@ type PutRole struct {
 	Permissions []ID   `msgpack:"permissions"`
 	// Includes are the roles that the role includes. nil leaves them as they are. From level 7 on.
 	Includes *IncludedRoles `msgpack:"includes,omitempty"`
-	// Scoped says that Name has a scope, and turns scopes on for the project. From level 18 on.
-	Scoped bool `msgpack:"scoped,omitempty"`
 }
 
 // IncludedRoles are the roles that a role includes.

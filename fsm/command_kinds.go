@@ -59,6 +59,8 @@ const (
 	KindPush
 	KindDeletePushed
 	KindRemovePrincipalFrom
+	KindPutScopedRole
+	KindPutScopedGroup
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -124,6 +126,8 @@ var commandTypes = [...]struct {
 	KindDeletePushed:       {new(DeletePushed), 0},
 
 	KindRemovePrincipalFrom: {new(RemovePrincipalFrom), inTransaction},
+	KindPutScopedRole:       {new(PutScopedRole), inTransaction},
+	KindPutScopedGroup:      {new(PutScopedGroup), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

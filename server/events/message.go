@@ -49,6 +49,8 @@ var calls = map[fsm.Kind]string{
 	fsm.KindEndAccess:           "EndAccess",
 	fsm.KindRemovePrincipal:     "RemovePrincipal",
 	fsm.KindRemovePrincipalFrom: "RemovePrincipalFromResource",
+	fsm.KindPutScopedRole:       "CreateScopedRole",
+	fsm.KindPutScopedGroup:      "CreateScopedGroup",
 	fsm.KindRemoveResource:      "RemoveResource",
 	fsm.KindMoveResource:        "MoveResource",
 	fsm.KindUndeletePermission:  "Undelete",

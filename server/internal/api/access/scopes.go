@@ -23,8 +23,8 @@ func (s *Service) CreateScopedRole(ctx context.Context, req *accessv1.CreateScop
 	if err != nil {
 		return nil, err
 	}
-	result, token, err := s.Write(ctx, c, &fsm.PutRole{
-		Scope: v.Scope(), ID: c.Origin.Seed.ID("role"), Name: name, Description: req.Description, Permissions: permissions, Includes: includes, Scoped: true,
+	result, token, err := s.Write(ctx, c, &fsm.PutScopedRole{
+		Scope: v.Scope(), ID: c.Origin.Seed.ID("role"), Name: name, Description: req.Description, Permissions: permissions, Includes: includes,
 	})
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (s *Service) CreateScopedGroup(ctx context.Context, req *accessv1.CreateSco
 	if err != nil {
 		return nil, err
 	}
-	_, resp.Token, err = s.Write(ctx, c, &fsm.PutGroup{Scope: v.Scope(), Name: resp.Group.Name, Description: req.Description, Scoped: true})
+	_, resp.Token, err = s.Write(ctx, c, &fsm.PutScopedGroup{Scope: v.Scope(), Name: resp.Group.Name, Description: req.Description})
 	return resp, err
 }
 
