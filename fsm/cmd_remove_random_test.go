@@ -35,11 +35,11 @@ func (h *removalHistory) next(now *rightsModel) (body Body, apply func(), succee
 		return &RemovePrincipal{h.scope, who}, func() { h.model.removePrincipal(who) }, !IsGroup(who)
 	case n < 4:
 		uri := h.uri(false, 2)
-		return &RemoveResource{h.scope, uri}, func() { h.model.move(uri, "") }, uri != "/"
+		return &RemoveResource{h.scope, uri}, func() { h.removeResource(now, uri) }, uri != "/"
 	case n < 7:
 		from, to := h.uri(false, 2), h.uri(false, 2)
-		return &MoveResource{h.scope, from, to}, func() { h.model.move(from, to) },
-			from != "/" && to != "/" && !strings.HasPrefix(from+"/", to+"/") && !strings.HasPrefix(to+"/", from+"/")
+		return &MoveResource{h.scope, from, to}, func() { h.model.move(from, to); h.model.dropOutOfScope() },
+			from != "/" && to != "/" && !strings.HasPrefix(from+"/", to+"/") && !strings.HasPrefix(to+"/", from+"/") && now.mayMove(from, to)
 	case n < 11 && len(h.gone) > 0:
 		id := pick(h.r, idsOf(h.gone))
 		back := func() { delete(h.gone, id) }
@@ -62,12 +62,23 @@ func (h *removalHistory) next(now *rightsModel) (body Body, apply func(), succee
 			if c.All {
 				return c, func() { h.model, h.gone = now, map[ID]bool{} }, true
 			}
-		case *PutPermission, *UpdatePermission, *PutRole, *UpdateRole:
+		case *PutPermission, *UpdatePermission, *PutRole, *PutScopedRole, *UpdateRole:
 			if len(h.gone) > 0 { // these depend on what is gone
 				continue
 			}
 		}
 		return o.body, func() { o.apply(h.model) }, code == 0
+	}
+}
+
+func (h *removalHistory) removeResource(now *rightsModel, uri string) {
+	h.model.move(uri, "")
+	roles, groups := now.scopedIn(uri)
+	for _, id := range roles {
+		h.gone[id] = true
+	}
+	for _, group := range groups {
+		h.model.deleteGroup(group)
 	}
 }
 
@@ -129,9 +140,8 @@ func TestHistoriesOfRemovals_Long(t *testing.T) {
 
 func runRemovalHistory(t testing.TB, seed uint64, done map[Kind]int) error {
 	m := newMachine(t)
-	h := &removalHistory{projectHistory{r: rand.New(rand.NewPCG(seed, 7)), scope: m.scope, public: seed%2 == 1}, newRightsModel(), map[ID]bool{}}
-	for _, name := range modelPermissions[:3] {
-		o := createPermission(&h.projectHistory, name)
+	h := &removalHistory{projectHistory{r: rand.New(rand.NewPCG(seed, 7)), scope: m.scope, public: seed%2 == 1, scoped: seed%3 == 0}, newRightsModel(), map[ID]bool{}}
+	for _, o := range h.setUp() {
 		m.must(o.body)
 		o.apply(h.model)
 	}

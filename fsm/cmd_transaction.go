@@ -121,6 +121,8 @@ func (r *Result) existedBefore(body Body) bool {
 		return r.Permission.ID != c.ID
 	case *PutRole:
 		return r.Role.ID != c.ID
+	case *PutScopedRole:
+		return r.Role.ID != c.ID
 	}
 	return false
 }

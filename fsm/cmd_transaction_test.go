@@ -220,7 +220,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 23 {
+	if possible != 26 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

@@ -224,7 +224,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if level == 16 {
 		return log
 	}
-	return append(log, goldenLogOfLevel17(t)...)
+	if log = append(log, goldenLogOfLevel17(t)...); level == 17 {
+		return log
+	}
+	return append(log, goldenLogOfLevel18()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

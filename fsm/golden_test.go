@@ -119,6 +119,9 @@ var goldenCommands = map[string]Body{
 	"45_delete_provider":                 &DeleteProvider{goldenScope.Organisation, "gone"},
 	"46_push":                            &Push{goldenScope.Organisation, goldenID(0x74), true, true, &PushedFields{"Büro", "7", false, "{}"}, 0, []ID{goldenID(0x71), goldenID(0x73)}, []ID{goldenID(0x72)}},
 	"47_delete_pushed":                   &DeletePushed{goldenScope.Organisation, goldenID(0x73), false},
+	"48_remove_principal_from":           &RemovePrincipalFrom{goldenScope, "zoë@example.com", "/büro"},
+	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{[]ID{goldenID(0x19)}}},
+	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
 	"40_change_grants": &ChangeGrants{
@@ -483,6 +486,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_9": goldenStateOfLevel9(t), "_of_level_10": goldenStateOfLevel10(t), "_of_level_11": goldenStateOfLevel11(t),
 		"_of_level_12": goldenStateOfLevel12(t), "_of_level_13": goldenStateOfLevel13(t), "_of_level_14": goldenStateOfLevel14(t),
 		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
+		"_of_level_18": goldenStateOfLevel18(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

@@ -9,7 +9,7 @@ func TestFewHistories(t *testing.T) {
 		_, effectErr := runEffectHistory(t, seed)
 		for model, err := range map[string]error{
 			"cluster": runClusterHistory(t, seed, correctState(), &clusterCounts{codes: map[Code]int{}}),
-			"project": runProjectHistory(t, seed, stateCheck, &checkCounts{public: seed%2 == 1, acting: seed%4 > 1}),
+			"project": runProjectHistory(t, seed, stateCheck, &checkCounts{public: seed%2 == 1, acting: seed%4 > 1, scoped: seed%3 == 0}),
 			"expiry":  runExpiryHistory(t, seed, correctState(), newExpiryCounts()),
 			"removal": runRemovalHistory(t, seed, map[Kind]int{}),
 			"effect":  effectErr,

@@ -25,16 +25,17 @@ type checkCounts struct {
 	allowed, denied int
 	public          bool // the histories have grants to everyone and closed resources
 	acting          bool // and conditions, stops and actors
+	scoped          bool // and scopes
 }
 
 // runProjectHistory plays one random history on the state and on the model, and returns the first
 // difference.
 func runProjectHistory(t testing.TB, seed uint64, check checker, total *checkCounts) error {
-	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 99)), public: total.public, acting: total.acting}
+	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 99)), public: total.public, acting: total.acting, scoped: total.scoped}
 	m := newMachine(t)
 	h.scope = m.scope
 	model := newRightsModel()
-	var steps []projectOperation
+	steps := h.setUp()
 	flush := func() error {
 		var bodies []Body
 		for _, s := range steps {
@@ -51,9 +52,6 @@ func runProjectHistory(t testing.TB, seed uint64, check checker, total *checkCou
 		}
 		steps = steps[:0]
 		return nil
-	}
-	for _, name := range modelPermissions[:3] { // otherwise nearly all checks are denied
-		steps = append(steps, createPermission(h, name))
 	}
 	for op := range 60 {
 		steps = append(steps, h.next(model))
@@ -193,7 +191,7 @@ func TestProjectHistories_Long(t *testing.T) {
 	}
 	var total checkCounts
 	for seed := range histories {
-		total.public, total.acting = seed%2 == 1, seed%4 > 1
+		total.public, total.acting, total.scoped = seed%2 == 1, seed%4 > 1, seed%3 == 0
 		if err := runProjectHistory(t, seed, stateCheck, &total); err != nil {
 			t.Fatalf("history %d: %v", seed, err)
 		}

@@ -121,7 +121,7 @@ func checkAccess(p *Project, model *rightsModel, h *projectHistory, parent, perm
 		}
 		holders[held.Principal] = true
 	}
-	for _, principal := range append([]string{Everyone}, modelPrincipals...) {
+	for _, principal := range append([]string{Everyone}, h.principals()...) {
 		who := of
 		if who.Principal = principal; model.answer(who, parent, permission) {
 			want[principal] = true
@@ -132,7 +132,7 @@ func checkAccess(p *Project, model *rightsModel, h *projectHistory, parent, perm
 	}
 
 	all := holdersOf(p, of, parent, true, wanted)
-	for _, principal := range append([]string{Everyone}, modelPrincipals...) {
+	for _, principal := range append([]string{Everyone}, h.principals()...) {
 		own := slices.DeleteFunc(slices.Clone(all), func(h Holding) bool { return h.Principal != principal })
 		if err := checkPlaces(p, model, h, Subject{Principal: principal, WithoutEveryone: true, OnConditions: of.OnConditions}, own, parent, wanted); err != nil {
 			return fmt.Errorf("who: %w", err)

@@ -71,7 +71,7 @@ func TestEffectOfHistories_Long(t *testing.T) {
 }
 
 func runEffectHistory(t testing.TB, seed uint64) (differences int, err error) {
-	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 77)), public: seed%2 == 1, acting: seed%4 == 2}
+	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 77)), public: seed%2 == 1, acting: seed%4 == 2, scoped: seed%3 == 0}
 	m := newMachine(t)
 	h.scope = m.scope
 	model := newRightsModel()
@@ -86,11 +86,7 @@ func runEffectHistory(t testing.TB, seed uint64) (differences int, err error) {
 		}
 		return changes
 	}
-	var first []projectOperation
-	for _, name := range modelPermissions[:3] {
-		first = append(first, createPermission(h, name))
-	}
-	play(first)
+	play(h.setUp())
 	for range 25 {
 		was, before := model.clone(), m.project()
 		operations := make([]projectOperation, 1+h.r.IntN(4))

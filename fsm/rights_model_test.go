@@ -276,6 +276,8 @@ type projectHistory struct {
 	public bool
 	// acting says that roles have conditions, that principals are stopped, and that questions have actors and values.
 	acting bool
+	// scoped says that roles and groups have scopes.
+	scoped bool
 }
 
 var (
@@ -373,6 +375,9 @@ func allIn[V any](ids []ID, m map[ID]V) bool {
 
 // next draws the next operation. Mostly it is about records that exist in the model.
 func (h *projectHistory) next(m *rightsModel) projectOperation {
+	if h.scoped && h.r.IntN(2) == 0 {
+		return h.nextOfScopes(m)
+	}
 	permissions, roles := idsOf(m.permissions), idsOf(m.roles)
 	target := func(living []ID) ID {
 		if some := h.some(living, 1); len(some) > 0 {
@@ -400,20 +405,7 @@ func (h *projectHistory) next(m *rightsModel) projectOperation {
 		return projectOperation{c, func(m *rightsModel) Code { return m.putRole(c) }}
 	case n < 34:
 		c := &UpdateRole{h.scope, target(roles), pick(h.r, append(modelRoles, "")), "new", h.some(permissions, 3), h.included(roles)}
-		return projectOperation{c, func(m *rightsModel) Code {
-			role, ok := m.roles[c.ID]
-			if !ok {
-				return CodeNotFound
-			}
-			name := c.Name
-			if name == "" {
-				name = role.name
-			}
-			if other, ok := m.roleOf(name); ok && other != c.ID {
-				return CodeAlreadyExists
-			}
-			return m.setRole(c.ID, name, c.Permissions, c.Includes)
-		}}
+		return projectOperation{c, func(m *rightsModel) Code { return m.updateRole(c) }}
 	case n < 37:
 		c := &DeleteRole{h.scope, target(roles)}
 		return projectOperation{c, func(m *rightsModel) Code {
@@ -450,7 +442,7 @@ func (h *projectHistory) grantee() string {
 	if h.public && h.r.IntN(6) == 0 {
 		return Everyone
 	}
-	return pick(h.r, modelPrincipals)
+	return pick(h.r, h.principals())
 }
 
 func (m *rightsModel) close(c *CloseResource) Code {
@@ -484,11 +476,29 @@ func (m *rightsModel) deletePermission(c *DeletePermission) Code {
 }
 
 func (m *rightsModel) putRole(c *PutRole) Code {
+	if c.Includes != nil && !m.rolesInScope(c.Includes.Roles, modelScopeOf(c.Name)) {
+		return CodeInvalidArgument
+	}
 	id, ok := m.roleOf(c.Name)
 	if !ok {
 		id = c.ID
 	}
 	return m.setRole(id, c.Name, c.Permissions, c.Includes)
+}
+
+func (m *rightsModel) updateRole(c *UpdateRole) Code {
+	role, ok := m.roles[c.ID]
+	if !ok {
+		return CodeNotFound
+	}
+	name := cmp.Or(c.Name, role.name)
+	if modelScopeOf(name) != modelScopeOf(role.name) || c.Includes != nil && !m.rolesInScope(c.Includes.Roles, modelScopeOf(name)) {
+		return CodeInvalidArgument
+	}
+	if other, ok := m.roleOf(name); ok && other != c.ID {
+		return CodeAlreadyExists
+	}
+	return m.setRole(c.ID, name, c.Permissions, c.Includes)
 }
 
 // setRole replaces a role. What comes from an included role does not become its own.
@@ -539,7 +549,7 @@ func (h *projectHistory) included(roles []ID) *IncludedRoles {
 
 // nextOfGroups draws an operation on groups.
 func (h *projectHistory) nextOfGroups() projectOperation {
-	group := pick(h.r, modelGroups)
+	group := pick(h.r, h.principals()[3:])
 	members := []string{pick(h.r, modelPrincipals), pick(h.r, modelPrincipals)}[:1+h.r.IntN(2)]
 	switch n := h.r.IntN(12); {
 	case n < 4:
@@ -592,6 +602,9 @@ func (m *rightsModel) refusesMembers(group string, members []string) Code {
 	if m.groups[group] == nil {
 		return CodeNotFound
 	}
+	if slices.ContainsFunc(members, func(member string) bool { return !isInModelScope(member, modelScopeOf(group)) }) {
+		return CodeInvalidArgument
+	}
 	for _, member := range slices.Sorted(slices.Values(members)) {
 		if m.groups[group][member] {
 			continue
@@ -609,6 +622,9 @@ func (m *rightsModel) refusesMembers(group string, members []string) Code {
 func (m *rightsModel) grant(c *PutGrant) Code {
 	if code := m.refuses(c.Permissions, c.Roles); code != 0 {
 		return code
+	}
+	if !isInModelScope(c.Principal, c.URI) || !m.rolesInScope(c.Roles, c.URI) {
+		return CodeInvalidArgument
 	}
 	key := [2]string{c.Principal, c.URI}
 	if m.grants[key] == nil {

@@ -120,7 +120,7 @@ func alter(v reflect.Value, path []string) bool {
 func TestDigestCoversSnapshots(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
-	m.store.publish(goldenStateOfLevel17(t))
+	m.store.publish(goldenStateOfLevel18(t))
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})

@@ -94,6 +94,12 @@ var routes = map[string]struct{ verb, path string }{
 	"Export":              {"GET", "/export"},
 	"Import":              {"POST", "/import"},
 
+	"CreateScopedRole":            {"POST", "/scoped-roles"},
+	"ListScopedRoles":             {"GET", "/scoped-roles"},
+	"CreateScopedGroup":           {"POST", "/scoped-groups"},
+	"ListScopedGroups":            {"GET", "/scoped-groups"},
+	"RemovePrincipalFromResource": {"POST", "/resources/remove-principal"},
+
 	"SetRoleConditions":     {"PUT", "/roles/{role}/conditions"},
 	"StopPrincipal":         {"POST", "/principals/stop"},
 	"StartPrincipal":        {"POST", "/principals/start"},

@@ -94,6 +94,12 @@ func (s *story) make(words []string) {
 		if request = (&changesv1.RemovePrincipalRequest{PrincipalId: a}); a[0] == '/' {
 			request = &changesv1.RemoveResourceRequest{ResourceUri: a}
 		}
+	case "remove-from":
+		request = &changesv1.RemovePrincipalFromResourceRequest{PrincipalId: a, ResourceUri: b}
+	case "add-in":
+		s.apply(changeWith(&accessv1.CreateScopedGroupRequest{Name: "group:g", Scope: b}), changeWith(&accessv1.AddGroupMembersRequest{Name: "group:g@" + b, Members: []string{a}}))
+	case "drop-in":
+		request = &accessv1.RemoveGroupMembersRequest{Name: "group:g@" + b, Members: []string{a}}
 	case "provision":
 		s.users[a] = do(s.scim, s.PushEntry, newEntry(identityv1.EntryKind_USER, a)).Id
 	case "rename":

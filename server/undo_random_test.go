@@ -81,6 +81,32 @@ func randomChange(r *rand.Rand) *changesv1.Change {
 	return changeWith(req)
 }
 
+// randomScopedChange is randomChange for scoped roles and groups.
+func randomScopedChange(r *rand.Rand) *changesv1.Change {
+	pick := func(from ...string) string { return from[r.IntN(len(from))] }
+	scope := pick("/a", "/a", "/a/b", "/c")
+	role, group, who := pick("reader", "own")+"@"+scope, "group:a@"+scope, pick("anna", "ben", "group:a", "group:a@/a")
+	until := pick("", "", "2090-01-01T00:00:00Z")
+	switch n := r.IntN(16); {
+	case n < 3:
+		return changeWith(&accessv1.CreateScopedRoleRequest{
+			Scope: scope, Name: pick("reader", "own"), Permissions: []string{pick("read", "write")},
+			IncludedRoles: &permissionsv1.IncludedRoles{Roles: []string{pick("reader", "reader@/a", "own@/a")}[r.IntN(2):]},
+		})
+	case n < 5:
+		return changeWith(&accessv1.CreateScopedGroupRequest{Scope: scope, Name: "group:a", Description: pick("", "new")})
+	case n < 8:
+		return changeUntil(until, &accessv1.AddGroupMembersRequest{Name: group, Members: []string{who}})
+	case n < 12:
+		return changeUntil(until, &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: pick(who, group), ResourceUri: scope, Roles: []string{role}})
+	case n < 13:
+		return changeWith(&permissionsv1.DeleteRoleRequest{Id: role})
+	case n < 15:
+		return changeWith(&changesv1.RemovePrincipalFromResourceRequest{PrincipalId: pick("anna", "ben"), ResourceUri: scope})
+	}
+	return changeWith(&changesv1.RemoveResourceRequest{ResourceUri: scope})
+}
+
 // randomConditions draws a change of the conditions of a role.
 func randomConditions(r *rand.Rand) *changesv1.Change {
 	pick := func(from ...string) string { return from[r.IntN(len(from))] }
@@ -100,7 +126,8 @@ func asEveryone(req proto.Message) {
 }
 
 func isRemoval(c *changesv1.Change) bool {
-	return c.GetRemovePrincipal() != nil || c.GetRemoveResource() != nil || c.GetMoveResource() != nil || c.GetDeleteGroup() != nil
+	return c.GetRemovePrincipal() != nil || c.GetRemoveResource() != nil || c.GetMoveResource() != nil || c.GetDeleteGroup() != nil ||
+		c.GetRemovePrincipalFromResource() != nil
 }
 
 func isDeletion(c *changesv1.Change) bool {
@@ -126,13 +153,19 @@ func TestRandomUndo_Long(t *testing.T) {
 		client := changesv1.NewChangesServiceClient(api.conn)
 		var said []string
 		deleting := false // a removal takes what was deleted, too, and the history does not say so
+		draw := func() *changesv1.Change {
+			if seed < most && seed%2 == 1 && r.IntN(2) == 0 {
+				return randomScopedChange(r)
+			}
+			return randomChange(r)
+		}
 		change := func(times int) {
 			said = nil
 			for range times {
 				changes := make([]*changesv1.Change, 1+r.IntN(3))
 				for i := range changes {
-					for changes[i] = randomChange(r); deleting && isRemoval(changes[i]) || !deleting && isDeletion(changes[i]); {
-						changes[i] = randomChange(r)
+					for changes[i] = draw(); deleting && isRemoval(changes[i]) || !deleting && isDeletion(changes[i]); {
+						changes[i] = draw()
 					}
 				}
 				if seed < most && ofConditions.IntN(5) == 0 {

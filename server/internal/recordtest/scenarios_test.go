@@ -66,6 +66,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"set the expiry of a grant", fsm.Updated, same, annaReads, expiring{revoke, future}, nil},
 			{"expire a grant", fsm.Revoked, loses, commands{expiring{grant("anna", "/docs"), past}}, expire, exceptions{undo: "it would expire again"}},
 			{"remove a principal", fsm.Revoked, loses, annaReads, &fsm.RemovePrincipal{Scope: production, Principal: "anna"}, nil},
+			{"remove a principal from a resource", fsm.Revoked, loses, annaReads, &fsm.RemovePrincipalFrom{Scope: production, Principal: "anna", URI: "/docs"}, nil},
 			{"remove a resource", fsm.Revoked, loses, annaReads, &fsm.RemoveResource{Scope: production, URI: "/docs"}, nil},
 			{"move a resource", fsm.Revoked, loses, annaReads, &fsm.MoveResource{Scope: production, From: "/docs", To: "/archive"}, nil},
 			{"sweep keys", fsm.Swept, same, commands{
@@ -86,6 +87,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 		readWith: []string{"principal.assignment.list"},
 		scenarios: []scenario{
 			{"create a group", fsm.Created, same, nil, &fsm.PutGroup{Scope: production, Name: "group:ops"}, nil},
+			{"create a scoped group", fsm.Created, same, nil, &fsm.PutScopedGroup{Scope: production, Name: "group:ops@/docs"}, nil},
 			{"describe a group", fsm.Updated, same, nil, &fsm.PutGroup{Scope: production, Name: "group:eng", Description: "Engineers"}, exceptions{undoConflicts: byValue}},
 			{"delete a group", fsm.Deleted, loses, commands{join}, &fsm.DeleteGroup{Scope: production, Name: "group:eng"}, exceptions{restores: revocation}},
 		},
@@ -124,6 +126,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 		except:   exceptions{undoConflicts: byValue},
 		scenarios: []scenario{
 			{"create a role", fsm.Created, same, nil, &fsm.PutRole{Scope: production, ID: newID, Name: "writer", Permissions: ids(write)}, nil},
+			{"create a scoped role", fsm.Created, same, nil, &fsm.PutScopedRole{Scope: production, ID: newID, Name: "writer@/docs", Permissions: ids(write)}, nil},
 			{"narrow a role", fsm.Updated, loses, annaReads, &fsm.UpdateRole{Scope: production, ID: reader}, exceptions{restores: revocation}},
 			{"set conditions", fsm.Updated, loses, annaReads, &fsm.SetConditions{Scope: production, Role: reader, Conditions: []string{"amount <= 500"}}, nil},
 			{"delete a role", fsm.Deleted, loses, annaReads, deleteReader, exceptions{restores: revocation}},
