@@ -4,12 +4,17 @@ package index
 // factor of 32 at least.
 const maxHeight = 12
 
-// A cursor walks through a tree in the order of its keys. It uses no heap memory.
-type cursor struct {
+// A position is a place in a tree, whatever its layout.
+type position struct {
 	path  [maxHeight]step
 	depth int
 	page  page
 	next  int // offset of the next entry
+}
+
+// A cursor walks through a plain tree in the order of its keys. It uses no heap memory.
+type cursor struct {
+	position
 	key   string
 	value string
 	atEnd bool
@@ -21,16 +26,23 @@ type step struct {
 }
 
 // seek moves to the first entry whose key is not below the given one.
-func (c *cursor) seek(t *tree, key string) {
+func (c *cursor) seek(t *tree[plain], key string) {
 	c.depth, c.atEnd = 0, t.root == nil
 	if !c.atEnd {
 		c.descend(t.root, key)
+		c.scan(key)
 	}
 }
 
-// ahead is like seek, for a key above the current one. It starts at the lowest node that can have
-// the key, because the key is often near.
-func (c *cursor) ahead(t *tree, key string) {
+// ahead is like seek, for a key above the current one.
+func (c *cursor) ahead(t *tree[plain], key string) {
+	c.approach(t.root, key)
+	c.scan(key)
+}
+
+// approach moves to the page of a key above the current one, unless it is there already. It starts at the lowest node that can have the
+// key, because the key is often near.
+func (c *position) approach(root *node, key string) {
 	for depth := c.depth; depth > 0; depth-- {
 		top := c.path[depth-1]
 		if top.at == len(top.node.keys) || key >= top.node.keys[top.at] {
@@ -39,26 +51,25 @@ func (c *cursor) ahead(t *tree, key string) {
 		if depth < c.depth {
 			c.depth = depth
 			c.descend(top.node.nodes[top.at], key)
-			return
 		}
-		c.scan(key)
 		return
 	}
-	c.seek(t, key)
+	c.depth = 0
+	c.descend(root, key)
 }
 
-func (c *cursor) descend(n *node, key string) {
+// descend moves to the start of the key's page.
+func (c *position) descend(n *node, key string) {
 	for {
 		i := n.child(key)
 		c.path[c.depth] = step{n, i}
 		c.depth++
 		if len(n.nodes) == 0 {
 			c.page, c.next = n.pages[i], 0
-			break
+			return
 		}
 		n = n.nodes[i]
 	}
-	c.scan(key)
 }
 
 // scan moves forward to the first entry whose key is not below the given one.
@@ -74,13 +85,18 @@ func (c *cursor) scan(key string) {
 // Wanted reports whether a walk is interested in grants with a value. If it is nil, all are.
 type Wanted func(value string) bool
 
+// stopsAt reports whether a walk must look at an entry with this value.
+func (wanted Wanted) stopsAt(value string) bool {
+	return wanted == nil || copied(value) == "" || wanted(value)
+}
+
 // maxSkipped entries take about as long as a caller needs to look at one.
 const maxSkipped = 32
 
 // skip moves past some entries whose values are short, not empty and not wanted. It reports whether it is at an entry then.
 func (c *cursor) skip(wanted Wanted) bool {
 	for range maxSkipped {
-		if wanted == nil || c.atEnd || copied(c.value) == "" || wanted(c.value) {
+		if c.atEnd || wanted.stopsAt(c.value) {
 			break
 		}
 		c.advance()
@@ -99,7 +115,7 @@ func (c *cursor) advance() {
 	c.key, c.value, c.next = entryAt(c.page, c.next)
 }
 
-func (c *cursor) nextPage() bool {
+func (c *position) nextPage() bool {
 	for c.depth > 0 {
 		top := &c.path[c.depth-1]
 		top.at++

@@ -1,7 +1,9 @@
 package index
 
 import (
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"iter"
 	"runtime"
 	"slices"
@@ -16,22 +18,33 @@ import (
 // It works like a URI trie for each principal, and one for all principals together. Each trie is
 // stored as a sorted list: what is below a node of the trie follows its prefix in the list.
 type Index struct {
-	records     Table // principal → page of pattern → value, or inTree
-	byPrincipal tree  // principal NUL pattern → value, for principals with many grants
-	byPattern   tree  // pattern NUL principal → copy of the value
-	principals  tree  // principal
-	bytes       int64
+	records     Table         // principal → page of pattern → value, or its prefix in byPrincipal
+	byPrincipal tree[plain]   // prefix and pattern → value, for principals with many grants
+	byPattern   tree[compact] // pattern NUL principal → copy of the value
+	principals  tree[compact] // principal
+	prefixes    uint64        // how many were given out
+	bytes       sizes
 }
 
 const (
 	// separator separates the parts of a key. No part can contain it, and it sorts before
 	// everything that a part can contain.
 	separator = "\x00"
-	// inTree is the record of a principal whose grants are in byPrincipal.
-	inTree = ""
-	// maxRecord is the size, in bytes, above which they move there.
+	// maxRecord is the size, in bytes, above which a principal's grants move from its record to byPrincipal.
 	maxRecord = 2048
 )
+
+// treePrefix returns the nth prefix for a principal's keys in byPrincipal. It also serves as the principal's record, since no page of
+// patterns starts with a zero. No prefix starts with another, and later ones sort last.
+func treePrefix(n uint64) page {
+	var number [8]byte
+	binary.BigEndian.PutUint64(number[:], n)
+	digits := bytes.TrimLeft(number[:], "\x00")
+	return page(append([]byte{0, byte(len(digits))}, digits...))
+}
+
+// inTree reports whether a record is a prefix in byPrincipal.
+func inTree(record page) bool { return record != "" && record[0] == 0 }
 
 // maxCopied is the length of the longest value that byPattern has, too. Most grants have one role, which takes a byte or two.
 const maxCopied = 4
@@ -72,20 +85,26 @@ func (x *Index) Get(principal, pattern string) (value string, ok bool) {
 	if !ok {
 		return "", false
 	}
-	return x.inRecord(record, principal, pattern)
+	return x.inRecord(record, pattern)
 }
 
 // inRecord is Get for a record that was already found.
-func (x *Index) inRecord(record page, principal, pattern string) (value string, ok bool) {
-	if record == inTree {
+func (x *Index) inRecord(record page, pattern string) (value string, ok bool) {
+	if inTree(record) {
 		var space [keySpace]byte
-		return x.byPrincipal.get(key(space[:0], principal, separator, pattern))
+		k := key(space[:0], record, pattern)
+		return lookUp(x.byPrincipal.pageOf(k), k)
 	}
-	start, _, ok := search(record, pattern)
+	return lookUp(record, pattern)
+}
+
+// lookUp returns the value of a key in a plain page.
+func lookUp(p page, key string) (value string, ok bool) {
+	start, _, ok := search(p, key)
 	if !ok {
 		return "", false
 	}
-	_, value, _ = entryAt(record, start)
+	_, value, _ = entryAt(p, start)
 	return value, true
 }
 
@@ -104,9 +123,9 @@ func (x *Index) Covering(principal, uri string) iter.Seq2[string, string] {
 // of about 50 ns. It ends when spend returns false.
 func (x *Index) Walk(principal, uri string, spend func(steps int) bool) iter.Seq2[string, string] {
 	return func(yield func(pattern, value string) bool) {
-		record, ok := x.records.Get(principal)
-		if ok && record == inTree {
-			x.walkTree(principal, uri, spend, yield)
+		record, _ := x.records.Get(principal)
+		if inTree(record) {
+			x.walkTree(record, uri, spend, yield)
 			return
 		}
 		if !spend(placeSteps + len(record)/stepBytes) {
@@ -122,9 +141,8 @@ func (x *Index) Walk(principal, uri string, spend func(steps int) bool) iter.Seq
 	}
 }
 
-func (x *Index) walkTree(principal, uri string, spend func(steps int) bool, yield func(pattern, value string) bool) {
-	var start, keys [keySpace]byte
-	prefix := key(start[:0], principal, separator)
+func (x *Index) walkTree(prefix, uri string, spend func(steps int) bool, yield func(pattern, value string) bool) {
+	var keys [keySpace]byte
 	space := leapSpace(keys[:], prefix, uri)
 	var c cursor
 	c.seek(&x.byPrincipal, prefix)
@@ -139,7 +157,9 @@ func (x *Index) walkTree(principal, uri string, spend func(steps int) bool, yiel
 				return
 			}
 			c.advance()
-		} else if !leap(&c, &x.byPrincipal, space, prefix, pattern, uri, false) {
+		} else if to := leap(space, prefix, pattern, uri, false); to != "" {
+			c.ahead(&x.byPrincipal, to)
+		} else {
 			return
 		}
 	}
@@ -157,15 +177,17 @@ func (x *Index) ByPattern(uri string, below bool, wanted Wanted, after Grant) it
 		if after.Pattern != "" {
 			last = after.Pattern + separator + after.Principal
 		}
-		var c cursor
+		var c compactCursor
 		for c.seek(&x.byPattern, last); c.skip(wanted); {
-			pattern, principal, _ := strings.Cut(c.key, separator)
-			if c.key != last && !yield(Grant{Principal: principal, Pattern: pattern}) {
+			pattern, principal, _ := strings.Cut(strings.Clone(c.key()), separator)
+			if c.key() != last && !yield(Grant{Principal: principal, Pattern: pattern}) {
 				return
 			}
 			if Covers(pattern, uri) || below && ReachesBelow(pattern, uri) {
 				c.advance()
-			} else if !leap(&c, &x.byPattern, space, "", pattern, uri, below) {
+			} else if to := leap(space, "", pattern, uri, below); to != "" {
+				c.ahead(&x.byPattern, to)
+			} else {
 				return
 			}
 		}
@@ -177,9 +199,9 @@ func (x *Index) ByPattern(uri string, below bool, wanted Wanted, after Grant) it
 func (x *Index) Within(uri string) iter.Seq2[string, string] {
 	return func(yield func(pattern, principal string) bool) {
 		for _, prefix := range []string{uri + separator, strings.TrimSuffix(uri, "/") + "/"} {
-			var c cursor
-			for c.seek(&x.byPattern, prefix); !c.atEnd && strings.HasPrefix(c.key, prefix); c.advance() {
-				pattern, principal, _ := strings.Cut(c.key, separator)
+			var c compactCursor
+			for c.seek(&x.byPattern, prefix); c.has(prefix); c.advance() {
+				pattern, principal, _ := strings.Cut(strings.Clone(c.key()), separator)
 				if (pattern != uri || prefix[len(prefix)-1] != '/') && !yield(pattern, principal) {
 					return
 				}
@@ -191,10 +213,12 @@ func (x *Index) Within(uri string) iter.Seq2[string, string] {
 // On yields the principals that have a grant with exactly this pattern, in order, starting after the given one.
 func (x *Index) On(pattern, after string) iter.Seq[string] {
 	return func(yield func(principal string) bool) {
-		prefix := pattern + separator
-		var c cursor
-		for c.seek(&x.byPattern, prefix+after); !c.atEnd && strings.HasPrefix(c.key, prefix); c.advance() {
-			if principal := c.key[len(prefix):]; principal != after && !yield(principal) {
+		var space [keySpace]byte
+		from := key(space[:0], pattern, separator, after)
+		prefix := from[:len(from)-len(after)]
+		var c compactCursor
+		for c.seek(&x.byPattern, from); c.has(prefix); c.advance() {
+			if principal := c.key()[len(prefix):]; principal != after && !yield(strings.Clone(principal)) {
 				return
 			}
 		}
@@ -204,9 +228,9 @@ func (x *Index) On(pattern, after string) iter.Seq[string] {
 // Held yields the principal's grants in order of pattern, starting after the given pattern.
 func (x *Index) Held(principal, after string) iter.Seq2[string, string] {
 	return func(yield func(pattern, value string) bool) {
-		record, ok := x.records.Get(principal)
-		if ok && record == inTree {
-			prefix := principal + separator
+		record, _ := x.records.Get(principal)
+		if inTree(record) {
+			prefix := record
 			var c cursor
 			c.seek(&x.byPrincipal, prefix+after)
 			for ; !c.atEnd && strings.HasPrefix(c.key, prefix); c.advance() {
@@ -229,9 +253,9 @@ func (x *Index) Held(principal, after string) iter.Seq2[string, string] {
 // Principals yields everyone who has a grant, in order, starting after the given principal.
 func (x *Index) Principals(after string) iter.Seq[string] {
 	return func(yield func(principal string) bool) {
-		var c cursor
+		var c compactCursor
 		for c.seek(&x.principals, after); !c.atEnd; c.advance() {
-			if c.key != after && !yield(c.key) {
+			if c.key() != after && !yield(strings.Clone(c.key())) {
 				return
 			}
 		}
@@ -269,7 +293,7 @@ func (x *Index) Grants(after Grant) iter.Seq[Grant] {
 func (x *Index) Values() iter.Seq[string] {
 	return func(yield func(value string) bool) {
 		for _, record := range x.records.All() {
-			for at := 0; at < len(record); {
+			for at := 0; at < len(record) && !inTree(record); {
 				var value string
 				if _, value, at = entryAt(record, at); !yield(value) {
 					return
@@ -354,7 +378,7 @@ func (b *Builder) Held(principal string) iter.Seq2[string, string] {
 // Put sets the value of a grant. Many take less time in order of principal and pattern.
 func (b *Builder) Put(principal, pattern, value string) {
 	growth, isNew := b.growth(principal, pattern, value)
-	b.index.bytes += growth
+	b.index.bytes = b.index.bytes.plus(growth)
 	b.waiting = append(b.waiting, Grant{principal, pattern, value})
 	if isNew {
 		b.added++
@@ -398,9 +422,9 @@ func (b *Builder) placeOf(principal string, grants []Grant) {
 	if !ok {
 		x.principals.put(b.edit, principal, "")
 	}
-	if ok && record == inTree {
+	if inTree(record) {
 		for _, g := range grants {
-			x.byPrincipal.put(b.edit, principal+separator+g.Pattern, g.Value)
+			x.byPrincipal.put(b.edit, record+g.Pattern, g.Value)
 		}
 		return
 	}
@@ -409,12 +433,14 @@ func (b *Builder) placeOf(principal string, grants []Grant) {
 		x.records.Put(b.edit, principal, record)
 		return
 	}
+	prefix := treePrefix(x.prefixes)
+	x.prefixes++
 	for off := 0; off < len(record); {
 		pattern, value, next := entryAt(record, off)
-		x.byPrincipal.put(b.edit, principal+separator+pattern, value)
+		x.byPrincipal.put(b.edit, prefix+pattern, value)
 		off = next
 	}
-	x.records.Put(b.edit, principal, inTree)
+	x.records.Put(b.edit, principal, prefix)
 }
 
 // merge returns the record with the patterns and values of grants, which are in order.
@@ -443,15 +469,15 @@ func (b *Builder) Delete(principal, pattern string) {
 	if !ok {
 		return
 	}
-	x.bytes -= grantBytes(principal, pattern, value)
+	x.bytes = x.bytes.minus(grantBytes(principal, pattern, value))
 	x.byPattern.remove(b.edit, pattern+separator+principal)
 	if x.byPattern.len == 0 {
-		x.bytes -= rootBytes
+		x.bytes = x.bytes.minus(rootBytes)
 	}
 	record, _ := x.records.Get(principal)
-	if record == inTree {
-		x.byPrincipal.remove(b.edit, principal+separator+pattern)
-		b.makeSmall(principal)
+	if inTree(record) {
+		x.byPrincipal.remove(b.edit, record+pattern)
+		b.makeSmall(principal, record)
 		return
 	}
 	start, end, _ := search(record, pattern)
@@ -465,7 +491,7 @@ func (b *Builder) setRecord(principal string, record page) {
 		x.records.Put(b.edit, principal, record)
 		return
 	}
-	x.bytes -= principalBytes(principal)
+	x.bytes = x.bytes.minus(principalBytes(principal))
 	x.records.remove(b.edit, principal)
 	x.principals.remove(b.edit, principal)
 }
@@ -473,7 +499,7 @@ func (b *Builder) setRecord(principal string, record page) {
 // makeSmall moves a principal's grants from the tree back into a record if they take at most
 // half of maxRecord. Because of this distance, a principal near the limit does not move with every
 // change.
-func (b *Builder) makeSmall(principal string) {
+func (b *Builder) makeSmall(principal, prefix string) {
 	x, record := &b.index, ""
 	for pattern, value := range x.Held(principal, "") {
 		if record = replace(record, len(record), len(record), pattern, value); len(record) > maxRecord/2 {
@@ -482,7 +508,7 @@ func (b *Builder) makeSmall(principal string) {
 	}
 	for off := 0; off < len(record); {
 		pattern, _, next := entryAt(record, off)
-		x.byPrincipal.remove(b.edit, principal+separator+pattern)
+		x.byPrincipal.remove(b.edit, prefix+pattern)
 		off = next
 	}
 	b.setRecord(principal, record)
@@ -497,5 +523,8 @@ func key(space []byte, parts ...string) string {
 	for _, part := range parts {
 		space = append(space, part...)
 	}
-	return unsafe.String(unsafe.SliceData(space), len(space))
+	return view(space)
 }
+
+// view returns bytes as a string, without a copy. The result is valid only until they change.
+func view(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }

@@ -67,7 +67,7 @@ func (m model) rows(keep func(principal, pattern string) bool) []string {
 
 // segments has characters next to '/' and '*' in byte order. There, an order by bytes differs from
 // an order by segments.
-var segments = []string{"a", "b", "a-b", "a.b", "a!", "!", "%2F", "ab", "ä", "(", "z"}
+var segments = []string{"a", "b", "a-b", "a.b", "a!", "!", "%2F", "ab", "ä", "(", "z", testUUID(1), testUUID(1)[:35] + "0"}
 
 func randomPattern(r *rand.Rand, wildcards bool) string {
 	var b strings.Builder

@@ -13,8 +13,9 @@ import (
 func checkInvariants(t *testing.T, x *Index) {
 	t.Helper()
 	entries, inLarge, people := 0, 0, 0
+	var bytes sizes
 	for principal := range x.Principals("") {
-		people++
+		people, bytes = people+1, bytes.plus(principalBytes(principal))
 		record, ok := x.records.Get(principal)
 		if !ok {
 			t.Fatalf("%q has no record", principal)
@@ -22,8 +23,10 @@ func checkInvariants(t *testing.T, x *Index) {
 		if len(record) > maxRecord {
 			t.Fatalf("the record of %q has %d bytes", principal, len(record))
 		}
-		patterns, _ := entriesOf(t, record)
-		if record == inTree {
+		var patterns []string
+		if !inTree(record) {
+			patterns, _ = entriesOf(t, record)
+		} else {
 			for pattern := range x.Held(principal, "") {
 				patterns = append(patterns, pattern)
 			}
@@ -34,11 +37,18 @@ func checkInvariants(t *testing.T, x *Index) {
 		}
 		for _, pattern := range patterns {
 			value, _ := x.Get(principal, pattern)
+			bytes = bytes.plus(grantBytes(principal, pattern, value))
 			if there, ok := x.byPattern.get(pattern + separator + principal); !ok || there != copied(value) {
 				t.Fatalf("%q on %q with %q is not among the patterns, or has %q there", principal, pattern, value, there)
 			}
 		}
 		entries += len(patterns)
+	}
+	if entries > 0 {
+		bytes = bytes.plus(rootBytes)
+	}
+	if x.bytes != bytes || bytes[Compressed] > bytes[Uncompressed] {
+		t.Fatalf("the estimates are %d, and %d if they are added up again", x.bytes, bytes)
 	}
 	if records := x.records.Len(); records != people || x.principals.len != people {
 		t.Fatalf("%d records and %d names of %d principals", records, x.principals.len, people)
@@ -84,11 +94,11 @@ func TestIndexAtTheLimit(t *testing.T) {
 	for isLarge := false; !isLarge; n++ {
 		b.Put("u", fmt.Sprintf("/resource/%04d", n), "v")
 		record, _ := b.view().records.Get("u")
-		isLarge = record == inTree
+		isLarge = inTree(record)
 	}
 	for n--; ; n-- {
 		b.Delete("u", fmt.Sprintf("/resource/%04d", n))
-		if record, _ := b.view().records.Get("u"); record != inTree {
+		if record, _ := b.view().records.Get("u"); !inTree(record) {
 			if len(record) > maxRecord/2 {
 				t.Errorf("a record of %d bytes came back", len(record))
 			}

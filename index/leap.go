@@ -5,14 +5,14 @@ import (
 	"strings"
 )
 
-// leap moves the cursor from an entry that does not apply to the URI to the next one that could. It
-// returns false if there is none. The prefix comes before the pattern in the tree's keys. If below
+// leap returns the key at which to continue after an entry that does not apply to the URI, or "" if no
+// later entry can apply. The prefix comes before the pattern in the tree's keys. If below
 // is true, patterns below the URI apply too. The space is that of leapSpace.
 //
 // The first segments of the pattern match the URI. The next entry that could apply has another
 // choice at the following segment, either the wildcard or the URI's own segment, or it has another
 // choice at an earlier segment. The deepest choice that comes after the pattern is the nearest one.
-func leap(c *cursor, t *tree, space []byte, prefix, pattern, uri string, below bool) bool {
+func leap(space []byte, prefix, pattern, uri string, below bool) string {
 	p, u := agreement(pattern, uri)
 	for {
 		if rest := uri[u:]; rest != "" && rest != "/" {
@@ -22,16 +22,17 @@ func leap(c *cursor, t *tree, space []byte, prefix, pattern, uri string, below b
 				choices = [2]string{segment, Wildcard}
 			}
 			for _, choice := range choices {
-				if seekBehind(c, t, space, prefix, pattern, pattern[:p], choice, "") {
-					return true
+				to := key(space, prefix, pattern[:p], "/", choice, "/")
+				if on := to[:len(to)-1]; on[len(prefix):] > pattern {
+					return on
 				}
-				if (rest != "" || below) && seekBehind(c, t, space, prefix, pattern, pattern[:p], choice, "/") {
-					return true
+				if (rest != "" || below) && to[len(prefix):] > pattern {
+					return to
 				}
 			}
 		}
 		if p == 0 {
-			return false
+			return ""
 		}
 		p, u = strings.LastIndexByte(pattern[:p], '/'), strings.LastIndexByte(uri[:u], '/')
 	}
@@ -68,11 +69,11 @@ func (x *Index) Children(uri, after string) iter.Seq[string] {
 		if after != "" {
 			from = behind(after, isOn(after))
 		}
-		var c cursor
-		for c.seek(&x.byPattern, from); !c.atEnd && strings.HasPrefix(c.key, prefix); {
-			pattern, _, _ := strings.Cut(c.key, separator)
+		var c compactCursor
+		for c.seek(&x.byPattern, from); c.has(prefix); {
+			pattern, _, _ := strings.Cut(c.key(), separator)
 			segment, rest := cutSegment(pattern[len(prefix)-1:])
-			child := pattern[:len(prefix)+len(segment)]
+			child := strings.Clone(pattern[:len(prefix)+len(segment)])
 			if segment != "" && (rest == "" || !isOn(child)) && !yield(child) {
 				return
 			}
@@ -84,17 +85,18 @@ func (x *Index) Children(uri, after string) iter.Seq[string] {
 // Patterns yields the patterns that have grants, in order, starting after the given one.
 func (x *Index) Patterns(after string) iter.Seq[string] {
 	return func(yield func(pattern string) bool) {
-		var c cursor
+		var c compactCursor
 		from := ""
 		if after != "" {
 			from = after + "\x01"
 		}
 		for c.seek(&x.byPattern, from); !c.atEnd; {
-			pattern, _, _ := strings.Cut(c.key, separator)
-			if !yield(pattern) {
+			pattern, _, _ := strings.Cut(c.key(), separator)
+			behind := pattern + "\x01"
+			if !yield(behind[:len(pattern)]) {
 				return
 			}
-			c.ahead(&x.byPattern, pattern+"\x01")
+			c.ahead(&x.byPattern, behind)
 		}
 	}
 }
@@ -105,15 +107,18 @@ func (x *Index) PatternsAbove(uri string, spend func(steps int) bool) iter.Seq[s
 	return func(yield func(pattern string) bool) {
 		var keys [keySpace]byte
 		space := leapSpace(keys[:], "", uri)
-		var c cursor
+		var c compactCursor
 		for c.seek(&x.byPattern, ""); !c.atEnd && spend(placeSteps+len(uri)/stepBytes); {
-			pattern, _, _ := strings.Cut(c.key, separator)
+			pattern, _, _ := strings.Cut(c.key(), separator)
 			if Covers(pattern, uri) {
-				if !yield(pattern) {
+				behind := pattern + "\x01" // all who have it
+				if !yield(behind[:len(pattern)]) {
 					return
 				}
-				c.ahead(&x.byPattern, pattern+"\x01") // behind all who have it
-			} else if !leap(&c, &x.byPattern, space, "", pattern, uri, false) {
+				c.ahead(&x.byPattern, behind)
+			} else if to := leap(space, "", pattern, uri, false); to != "" {
+				c.ahead(&x.byPattern, to)
+			} else {
 				return
 			}
 		}
@@ -125,11 +130,11 @@ func (x *Index) PatternsAbove(uri string, spend func(steps int) bool) iter.Seq[s
 // count the work and stop at any of them. In the same way, it skips many grants whose values are not wanted.
 func (x *Index) HeldBelow(principal, uri string, wanted Wanted, after string) iter.Seq2[string, string] {
 	return func(yield func(pattern, value string) bool) {
-		if record, _ := x.records.Get(principal); record != inTree {
+		prefix, _ := x.records.Get(principal)
+		if !inTree(prefix) {
 			x.Held(principal, after)(yield)
 			return
 		}
-		prefix := principal + separator
 		var keys [keySpace]byte
 		space := leapSpace(keys[:], prefix, uri)
 		var c cursor
@@ -140,7 +145,9 @@ func (x *Index) HeldBelow(principal, uri string, wanted Wanted, after string) it
 			}
 			if ReachesBelow(pattern, uri) {
 				c.advance()
-			} else if !leap(&c, &x.byPrincipal, space, prefix, pattern, uri, true) {
+			} else if to := leap(space, prefix, pattern, uri, true); to != "" {
+				c.ahead(&x.byPrincipal, to)
+			} else {
 				return
 			}
 		}
@@ -159,16 +166,6 @@ func agreement(pattern, uri string) (p, u int) {
 		p, u = len(pattern)-len(pRest), len(uri)-len(uRest)
 	}
 	return p, u
-}
-
-// seekBehind moves the cursor to parent/choice+tail if that comes after the pattern.
-func seekBehind(c *cursor, t *tree, space []byte, prefix, pattern, parent, choice, tail string) bool {
-	to := key(space, prefix, parent, "/", choice, tail)
-	if to[len(prefix):] <= pattern {
-		return false
-	}
-	c.ahead(t, to)
-	return true
 }
 
 // ReachesBelow reports whether the pattern matches the URI or something below it.

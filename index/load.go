@@ -15,10 +15,11 @@ type Loader struct {
 	pattern     []byte
 	record      []byte  // of the principal, as a page
 	records     []Entry // by principal
-	byPrincipal treeLoader
-	principals  treeLoader
+	byPrincipal treeLoader[plain]
+	principals  treeLoader[compact]
 	byPattern   sorter
-	bytes       int64
+	prefixes    uint64
+	bytes       sizes
 }
 
 // IsBefore reports whether all grants so far come before this one.
@@ -28,15 +29,15 @@ func (l *Loader) IsBefore(principal, pattern string) bool {
 
 // Add adds a grant. It must come after all others, in order of principal and pattern. The loader keeps none of the texts.
 func (l *Loader) Add(principal, pattern, value string) {
-	if l.bytes == 0 {
-		l.bytes += rootBytes
+	if l.bytes == (sizes{}) {
+		l.bytes = rootBytes
 	}
 	if principal != l.principal {
 		l.finishPrincipal()
 		l.principal = strings.Clone(principal)
-		l.bytes += principalBytes(principal)
+		l.bytes = l.bytes.plus(principalBytes(principal))
 	}
-	l.bytes += grantBytes(principal, pattern, value)
+	l.bytes = l.bytes.plus(grantBytes(principal, pattern, value))
 	l.record, l.pattern = appendEntry(l.record, pattern, value), append(l.pattern[:0], pattern...)
 	var space [keySpace]byte
 	l.byPattern.add(key(space[:0], pattern, separator, principal), copied(value))
@@ -48,12 +49,14 @@ func (l *Loader) finishPrincipal() {
 	}
 	record := page(l.record)
 	if len(record) > maxRecord {
+		prefix := treePrefix(l.prefixes)
+		l.prefixes++
 		for off := 0; off < len(record); {
 			pattern, value, next := entryAt(record, off)
-			l.byPrincipal.add(l.principal+separator+pattern, value)
+			l.byPrincipal.add(prefix+pattern, value)
 			off = next
 		}
-		record = inTree
+		record = prefix
 	}
 	l.records = append(l.records, Entry{l.principal, record})
 	l.principals.add(l.principal, "")
@@ -63,10 +66,10 @@ func (l *Loader) finishPrincipal() {
 // Index returns the index. Do not use the loader afterwards.
 func (l *Loader) Index() Index {
 	l.finishPrincipal()
-	x := Index{byPrincipal: l.byPrincipal.tree(), principals: l.principals.tree(), bytes: l.bytes}
+	x := Index{byPrincipal: l.byPrincipal.tree(), principals: l.principals.tree(), prefixes: l.prefixes, bytes: l.bytes}
 	var loading sync.WaitGroup
 	loading.Go(func() { x.records, l.records = LoadTable(l.records), nil })
-	var byPattern treeLoader
+	var byPattern treeLoader[compact]
 	for key, value := range l.byPattern.all() {
 		byPattern.add(key, value)
 	}
@@ -131,7 +134,7 @@ const (
 )
 
 // A treeLoader makes a tree of keys in order.
-type treeLoader struct {
+type treeLoader[L layout] struct {
 	len   int
 	last  string
 	page  []byte
@@ -139,20 +142,21 @@ type treeLoader struct {
 	keys  []string // between the pages
 }
 
-func (l *treeLoader) add(key, value string) {
-	if len(l.page) > 0 && len(l.page)+len(key)+len(value)+4 > loadedPage {
-		l.pages = append(l.pages, page(l.page))
+func (l *treeLoader[L]) add(key, value string) {
+	var layout L
+	filled := len(l.page)
+	if l.page = layout.appendEntry(l.page, l.last, key, value); filled > 0 && len(l.page) > loadedPage {
+		l.pages = append(l.pages, page(l.page[:filled]))
 		l.keys = append(l.keys, shortestBetween(l.last, key))
-		l.page = l.page[:0]
+		l.page = layout.appendEntry(l.page[:0], "", key, value)
 	}
-	l.page = appendEntry(l.page, key, value)
 	l.last = key
 	l.len++
 }
 
-func (l *treeLoader) tree() tree {
+func (l *treeLoader[L]) tree() tree[L] {
 	if l.len == 0 {
-		return tree{}
+		return tree[L]{}
 	}
 	pages, keys := append(l.pages, page(l.page)), l.keys
 	var nodes []*node
@@ -173,7 +177,7 @@ func (l *treeLoader) tree() tree {
 			}
 		}
 	}
-	return tree{nodes[0], l.len}
+	return tree[L]{nodes[0], l.len}
 }
 
 type part struct{ from, to int }

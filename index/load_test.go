@@ -70,7 +70,7 @@ func TestLoadedSizes_Long(t *testing.T) {
 		sizes = append(sizes, n*17+n%3)
 	}
 	for _, n := range sizes {
-		var l treeLoader
+		var l treeLoader[plain]
 		m, want, records := model{}, map[string]string{}, map[string]string{}
 		var entries []Entry
 		for i := range n {

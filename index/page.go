@@ -15,6 +15,51 @@ type page = string
 // measured. Larger pages save little memory, and make checks and writes slower.
 const maxPage = 768
 
+// maxJoined is the size up to which two neighbouring pages are joined after a deletion.
+const maxJoined = maxPage * 3 / 4
+
+// A layout is a way to store the entries of a tree in pages: plain or compact.
+type layout interface {
+	// appendEntry appends an entry whose key is above the previous one. That is empty at the start of a page.
+	appendEntry(p []byte, previous, key, value string) []byte
+	// with returns the page with an entry, and whether its key is new.
+	with(p page, key, value string) (_ page, added bool)
+	// without returns the page without a key, and whether it was there.
+	without(p page, key string) (_ page, removed bool)
+	// split cuts a page in two near the middle. If it has only one entry, right is empty.
+	split(p page) (left, right page, separator string)
+	// join is the inverse of split.
+	join(left, right page) page
+}
+
+// plain is the layout that stores keys as they are, so that readers need not copy them.
+type plain struct{}
+
+func (plain) appendEntry(p []byte, _, key, value string) []byte { return appendEntry(p, key, value) }
+
+func (plain) with(p page, key, value string) (_ page, added bool) {
+	start, end, found := search(p, key)
+	return replace(p, start, end, key, value), !found
+}
+
+func (plain) without(p page, key string) (_ page, removed bool) {
+	start, end, found := search(p, key)
+	if !found {
+		return p, false
+	}
+	return cut(p, start, end), true
+}
+
+func (plain) join(left, right page) page { return left + right }
+
+// cut returns the page without the bytes from start to end. The result never keeps the old page alive.
+func cut(p page, start, end int) page {
+	if start == 0 || end == len(p) {
+		return strings.Clone(p[:start] + p[end:])
+	}
+	return p[:start] + p[end:]
+}
+
 // entryAt returns the entry at an offset, and the offset of the next one.
 func entryAt(p page, off int) (key, value string, next int) {
 	n, off := uvarint(p, off)
@@ -76,8 +121,7 @@ func replace(p page, start, end int, key, value string) page {
 	return b.String()
 }
 
-// split cuts a page in two near the middle. If it has only one entry, right is empty.
-func split(p page) (left, right page, separator string) {
+func (plain) split(p page) (left, right page, separator string) {
 	var last string
 	for off := 0; off < len(p); {
 		key, _, next := entryAt(p, off)
@@ -91,9 +135,5 @@ func split(p page) (left, right page, separator string) {
 
 // shortestBetween returns the shortest prefix of high that sorts after low.
 func shortestBetween(low, high string) string {
-	i := 0
-	for i < len(low) && low[i] == high[i] {
-		i++
-	}
-	return strings.Clone(high[:i+1])
+	return strings.Clone(high[:commonPrefix(low, high)+1])
 }

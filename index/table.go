@@ -202,7 +202,7 @@ func (t *Table) remove(e *Edit, key string) {
 	if !found {
 		return
 	}
-	t.setPage(e, b, p[:start]+p[end:])
+	t.setPage(e, b, cut(p, start, end))
 	t.len--
 	for t.buckets > 1 && t.bytes < t.buckets*bucketBytes/4 {
 		t.shrink(e)

@@ -8,7 +8,7 @@ const maxFanout = 32
 // A tree is an immutable ordered map from byte strings to byte strings. It is a B+tree whose leaves
 // are pages. An edit copies the nodes on the way to the page that it changes. It changes nodes that
 // it has made itself in place.
-type tree struct {
+type tree[L layout] struct {
 	root *node // nil when empty
 	len  int
 }
@@ -49,30 +49,26 @@ func (n *node) owned(e *Edit) *node {
 	return &node{edit: e, keys: slices.Clone(n.keys), nodes: slices.Clone(n.nodes), pages: slices.Clone(n.pages)}
 }
 
-func (t *tree) get(key string) (value string, ok bool) {
+// pageOf returns the page that the key belongs to.
+func (t *tree[L]) pageOf(key string) page {
 	n := t.root
 	if n == nil {
-		return "", false
+		return ""
 	}
 	for len(n.nodes) > 0 {
 		n = n.nodes[n.child(key)]
 	}
-	p := n.pages[n.child(key)]
-	start, _, ok := search(p, key)
-	if !ok {
-		return "", false
-	}
-	_, value, _ = entryAt(p, start)
-	return value, true
+	return n.pages[n.child(key)]
 }
 
 // put sets the value of a key and reports whether the key is new.
-func (t *tree) put(e *Edit, key, value string) (added bool) {
+func (t *tree[L]) put(e *Edit, key, value string) (added bool) {
+	var l L
 	if t.root == nil {
 		t.root = &node{edit: e, pages: []page{""}}
 	}
 	t.root = t.root.owned(e)
-	added = t.root.put(e, key, value)
+	added = t.root.put(e, l, key, value)
 	if t.root.size() > maxFanout {
 		right, separator := t.root.split(e)
 		t.root = &node{edit: e, keys: []string{separator}, nodes: []*node{t.root, right}}
@@ -85,12 +81,12 @@ func (t *tree) put(e *Edit, key, value string) (added bool) {
 
 // put requires that the edit owns the node. The node may then have up to two children too many, and
 // the caller must split it.
-func (n *node) put(e *Edit, key, value string) (added bool) {
+func (n *node) put(e *Edit, l layout, key, value string) (added bool) {
 	i := n.child(key)
 	if len(n.nodes) > 0 {
 		child := n.nodes[i].owned(e)
 		n.nodes[i] = child
-		added = child.put(e, key, value)
+		added = child.put(e, l, key, value)
 		if child.size() > maxFanout {
 			right, separator := child.split(e)
 			n.keys = slices.Insert(n.keys, i, separator)
@@ -98,23 +94,22 @@ func (n *node) put(e *Edit, key, value string) (added bool) {
 		}
 		return added
 	}
-	start, end, found := search(n.pages[i], key)
-	n.pages[i] = replace(n.pages[i], start, end, key, value)
-	n.splitPage(i)
-	return !found
+	n.pages[i], added = l.with(n.pages[i], key, value)
+	n.splitPage(l, i)
+	return added
 }
 
 // splitPage splits page i until no part is too large. A large entry may need two cuts.
-func (n *node) splitPage(i int) {
+func (n *node) splitPage(l layout, i int) {
 	for len(n.pages[i]) > maxPage {
-		left, right, separator := split(n.pages[i])
+		left, right, separator := l.split(n.pages[i])
 		if right == "" {
 			return
 		}
 		n.pages[i] = left
 		n.keys = slices.Insert(n.keys, i, separator)
 		n.pages = slices.Insert(n.pages, i+1, right)
-		n.splitPage(i + 1)
+		n.splitPage(l, i+1)
 	}
 }
 
@@ -132,12 +127,14 @@ func (n *node) split(e *Edit) (right *node, separator string) {
 }
 
 // remove deletes a key and reports whether it was there.
-func (t *tree) remove(e *Edit, key string) bool {
-	if _, ok := t.get(key); !ok {
+func (t *tree[L]) remove(e *Edit, key string) bool {
+	var l L
+	rest, ok := l.without(t.pageOf(key), key)
+	if !ok {
 		return false
 	}
 	t.root = t.root.owned(e)
-	t.root.remove(e, key)
+	t.root.remove(e, l, key, rest)
 	for len(t.root.nodes) == 1 {
 		t.root = t.root.nodes[0]
 	}
@@ -148,36 +145,34 @@ func (t *tree) remove(e *Edit, key string) bool {
 	return true
 }
 
-// remove requires that the edit owns the node and that the key is there. The node may then be
+// remove replaces the key's page by what is left of it. It requires that the edit owns the node. The node may then be
 // empty, and the caller must drop it.
-func (n *node) remove(e *Edit, key string) {
+func (n *node) remove(e *Edit, l layout, key string, rest page) {
 	i := n.child(key)
 	if len(n.nodes) > 0 {
 		child := n.nodes[i].owned(e)
 		n.nodes[i] = child
-		child.remove(e, key)
+		child.remove(e, l, key, rest)
 		n.mergeNodes(e, i)
 		return
 	}
-	p := n.pages[i]
-	start, end, _ := search(p, key)
-	n.pages[i] = p[:start] + p[end:]
-	n.mergePages(i)
+	n.pages[i] = rest
+	n.mergePages(l, i)
 }
 
 // mergePages drops page i if it is empty, or joins it with a neighbour if both are small. Otherwise
 // deletions would leave many tiny pages.
-func (n *node) mergePages(i int) {
+func (n *node) mergePages(l layout, i int) {
 	if n.pages[i] == "" {
 		n.pages = slices.Delete(n.pages, i, i+1)
 		n.dropKey(i)
 		return
 	}
 	for _, left := range [2]int{i - 1, i} {
-		if left < 0 || left+1 >= len(n.pages) || len(n.pages[left])+len(n.pages[left+1]) > maxPage/2 {
+		if left < 0 || left+1 >= len(n.pages) || len(n.pages[left])+len(n.pages[left+1]) > maxJoined {
 			continue
 		}
-		n.pages[left] += n.pages[left+1]
+		n.pages[left] = l.join(n.pages[left], n.pages[left+1])
 		n.pages = slices.Delete(n.pages, left+1, left+2)
 		n.keys = slices.Delete(n.keys, left, left+1)
 		return

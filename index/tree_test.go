@@ -3,6 +3,7 @@ package index
 import (
 	"encoding/binary"
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -22,6 +23,64 @@ func entriesOf(t *testing.T, p page) (keys, values []string) {
 		keys, values = append(keys, key), append(values, value)
 	}
 	return keys, values
+}
+
+// decoded returns the entries of a page. It must be exactly what the layout writes for them: a compact page whose shared prefixes are
+// too short would decode, but could not be searched.
+func decoded[L layout](t *testing.T, p page) (keys, values []string) {
+	t.Helper()
+	var l L
+	if _, ok := any(l).(plain); ok {
+		return entriesOf(t, p)
+	}
+	var again []byte
+	for off, last := 0, ""; off < len(p); {
+		shared, suffix, value, next := compactAt(p, off)
+		key := string(appendSuffix([]byte(last[:shared]), suffix))
+		if off > 0 && key <= last {
+			t.Fatalf("key %q follows %q in a page", key, last)
+		}
+		keys, values, again = append(keys, key), append(values, value), l.appendEntry(again, last, key, value)
+		off, last = next, key
+	}
+	if page(again) != p {
+		t.Fatalf("the page of %q is %q, want %q", keys, p, again)
+	}
+	return keys, values
+}
+
+// from yields what the layout's cursor finds from a key on.
+func from[L layout](x *tree[L], key string) iter.Seq2[string, string] {
+	return func(yield func(key, value string) bool) {
+		switch x := any(x).(type) {
+		case *tree[plain]:
+			var c cursor
+			for c.seek(x, key); !c.atEnd && yield(c.key, c.value); {
+				c.advance()
+			}
+		case *tree[compact]:
+			var c compactCursor
+			for c.seek(x, key); !c.atEnd && yield(strings.Clone(c.key()), c.value); {
+				c.advance()
+			}
+		}
+	}
+}
+
+func (t *tree[L]) get(key string) (value string, ok bool) {
+	for found, value := range from(t, key) {
+		if found == key {
+			return value, true
+		}
+		break
+	}
+	return "", false
+}
+
+// inBothLayouts runs the two instances of a generic test.
+func inBothLayouts(t *testing.T, plain, compact func(*testing.T)) {
+	t.Run("plain", plain)
+	t.Run("compact", compact)
 }
 
 func TestUvarint(t *testing.T) {
@@ -64,25 +123,27 @@ func TestPage(t *testing.T) {
 	}
 }
 
-func TestSplitPage(t *testing.T) {
+func TestSplitPage(t *testing.T) { inBothLayouts(t, testSplitPage[plain], testSplitPage[compact]) }
+
+func testSplitPage[L layout](t *testing.T) {
+	var l L
 	r := rand.New(rand.NewPCG(2, 2))
 	for range 2000 {
 		p := page("")
 		for range 1 + r.IntN(8) {
 			key := fmt.Sprintf("%0*d", 1+r.IntN(5), r.IntN(1000))
-			start, end, _ := search(p, key)
-			p = replace(p, start, end, key, strings.Repeat("v", r.IntN(1+r.IntN(500))))
+			p, _ = l.with(p, key, strings.Repeat("v", r.IntN(1+r.IntN(500))))
 		}
-		all, _ := entriesOf(t, p)
-		left, right, separator := split(p)
-		if left+right != p || left == "" || right == "" && len(all) > 1 {
+		all, _ := decoded[L](t, p)
+		left, right, separator := l.split(p)
+		if left == "" || right == "" && (left != p || len(all) > 1) || right != "" && l.join(left, right) != p {
 			t.Fatalf("a page of %d entries is split at %d of %d bytes", len(all), len(left), len(p))
 		}
 		if right == "" {
 			continue
 		}
-		below, _ := entriesOf(t, left)
-		above, _ := entriesOf(t, right)
+		below, _ := decoded[L](t, left)
+		above, _ := decoded[L](t, right)
 		last, first := below[len(below)-1], above[0]
 		if separator <= last || separator > first {
 			t.Fatalf("the separator %q is not above %q and at most %q", separator, last, first)
@@ -94,7 +155,7 @@ func TestSplitPage(t *testing.T) {
 }
 
 // checkTree compares a tree with what it should contain, and checks its structure.
-func checkTree(t *testing.T, x *tree, want map[string]string) {
+func checkTree[L layout](t *testing.T, x *tree[L], want map[string]string) {
 	t.Helper()
 	got, depths := map[string]string{}, map[int]bool{}
 	var walk func(n *node, depth int, low, high string)
@@ -121,7 +182,7 @@ func checkTree(t *testing.T, x *tree, want map[string]string) {
 				continue
 			}
 			depths[depth] = true
-			keys, values := entriesOf(t, n.pages[i])
+			keys, values := decoded[L](t, n.pages[i])
 			if len(keys) == 0 || len(keys) > 1 && len(n.pages[i]) > maxPage {
 				t.Fatalf("a page has %d entries in %d bytes", len(keys), len(n.pages[i]))
 			}
@@ -142,12 +203,11 @@ func checkTree(t *testing.T, x *tree, want map[string]string) {
 	if !maps.Equal(got, want) || x.len != len(want) {
 		t.Fatalf("the tree has %d entries and says %d, want %d", len(got), x.len, len(want))
 	}
-	var c cursor
-	for c.seek(x, ""); !c.atEnd; c.advance() {
-		if value, ok := got[c.key]; !ok || value != c.value {
-			t.Fatalf("the cursor is at %q: %q", c.key, c.value)
+	for key, value := range from(x, "") {
+		if want, ok := got[key]; !ok || value != want {
+			t.Fatalf("the cursor is at %q: %q", key, value)
 		}
-		delete(got, c.key)
+		delete(got, key)
 	}
 	if len(got) > 0 {
 		t.Fatalf("the cursor left out %d entries", len(got))
@@ -158,16 +218,24 @@ func checkTree(t *testing.T, x *tree, want map[string]string) {
 // change.
 func TestTree_Long(t *testing.T) {
 	t.Parallel()
+	inBothLayouts(t, testTree[plain], testTree[compact])
+}
+
+func testTree[L layout](t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		r := rand.New(rand.NewPCG(seed, 3))
 		keys := 300 << (seed * 3)
 		randomKey := func() string {
 			n := r.IntN(keys)
+			if n%3 == 0 {
+				return fmt.Sprintf("%d/%s/%s", n%7, testUUID(n%101), testUUID(n))
+			}
 			return fmt.Sprintf("%d%s", n, strings.Repeat("/k", n%50))
 		}
-		x, want := tree{}, map[string]string{}
+		x, want := tree[L]{}, map[string]string{}
 		type version struct {
-			tree
+			tree tree[L]
 			want map[string]string
 		}
 		var old []version
@@ -223,8 +291,12 @@ func TestTree_Long(t *testing.T) {
 
 // TestTreeShrinks: deletions do not leave many tiny pages and nodes.
 func TestTreeShrinks(t *testing.T) {
+	inBothLayouts(t, testTreeShrinks[plain], testTreeShrinks[compact])
+}
+
+func testTreeShrinks[L layout](t *testing.T) {
 	const entries = 50_000
-	x, e := tree{}, new(Edit)
+	x, e := tree[L]{}, new(Edit)
 	for i := range entries {
 		x.put(e, fmt.Sprintf("key/%06d", i), "value")
 	}
@@ -255,7 +327,11 @@ func TestTreeShrinks(t *testing.T) {
 }
 
 func TestCursorSeeks(t *testing.T) {
-	x, e := tree{}, new(Edit)
+	inBothLayouts(t, testCursorSeeks[plain], testCursorSeeks[compact])
+}
+
+func testCursorSeeks[L layout](t *testing.T) {
+	x, e := tree[L]{}, new(Edit)
 	var keys []string
 	for i := range 3000 {
 		keys = append(keys, fmt.Sprintf("%05d", 10*i))
@@ -263,17 +339,20 @@ func TestCursorSeeks(t *testing.T) {
 	}
 	r := rand.New(rand.NewPCG(4, 4))
 	for range 3000 {
-		from := fmt.Sprintf("%05d", r.IntN(10*len(keys)+20))
-		i, _ := slices.BinarySearch(keys, from)
-		var c cursor
-		for c.seek(&x, from); !c.atEnd && i < len(keys) && r.IntN(50) > 0; c.advance() {
-			if c.key != keys[i] {
-				t.Fatalf("behind %q the cursor is at %q, want %q", from, c.key, keys[i])
+		start := fmt.Sprintf("%05d", r.IntN(10*len(keys)+20))
+		i, _ := slices.BinarySearch(keys, start)
+		atEnd := true
+		for key := range from(&x, start) {
+			if i == len(keys) || key != keys[i] {
+				t.Fatalf("behind %q the cursor is at %q, want entry %d", start, key, i)
 			}
-			i++
+			if i++; r.IntN(50) == 0 {
+				atEnd = false
+				break
+			}
 		}
-		if c.atEnd != (i == len(keys)) {
-			t.Fatalf("behind %q the cursor ends at entry %d", from, i)
+		if atEnd && i != len(keys) {
+			t.Fatalf("behind %q the cursor ends at entry %d", start, i)
 		}
 	}
 }
