@@ -70,8 +70,9 @@ type organisationDraft struct {
 type projectDraft struct {
 	Project
 	builder     *index.Builder
-	before      Usage // of the project, as it is counted in the organisation's usage
-	firstExpiry int64 // its earliest expiry before this batch
+	before      Usage          // of the project, as it is counted in the organisation's usage
+	estimate    index.Estimate // of the organisation
+	firstExpiry int64          // its earliest expiry before this batch
 	// These say that the expiries and the closed resources are the draft's own copies.
 	ownsExpiries, ownsClosed bool
 }
@@ -238,7 +239,7 @@ func (b *batch) project(scope Scope) (*organisationDraft, *projectDraft, *Error)
 func (b *batch) projectDraft(o *organisationDraft, p *Project) *projectDraft {
 	d, ok := o.projectDrafts[p.ID]
 	if !ok {
-		d = &projectDraft{Project: *p, builder: p.grants.Build(), before: p.usage(p.grants.Len(), p.grants.Bytes()), firstExpiry: p.expiries.first()}
+		d = &projectDraft{Project: *p, builder: p.grants.Build(), before: p.usage(o.estimate), estimate: o.estimate, firstExpiry: p.expiries.first()}
 		if d.providers = nil; !p.IsBuiltIn() {
 			d.permissions, d.roles = p.permissions.copy(), p.roles.copy()
 		}

@@ -91,7 +91,7 @@ func (d *projectDraft) union(principal, pattern string, more []number) (all pack
 	slices.Sort(more)
 	added = packed.Without(more, held)
 	all = packed.Make(append(held, added...))
-	growth.Bytes = d.builder.Growth(principal, pattern, string(all))
+	growth.Bytes = d.builder.GrowthBy(d.estimate, principal, pattern, string(all))
 	if !exists {
 		growth.Grants = 1
 	}

@@ -49,7 +49,7 @@ func (c *AddMembers) apply(b *batch) Result {
 			return failed(err)
 		}
 		growth.Grants++
-		growth.Bytes += next.Growth(member, c.Group, "")
+		growth.Bytes += next.GrowthBy(p.estimate, member, c.Group, "")
 		if b.until != 0 {
 			expiryBytes += membershipExpiry(member, c.Group).bytes()
 		}

@@ -80,7 +80,7 @@ func (c *RaiseLevel) apply(b *batch) Result {
 		if b.state.Level < levelOfHistory && c.Level >= levelOfHistory {
 			b.beginHistory(b.revision - 1)
 		}
-		b.state.Level = c.Level
+		b.setLevel(c.Level)
 		b.changed(Change{Action: Updated, Type: TypeCluster, ID: b.state.Cluster})
 	}
 	return Result{}

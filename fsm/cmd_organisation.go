@@ -17,7 +17,8 @@ func (c *Init) apply(b *batch) Result {
 	b.changed(Change{Action: Created, Type: TypeCluster, ID: c.Cluster})
 	result := c.CreateOrganisation.apply(b)
 	if result.Err == nil {
-		b.state.Cluster, b.state.Epoch, b.state.Secret, b.state.Level = c.Cluster, c.Epoch, c.Secret, max(c.Level, 1)
+		b.state.Cluster, b.state.Epoch, b.state.Secret = c.Cluster, c.Epoch, c.Secret
+		b.setLevel(max(c.Level, 1))
 		b.state.operators = []ID{c.Key}
 		if b.state.Level >= levelOfHistory {
 			b.beginHistory(0)
@@ -40,6 +41,7 @@ func (c *CreateOrganisation) apply(b *batch) Result {
 		return failed(organisationIDTaken.with(c.Organisation))
 	}
 	o := &organisationDraft{Organisation{ID: c.Organisation, Name: c.Name, Created: b.time, Updated: b.time, usage: emptyOrganisation}, map[ID]*projectDraft{}, false}
+	o.estimate = estimateAt(b.state.Level)
 	o.projects, o.names = o.projects.copy(), o.names.copy()
 	o.add(newBuiltInProject(c.BuiltIn, b.time))
 	o.add(&Project{ID: c.Project, Name: c.ProjectName, Created: b.time})
@@ -65,7 +67,7 @@ func (o *Organisation) add(p *Project) {
 	p.providers = o.providers.shared()
 	o.projects.tree.Set(p.Name, p)
 	o.names.tree.Set(p.ID.mapKey(), p.Name)
-	o.usage = o.usage.plus(p.usage(p.grants.Len(), p.grants.Bytes()))
+	o.usage = o.usage.plus(p.usage(o.estimate))
 }
 
 func (c *UpdateOrganisation) apply(b *batch) Result {
@@ -132,7 +134,7 @@ func (c *CreateProject) apply(b *batch) Result {
 		return failed(projectBeingDeleted.with(c.Name))
 	}
 	p := &Project{ID: c.Project, Name: c.Name, Created: b.time}
-	if err := b.checkQuotas(o, p.usage(0, 0)); err != nil {
+	if err := b.checkQuotas(o, p.usage(o.estimate)); err != nil {
 		return failed(err)
 	}
 	o.names = o.names.copy()

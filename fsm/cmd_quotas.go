@@ -3,6 +3,8 @@ package fsm
 import (
 	"cmp"
 	"strings"
+
+	"github.com/remit-io/remit/index"
 )
 
 // Usage is what an organisation uses, or the difference that a command makes.
@@ -72,7 +74,7 @@ func (o *Organisation) Quotas() Quotas {
 func (s *State) Bytes() int64 { return s.bytes + int64(s.upload.bytes()) }
 
 // Bytes returns about how much memory the project takes.
-func (p *Project) Bytes() int64 { return p.usage(p.grants.Len(), p.grants.Bytes()).Bytes }
+func (p *Project) Bytes() int64 { return p.usage(estimateAt(MaxLevel)).Bytes }
 
 func (u Usage) plus(v Usage) Usage {
 	return Usage{u.Grants + v.Grants, u.Bytes + v.Bytes, u.Keys + v.Keys, u.Projects + v.Projects}
@@ -131,21 +133,27 @@ const (
 // emptyOrganisation is the usage of an organisation without projects.
 var emptyOrganisation = Usage{Bytes: organisationBytes}
 
-// usage returns what a project adds to the usage of its organisation, with this number of grants,
-// which take so many bytes. A membership counts as a grant.
-func (p *Project) usage(grants int, bytes int64) Usage {
+// usage returns what a project adds to the usage of its organisation. A membership counts as a grant.
+func (p *Project) usage(e index.Estimate) Usage {
+	return p.usageWith(e, p.grants.Len(), p.grants.BytesBy(e))
+}
+
+// usageWith is usage with this number of grants, which take so many bytes.
+func (p *Project) usageWith(e index.Estimate, grants int, bytes int64) Usage {
 	bytes += projectBytes + p.keys.bytes
 	if !p.IsBuiltIn() { // which all organisations share
 		bytes += p.permissions.bytes + p.roles.bytes + p.deletions.bytes()
 	}
 	if p.groups != nil {
 		grants += p.groups.memberships.Len()
-		bytes += p.groups.bytes + p.groups.memberships.Bytes()
+		bytes += p.groups.bytes + p.groups.memberships.BytesBy(e)
 	}
 	return Usage{int64(grants), bytes + p.expiries.size() + p.closedBytes + p.stopped.bytes, p.keys.valid, 1}
 }
 
-func (d *projectDraft) usage() Usage { return d.Project.usage(d.builder.Len(), d.builder.Bytes()) }
+func (d *projectDraft) usage() Usage {
+	return d.usageWith(d.estimate, d.builder.Len(), d.builder.BytesBy(d.estimate))
+}
 
 // bytes returns the memory that a key takes. The key may be nil.
 func (k *Key) bytes() int64 {

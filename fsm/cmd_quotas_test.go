@@ -81,7 +81,7 @@ func recount(o *Organisation) Usage {
 				counted.Add(a.Principal, a.Pattern, a.Value)
 			}
 			again := counted.Index()
-			u.Bytes += again.Bytes()
+			u.Bytes += again.BytesBy(o.estimate)
 		}
 	}
 	return u
@@ -91,6 +91,9 @@ func recount(o *Organisation) Usage {
 func checkUsage(s *State) error {
 	bytes := int64(s.upload.bytes())
 	for o := range s.Organisations(ID{}) {
+		if o.estimate != estimateAt(s.Level) {
+			return fmt.Errorf("organisation %s has the estimate %d at level %d", o.ID, o.estimate, s.Level)
+		}
 		if got, want := o.Usage(), recount(o); got != want {
 			return fmt.Errorf("organisation %s is said to use %+v, and uses %+v", o.ID, got, want)
 		}

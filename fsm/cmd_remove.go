@@ -227,7 +227,7 @@ func (b *batch) mayMove(o *organisationDraft, p *projectDraft, found []share, fr
 			return b.hideMoved(o, p, err, from)
 		}
 		if growth = growth.plus(more); len(g.numbers) == packed.Set(g.Value).Len() {
-			growth = growth.minus(Usage{Grants: 1, Bytes: g.Bytes()})
+			growth = growth.minus(Usage{Grants: 1, Bytes: g.BytesBy(p.estimate)})
 		}
 		for n := range p.expiries.ofGrant(g.Principal, g.Pattern) {
 			growth.Bytes += grantExpiry(g.Principal, pattern, n).bytes() - grantExpiry(g.Principal, g.Pattern, n).bytes()

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"strings"
@@ -137,6 +138,13 @@ func disallowed(field, s string) int {
 }
 
 func isPlainASCII(s string) bool {
+	const eachByte = 0x0101010101010101
+	for ; len(s) >= 8; s = s[8:] {
+		// A byte below 0x20 borrows, and 0x7f carries into the high bit.
+		if x := binary.LittleEndian.Uint64([]byte(s[:8])); (x|(x-0x20*eachByte)|(x+eachByte))&(0x80*eachByte) != 0 {
+			return false
+		}
+	}
 	for i := range len(s) {
 		if s[i] < 0x20 || s[i] >= 0x7f {
 			return false

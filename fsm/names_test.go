@@ -226,3 +226,18 @@ func TestID(t *testing.T) {
 		}
 	}
 }
+
+// TestIsPlainASCII tries every byte at every offset of a word, and behind it.
+func TestIsPlainASCII(t *testing.T) {
+	for _, other := range []string{" ", "~"} {
+		for at := range 11 {
+			for c := range 256 {
+				s := []byte(strings.Repeat(other, 11))
+				s[at] = byte(c)
+				if got := isPlainASCII(string(s)); got != (c >= 0x20 && c < 0x7f) {
+					t.Fatalf("isPlainASCII(%q) = %v", s, got)
+				}
+			}
+		}
+	}
+}

@@ -228,12 +228,8 @@ func (w *snapshotWriter) project(p *Project) {
 	}
 	for principal := range p.grants.Principals("") {
 		for uri, value := range p.grants.Held(principal, "") {
-			if expiries := w.expiries(p, principal, uri); len(expiries) > 0 {
-				w.record(recordGrant, &grantRecord{principal, uri, []byte(value), expiries})
-			} else {
-				w.buffer.Reset()
-				w.encoded(recordGrant, appendPlainGrant(w.buffer.AvailableBuffer(), principal, uri, value))
-			}
+			w.buffer.Reset()
+			w.encoded(recordGrant, appendGrantRecord(w.buffer.AvailableBuffer(), principal, uri, value, w.expiries(p, principal, uri)))
 			if w.err != nil {
 				return
 			}
@@ -241,7 +237,9 @@ func (w *snapshotWriter) project(p *Project) {
 	}
 	if p.groups != nil {
 		for m := range p.groups.memberships.Grants(index.Grant{}) {
-			w.record(recordMembership, &membershipRecord{m.Principal, m.Pattern, p.expiries.of(membershipExpiry(m.Principal, m.Pattern))})
+			r := membershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
+			w.buffer.Reset()
+			w.encoded(recordMembership, appendMembershipRecord(w.buffer.AvailableBuffer(), r))
 		}
 	}
 }
@@ -261,7 +259,8 @@ func (w *snapshotWriter) catalogue(p *Project) {
 		w.record(recordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.ownPermissions(), r.includes, r.conditionTexts()})
 	}
 	for g := range p.Groups("") {
-		w.record(recordGroup, &groupRecord{g.Name, g.Description})
+		w.buffer.Reset()
+		w.encoded(recordGroup, appendGroupRecord(w.buffer.AvailableBuffer(), groupRecord{g.Name, g.Description}))
 	}
 	for uri := range p.ClosedBelow("/", "") {
 		w.record(recordClosed, &closedRecord{uri})

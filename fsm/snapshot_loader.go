@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/fsm/internal/codec"
@@ -21,6 +22,9 @@ type snapshotLoader struct {
 	project      *Project
 	grants       *index.Loader // of the project
 	memberships  *index.Loader
+	expiries     expiryLoader
+	grantIndex   chan index.Index // not nil once all grants of the project were read
+	backlog      backlog
 	old, young   []request // that are remembered
 	history      *historyRecord
 	entries      []*history.Chunk
@@ -36,15 +40,15 @@ var recordLoaders = [...]struct {
 	recordOrganisation:          {decoding((*snapshotLoader).addOrganisation), false},
 	recordProject:               {decoding((*snapshotLoader).addProject), false},
 	recordPermission:            {decoding((*snapshotLoader).addPermission), true},
-	recordRole:                  {decoding((*snapshotLoader).addRole), true},
+	recordRole:                  {(*snapshotLoader).loadRole, true},
 	recordGrant:                 {(*snapshotLoader).loadGrant, true},
 	recordRequests:              {decoding((*snapshotLoader).addRequests), false},
 	recordUpload:                {decoding((*snapshotLoader).addUpload), false},
 	recordChunk:                 {decoding((*snapshotLoader).addChunk), false},
 	recordHistory:               {decoding((*snapshotLoader).addHistory), false},
 	recordEntries:               {decoding((*snapshotLoader).addEntries), false},
-	recordGroup:                 {decoding((*snapshotLoader).addGroup), true},
-	recordMembership:            {decoding((*snapshotLoader).addMembership), true},
+	recordGroup:                 {(*snapshotLoader).loadGroup, true},
+	recordMembership:            {(*snapshotLoader).loadMember, true},
 	recordClosed:                {decoding((*snapshotLoader).addClosed), true},
 	recordStopped:               {decoding((*snapshotLoader).addStopped), true},
 	recordProvider:              {decoding((*snapshotLoader).addProvider), false},
@@ -58,6 +62,12 @@ func (b *snapshotLoader) add(kind recordKind, data []byte) error {
 		return fmt.Errorf("unknown record kind %d: %w", kind, ErrUpgrade)
 	case recordLoaders[kind].inProject && b.project == nil:
 		return fmt.Errorf("a record of kind %d precedes the first project", kind)
+	case b.postpone(kind, data):
+		return nil
+	case !recordLoaders[kind].inProject:
+		if err := b.catchUp(); err != nil {
+			return err
+		}
 	}
 	return recordLoaders[kind].load(b, data)
 }
@@ -74,10 +84,32 @@ func decoding[T any](add func(*snapshotLoader, *T) error) func(*snapshotLoader, 
 }
 
 func (b *snapshotLoader) loadGrant(data []byte) error {
-	if r, ok := readPlainGrant(data); ok {
+	if r, ok := readGrantRecord(data); ok {
 		return b.addGrant(&r)
 	}
 	return decoding((*snapshotLoader).addGrant)(b, data)
+}
+
+func (b *snapshotLoader) loadMember(data []byte) error {
+	if r, ok := readMembershipRecord(data); ok {
+		return b.addMembership(&r)
+	}
+	return decoding((*snapshotLoader).addMembership)(b, data)
+}
+
+func (b *snapshotLoader) loadRole(data []byte) error {
+	if r, ok := readRoleRecord(data); ok {
+		r.Name, r.Description = strings.Clone(r.Name), strings.Clone(r.Description)
+		return b.addRole(&r)
+	}
+	return decoding((*snapshotLoader).addRole)(b, data)
+}
+
+func (b *snapshotLoader) loadGroup(data []byte) error {
+	if r, ok := readGroupRecord(data); ok {
+		return b.addGroup(&groupRecord{strings.Clone(r.Name), strings.Clone(r.Description)})
+	}
+	return decoding((*snapshotLoader).addGroup)(b, data)
 }
 
 func (b *snapshotLoader) addCluster(r *clusterRecord) error {
@@ -143,6 +175,7 @@ func (b *snapshotLoader) addOrganisation(r *organisationRecord) error {
 		return err
 	}
 	b.organisation = &Organisation{ID: r.ID, Name: r.Name, Created: r.Created, Updated: r.Updated, deletedProjects: r.DeletedProjects, usage: emptyOrganisation}
+	b.organisation.estimate = estimateAt(b.state.Level)
 	if r.Quotas != nil {
 		if err := r.Quotas.validate(); err != nil {
 			return err
@@ -202,7 +235,7 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 		if k.Organisation == b.organisation.ID && k.Project == p.Name {
 			p.keys.put(k)
 			if !k.Invalidated {
-				p.loadExpiry(keyExpiry(k), k.Until)
+				b.expiries.add(keyExpiry(k), k.Until)
 			}
 		}
 	}
@@ -293,7 +326,7 @@ func unique[T catalogueRecord](c catalogue[T], t T) error {
 	return nil
 }
 
-// addGrant keeps no text of a record without ends: see readPlainGrant.
+// addGrant keeps no text of the record, like addMembership: see snapshot_fast.go.
 func (b *snapshotLoader) addGrant(r *grantRecord) error {
 	if err := validateGrantee(b.project, r.Principal, b.state.Level); err != nil {
 		return err
@@ -305,7 +338,7 @@ func (b *snapshotLoader) addGrant(r *grantRecord) error {
 	if uri != r.URI {
 		return fmt.Errorf("the URI %q is not canonical", excerpt(r.URI))
 	}
-	if !b.grants.IsBefore(r.Principal, uri) {
+	if b.grantIndex != nil || !b.grants.IsBefore(r.Principal, uri) {
 		return fmt.Errorf("the grants are out of order: %q on %q", r.Principal, excerpt(uri))
 	}
 	value, highest, err := packed.Parse(string(r.Rights))
@@ -332,7 +365,7 @@ func (b *snapshotLoader) addExpiries(r *grantRecord, numbers []number) error {
 		if end.Until == 0 || !held || i > 0 && end.Number <= r.Ends[i-1].Number {
 			return fmt.Errorf("number %d in the grant to %q on %q has the invalid expiry %d", end.Number, r.Principal, excerpt(r.URI), end.Until)
 		}
-		b.project.loadExpiry(grantExpiry(r.Principal, r.URI, end.Number), end.Until)
+		b.expiries.add(grantExpiry(r.Principal, r.URI, end.Number), end.Until)
 	}
 	return nil
 }
@@ -344,30 +377,56 @@ func (b *snapshotLoader) addGroup(r *groupRecord) error {
 	if err := firstOf(ValidateGroup(r.Name, b.state.Level), ValidateDescription(r.Description)); err != nil {
 		return err
 	}
-	if _, ok := b.project.Group(r.Name); ok || b.project.isDeletedGroup(r.Name) {
+	p := b.project
+	if p.groups == nil {
+		p.groups = newGroups()
+	}
+	before := p.groups.records.len()
+	if p.groups.put(p.groupKey(r.Name), &Group{r.Name, r.Description}); p.groups.records.len() == before || p.isDeletedGroup(r.Name) {
 		return fmt.Errorf("duplicate group %q", r.Name)
 	}
-	if b.project.groups == nil {
-		b.project.groups = newGroups()
-	}
-	b.project.groups.put(b.project.groupKey(r.Name), &Group{r.Name, r.Description})
 	return nil
 }
 
 func (b *snapshotLoader) addMembership(r *membershipRecord) error {
-	if err := ValidatePrincipal(r.Member, b.state.Level); err != nil {
+	if err := firstOf(ValidatePrincipal(r.Member, b.state.Level), ValidatePrincipal(r.Group, b.state.Level)); err != nil {
 		return err
 	}
-	for _, name := range []string{r.Group, r.Member} {
-		if _, ok := b.project.Group(name); !ok && !b.project.isDeletedGroup(name) && (name == r.Group || IsGroup(name)) {
-			return fmt.Errorf("%q is a member of %q, but group %q does not exist", r.Member, r.Group, name)
-		}
-	}
+	b.endGrants()
 	if err := cmp.Or(b.loadMembership(r), b.validateExpiry(r.Until)); err != nil {
 		return err
 	}
-	b.project.loadExpiry(membershipExpiry(r.Member, r.Group), r.Until)
+	b.expiries.add(membershipExpiry(r.Member, r.Group), r.Until)
 	return nil
+}
+
+// validateMemberships fails if a membership names a group that does not exist. It looks each group up once, not for each member.
+func (p *Project) validateMemberships(memberships *index.Index) error {
+	exists := map[string]bool{} // the records are in another order than the memberships
+	for g := range p.Groups("") {
+		exists[g.Name] = true
+	}
+	isMissing := func(name string) bool { return !exists[name] && !p.isDeletedGroup(name) }
+	for group := range memberships.Patterns("") {
+		if isMissing(group) {
+			members, _ := take(memberships.On(group, ""), 1)
+			return missingGroup(strings.Join(members, ""), group, group)
+		}
+	}
+	for member := range memberships.Principals("group") { // just before GroupPrefix
+		if member > GroupPrefix && !IsGroup(member) {
+			break
+		}
+		if IsGroup(member) && isMissing(member) {
+			groups, _ := take(keysOf(memberships.Held(member, "")), 1)
+			return missingGroup(member, strings.Join(groups, ""), member)
+		}
+	}
+	return nil
+}
+
+func missingGroup(member, group, missing string) error {
+	return fmt.Errorf("%q is a member of %q, but group %q does not exist", member, group, missing)
 }
 
 func (b *snapshotLoader) loadMembership(r *membershipRecord) error {
@@ -412,10 +471,8 @@ func (b *snapshotLoader) finishProject() error {
 		}
 	}
 	p.composeRoles()
-	p.grants = b.grants.Index()
-	p.toEveryone = p.grants.Has(Everyone)
-	if p.groups != nil {
-		p.groups.memberships = b.memberships.Index()
+	if err := b.finishIndexes(); err != nil {
+		return err
 	}
 	b.organisation.add(p)
 	scope := Scope{b.organisation.ID, p.ID}
@@ -426,6 +483,31 @@ func (b *snapshotLoader) finishProject() error {
 		b.state.expiring.tree.Set(queueKey(first, expiryName(scope.mapKey())), scope)
 	}
 	b.project = nil
+	return nil
+}
+
+// endGrants starts to build the index of the project's grants, which takes longest, on another core.
+func (b *snapshotLoader) endGrants() {
+	if b.grantIndex == nil {
+		grants, done := b.grants, make(chan index.Index, 1)
+		go func() { done <- grants.Index() }()
+		b.grantIndex = done
+	}
+}
+
+// finishIndexes gives the project its grants, memberships and expiries.
+func (b *snapshotLoader) finishIndexes() error {
+	b.endGrants()
+	p, memberships := b.project, b.memberships.Index()
+	if p.groups != nil {
+		p.groups.memberships = memberships
+	}
+	if err := p.validateMemberships(&memberships); err != nil {
+		return err
+	}
+	p.expiries, b.expiries = b.expiries.expiries(), expiryLoader{}
+	p.grants, b.grantIndex = <-b.grantIndex, nil
+	p.toEveryone = p.grants.Has(Everyone)
 	return nil
 }
 
@@ -460,6 +542,9 @@ func (b *snapshotLoader) isLastingKeyOf(p *Project, principal string) bool {
 }
 
 func (b *snapshotLoader) finish() (*State, error) {
+	if err := b.catchUp(); err != nil {
+		return nil, fmt.Errorf("read snapshot: %w", err)
+	}
 	if err := b.finishOrganisation(); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -224,6 +225,12 @@ func TestCraftedGroups(t *testing.T) {
 	member := func(member, group string) rawRecord {
 		return raw(t, recordMembership, &membershipRecord{member, group, 0})
 	}
+	grant := raw(t, recordGrant, &grantRecord{"u", "/", []byte(packed.Make([]number{0})), nil})
+	var many []rawRecord // most of them go through the backlog
+	for i := range 3*backlogBatch + 1 {
+		many = append(many, group(fmt.Sprint("group:", i)))
+	}
+	last, next := fmt.Sprint("group:", len(many)-1), raw(t, recordProject, &projectRecord{ID: ID{4}, Name: "q"})
 	for name, c := range map[string]struct {
 		records []rawRecord
 		wrong   string
@@ -239,6 +246,10 @@ func TestCraftedGroups(t *testing.T) {
 		"a member of no group":      {[]rawRecord{member("u", "group:a")}, "does not exist"},
 		"a group that is no member": {[]rawRecord{group("group:a"), member("group:b", "group:a")}, "does not exist"},
 		"members out of order":      {[]rawRecord{group("group:a"), member("v", "group:a"), member("u", "group:a")}, "out of order"},
+		"a grant after the members": {[]rawRecord{group("group:a"), member("u", "group:a"), grant}, "out of order"},
+		"many groups":               {slices.Concat(many, []rawRecord{grant, member("u", last), next, group(last)}), ""},
+		"many, and the last again":  {slices.Concat(many, []rawRecord{group(last), grant}), "duplicate"},
+		"many, and all again":       {slices.Concat(many, many, []rawRecord{next}), `duplicate group "group:0"`},
 	} {
 		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, MaxLevel, append(base[:len(base):len(base)], c.records...)...)))
 		if (err != nil) != (c.wrong != "") || err != nil && !strings.Contains(err.Error(), c.wrong) {

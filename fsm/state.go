@@ -57,8 +57,9 @@ type Organisation struct {
 	owners          int                  // how many valid API keys own it
 	deletedProjects []string             // their URIs, while there are still grants on them
 	usage           Usage
-	quotas          Quotas     // 0 where the default applies
-	rateLimits      RateLimits // of keys without others
+	estimate        index.Estimate // of usage.Bytes; it follows from the level
+	quotas          Quotas         // 0 where the default applies
+	rateLimits      RateLimits     // of keys without others
 	providers       providers
 }
 

@@ -32,7 +32,9 @@ const (
 )
 
 func grantExpiry(principal, pattern string, n number) expiryName {
-	return expiryName(binary.BigEndian.AppendUint32([]byte(grantExpiryPrefix(principal, pattern)), uint32(n)))
+	var item [4]byte
+	binary.BigEndian.PutUint32(item[:], uint32(n))
+	return expiryName(string(grantTag) + principal + "\x00" + pattern + "\x00" + string(item[:]))
 }
 
 // grantExpiryPrefix begins the expiry names of all permissions and roles of a grant.
@@ -84,13 +86,18 @@ func (x *expiries) growth(bytes int64) int64 {
 	return bytes
 }
 
+// timeBytes is the length of the time that a key of a queue starts with.
+const timeBytes = 8
+
 // queueKey returns the key of an expiry in a queue, which sorts by time.
 func queueKey(time int64, e expiryName) string {
-	return string(binary.BigEndian.AppendUint64(nil, uint64(time))) + string(e)
+	var start [timeBytes]byte
+	binary.BigEndian.PutUint64(start[:], uint64(time))
+	return string(start[:]) + string(e)
 }
 
 // timeOf returns the time in a key of a queue.
-func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key))) }
+func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[:timeBytes]))) }
 
 // firstIn returns the earliest time in a queue, or 0 if it is empty.
 func firstIn[V any](queue orderedMap[V]) int64 {
@@ -164,7 +171,7 @@ func (x *expiries) set(e expiryName, time int64) {
 	}
 	if time != 0 {
 		place := queueKey(time, e)
-		e = expiryName(place[8:]) // both trees share the text
+		e = expiryName(place[timeBytes:]) // both trees share the text
 		x.times.tree.Set(string(e), time)
 		x.queue.tree.Set(place, e)
 		x.bytes += e.bytes()
@@ -202,17 +209,6 @@ func (d *projectDraft) forgetExpiries(principal, pattern string, left []number) 
 	for _, n := range gone {
 		d.editExpiries().set(grantExpiry(principal, pattern, n), 0)
 	}
-}
-
-// loadExpiry sets an expiry that comes from a snapshot.
-func (p *Project) loadExpiry(e expiryName, time int64) {
-	if time == 0 {
-		return
-	}
-	if p.expiries == nil {
-		p.expiries = newExpiries()
-	}
-	p.expiries.set(e, time)
 }
 
 // validateExpiry fails if a snapshot cannot have this expiry.

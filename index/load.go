@@ -1,7 +1,9 @@
 package index
 
 import (
+	"cmp"
 	"encoding/binary"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -11,71 +13,83 @@ import (
 // fraction of the time of a Builder, which must find a place for each one. The result is the same,
 // except for how full the pages are.
 type Loader struct {
-	principal   string // of the last grant, like the next one
-	pattern     []byte
-	record      []byte  // of the principal, as a page
-	records     []Entry // by principal
-	byPrincipal treeLoader[plain]
-	principals  treeLoader[compact]
-	byPattern   sorter
-	prefixes    uint64
-	bytes       sizes
+	principal          []byte // of the last grant, like the next one
+	pattern            []byte
+	uuids              int    // in the principal
+	record             []byte // of the principal, as a page
+	records            spool
+	grants, principals int
+	byPrincipal        treeLoader[plain]
+	prefixes           uint64
+	bytes              sizes
 }
 
 // IsBefore reports whether all grants so far come before this one.
 func (l *Loader) IsBefore(principal, pattern string) bool {
-	return l.principal < principal || l.principal == principal && string(l.pattern) < pattern
+	return cmp.Or(strings.Compare(view(l.principal), principal), strings.Compare(view(l.pattern), pattern)) < 0
 }
 
 // Add adds a grant. It must come after all others, in order of principal and pattern. The loader keeps none of the texts.
 func (l *Loader) Add(principal, pattern, value string) {
-	if l.bytes == (sizes{}) {
+	if l.grants++; l.grants == 1 {
 		l.bytes = rootBytes
 	}
-	if principal != l.principal {
+	if principal != view(l.principal) {
 		l.finishPrincipal()
-		l.principal = strings.Clone(principal)
+		l.principal = append(l.principal[:0], principal...)
+		l.principals, l.uuids = l.principals+1, countUUIDs(principal)
 		l.bytes = l.bytes.plus(principalBytes(principal))
 	}
-	l.bytes = l.bytes.plus(grantBytes(principal, pattern, value))
+	l.bytes = l.bytes.plus(grantBytesOf(principal, l.uuids, pattern, value))
 	l.record, l.pattern = appendEntry(l.record, pattern, value), append(l.pattern[:0], pattern...)
-	var space [keySpace]byte
-	l.byPattern.add(key(space[:0], pattern, separator, principal), copied(value))
 }
 
+// finishPrincipal spools the principal's record. If that is a prefix in the tree, the grants follow, each as a record of its own.
 func (l *Loader) finishPrincipal() {
-	if len(l.record) == 0 {
-		return
-	}
-	record := page(l.record)
+	principal, record := view(l.principal), view(l.record)
 	if len(record) > maxRecord {
 		prefix := treePrefix(l.prefixes)
 		l.prefixes++
+		l.records.add(principal, prefix)
 		for off := 0; off < len(record); {
 			pattern, value, next := entryAt(record, off)
-			l.byPrincipal.add(prefix+pattern, value)
+			l.byPrincipal.add(value, prefix, pattern)
+			l.records.add(principal, record[off:next])
 			off = next
 		}
-		record = prefix
+	} else if record != "" {
+		l.records.add(principal, record)
 	}
-	l.records = append(l.records, Entry{l.principal, record})
-	l.principals.add(l.principal, "")
 	l.record = l.record[:0]
 }
 
 // Index returns the index. Do not use the loader afterwards.
 func (l *Loader) Index() Index {
 	l.finishPrincipal()
-	x := Index{byPrincipal: l.byPrincipal.tree(), principals: l.principals.tree(), prefixes: l.prefixes, bytes: l.bytes}
+	l.records.flush()
+	x := Index{byPrincipal: l.byPrincipal.tree(), prefixes: l.prefixes, bytes: l.bytes}
 	var loading sync.WaitGroup
-	loading.Go(func() { x.records, l.records = LoadTable(l.records), nil })
+	loading.Go(func() { x.records, x.principals = l.loadPrincipals() })
 	var byPattern treeLoader[compact]
-	for key, value := range l.byPattern.all() {
-		byPattern.add(key, value)
-	}
+	l.records.inOrder(l.records.refs(l.grants), make([]ref, l.grants), 0, func(g Grant) {
+		byPattern.add(copied(g.Value), g.Pattern, separator, g.Principal)
+	})
 	x.byPattern = byPattern.tree()
 	loading.Wait()
+	*l = Loader{}
 	return x
+}
+
+func (l *Loader) loadPrincipals() (Table, tree[compact]) {
+	var principals treeLoader[compact]
+	records := make([]Entry, 0, l.principals)
+	for _, e := range l.records.all() {
+		if len(records) == 0 || e.Key != records[len(records)-1].Key {
+			records = append(records, e)
+			principals.add("", e.Key)
+		}
+	}
+	return LoadTable(records), principals.tree()
 }
 
 func appendEntry(p []byte, key, value string) []byte {
@@ -103,20 +117,17 @@ func LoadTable(entries []Entry) (t Table) {
 		t.bytes += entryBytes(e.Key, e.Value)
 	}
 	t.buckets, t.len = (t.bytes+bucketBytes-1)/bucketBytes, len(entries)
-	// The entries of each bucket are linked, in order. 0 ends a list, so all places count from 1.
-	firsts, next := make([]int, t.buckets), make([]int, len(entries))
-	for i, e := range slices.Backward(entries) {
-		b := t.bucket(e.Key)
-		firsts[b], next[i] = i+1, firsts[b]
-	}
+	order, ends := t.byBucket(entries)
 	var p []byte
-	for part := range slices.Chunk(firsts, groupChunks*chunkBuckets) {
+	start := 0
+	for part := range slices.Chunk(ends, groupChunks*chunkBuckets) {
 		g := new(group)
 		for chunk := range slices.Chunk(part, chunkBuckets) {
+			fetchEntries(entries, order[start:chunk[len(chunk)-1]])
 			loaded := make([]bucket, len(chunk))
-			for i, at := range chunk {
-				for p = p[:0]; at > 0; at = next[at-1] {
-					p = appendEntry(p, entries[at-1].Key, entries[at-1].Value)
+			for i, end := range chunk {
+				for p = p[:0]; start < end; start++ {
+					p = appendEntry(p, entries[order[start]].Key, entries[order[start]].Value)
 				}
 				loaded[i] = newBucket(page(p))
 			}
@@ -127,30 +138,65 @@ func LoadTable(entries []Entry) (t Table) {
 	return t
 }
 
+// byBucket returns the positions of the entries in order of bucket and key, and where those of each bucket end.
+func (t *Table) byBucket(entries []Entry) (order []uint32, ends []int) {
+	buckets, next := make([]uint32, len(entries)), make([]int, t.buckets)
+	for i, e := range entries {
+		buckets[i] = uint32(t.bucket(e.Key))
+	}
+	for _, b := range buckets {
+		next[b]++
+	}
+	start := 0
+	for b, count := range next {
+		next[b], start = start, start+count
+	}
+	order = make([]uint32, len(entries))
+	for i, b := range buckets {
+		order[next[b]] = uint32(i)
+		next[b]++
+	}
+	return order, next
+}
+
+// fetchEntries is like spool.fetch.
+func fetchEntries(entries []Entry, positions []uint32) {
+	var sum byte
+	for _, i := range positions {
+		sum += touch(entries[i].Key, 0) + touch(entries[i].Value, 0) + touch(entries[i].Value, 2*cacheLine)
+	}
+	runtime.KeepAlive(sum)
+}
+
 const (
 	// Trees are loaded only so full that the first writes need not split them.
-	loadedPage   = maxPage * 3 / 4
+	loadedPage   = maxPage * 5 / 6
 	loadedFanout = maxFanout * 3 / 4
 )
 
 // A treeLoader makes a tree of keys in order.
 type treeLoader[L layout] struct {
-	len   int
-	last  string
-	page  []byte
-	pages []page
-	keys  []string // between the pages
+	len       int
+	key, last []byte
+	page      []byte
+	pages     []page
+	keys      []string // between the pages
 }
 
-func (l *treeLoader[L]) add(key, value string) {
+// add adds an entry whose key is the concatenation of the parts.
+func (l *treeLoader[L]) add(value string, parts ...string) {
+	l.key, l.last = l.last[:0], l.key
+	for _, part := range parts {
+		l.key = append(l.key, part...)
+	}
+	key, last := view(l.key), view(l.last)
 	var layout L
 	filled := len(l.page)
-	if l.page = layout.appendEntry(l.page, l.last, key, value); filled > 0 && len(l.page) > loadedPage {
+	if l.page = layout.appendEntry(l.page, last, key, value); filled > 0 && len(l.page) > loadedPage {
 		l.pages = append(l.pages, page(l.page[:filled]))
-		l.keys = append(l.keys, shortestBetween(l.last, key))
+		l.keys = append(l.keys, shortestBetween(last, key))
 		l.page = layout.appendEntry(l.page[:0], "", key, value)
 	}
-	l.last = key
 	l.len++
 }
 

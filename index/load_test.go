@@ -78,7 +78,7 @@ func TestLoadedSizes_Long(t *testing.T) {
 			if i%500 == 7 {
 				value = strings.Repeat("w", 900)
 			}
-			l.add(key, value)
+			l.add(value, key)
 			want[key] = value
 			entries, records[key] = append(entries, Entry{key, value}), value
 			m[[2]string{"u", "/" + key}] = value

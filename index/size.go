@@ -76,9 +76,14 @@ var rootBytes = sizes{500, 500}
 
 // grantBytes returns what a grant takes. Its pattern is in byPattern and also in the principal's record or in byPrincipal.
 func grantBytes(principal, pattern, value string) sizes {
+	return grantBytesOf(principal, countUUIDs(principal), pattern, value)
+}
+
+// grantBytesOf is grantBytes for a principal that has so many UUIDs.
+func grantBytesOf(principal string, uuids int, pattern, value string) sizes {
 	const prefix = 4 // of a key in byPrincipal
 	n := len(pattern) + len(principal)
-	compressed := treeBytes(len(pattern)+prefix, 0) + treeBytes(n, countUUIDs(pattern)+countUUIDs(principal))
+	compressed := treeBytes(len(pattern)+prefix, 0) + treeBytes(n, uuids+countUUIDs(pattern))
 	return sizesOf(n, compressed).plus(valueBytes(value))
 }
 

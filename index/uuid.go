@@ -2,7 +2,7 @@ package index
 
 import (
 	"encoding/binary"
-	"strings"
+	"math/bits"
 )
 
 // A UUID in its canonical form, in lower case, has uuidText characters. Packed, it has uuidPacked bytes.
@@ -16,12 +16,13 @@ const eachByte = 0x0101010101010101
 
 // findUUID returns the offset of the first UUID that starts at from or later, or -1.
 func findUUID(s string, from int) int {
-	for ; from+uuidText <= len(s); from++ {
-		i := strings.IndexByte(s[from+8:len(s)-uuidText+9], '-')
-		if i < 0 {
-			break
-		}
-		if from += i; isUUID(s[from : from+uuidText]) {
+	// It looks for the first hyphen. The segments between UUIDs are too short to repay a call of strings.IndexByte.
+	for last := len(s) - uuidText; from <= last; from++ {
+		x := binary.LittleEndian.Uint64([]byte(s[from+8:from+16])) ^ '-'*eachByte
+		zeros := (x - eachByte) &^ x & (0x80 * eachByte)
+		if zeros == 0 {
+			from += 7
+		} else if from += bits.TrailingZeros64(zeros) / 8; from <= last && isUUID(s[from:from+uuidText]) {
 			return from
 		}
 	}

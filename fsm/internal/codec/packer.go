@@ -24,6 +24,12 @@ func (w *Packer) Number(before string, v uint64) {
 	*w = binary.BigEndian.AppendUint64(*w, v)
 }
 
+// Number32 is Number for four bytes.
+func (w *Packer) Number32(before string, v uint32) {
+	w.Raw(before)
+	*w = binary.BigEndian.AppendUint32(*w, v)
+}
+
 // Text appends a string.
 func (w *Packer) Text(before, s string) {
 	w.Raw(before)
@@ -140,6 +146,12 @@ func (r *Unpacker) size(bytes int) (n int) {
 func (r *Unpacker) Number(before string) uint64 {
 	r.Raw(before)
 	return uint64(r.size(8))
+}
+
+// Number32 reads four bytes.
+func (r *Unpacker) Number32(before string) uint32 {
+	r.Raw(before)
+	return uint32(r.size(4))
 }
 
 // Text reads a string.

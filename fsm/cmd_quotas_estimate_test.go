@@ -1,0 +1,58 @@
+package fsm
+
+import (
+	"fmt"
+	"testing"
+)
+
+// TestEstimateFollowsLevel raises the level of an organisation that is exactly at its quota: in a batch with other writes, and by a restore.
+func TestEstimateFollowsLevel(t *testing.T) {
+	grant := func(m *machine, i int) Body {
+		return &PutGrant{m.scope, ID{byte(i), 1}.String(), fmt.Sprint("/ws/", ID{1}, "/doc/", ID{byte(i), 2}), []ID{{3}}, nil}
+	}
+	usage := func(m *machine) int64 {
+		t.Helper()
+		if err := checkUsage(m.store.State()); err != nil {
+			t.Fatal(err)
+		}
+		return must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
+	}
+	full := func() *machine {
+		m := newMachineAt(t, levelOfScopes-1)
+		m.must(&PutPermission{m.scope, ID{3}, "doc.read", "", nil})
+		m.must(&PutGroup{m.scope, "group:a", ""})
+		for i := range 20 {
+			m.must(grant(m, i))
+			m.must(&AddMembers{m.scope, "group:a", []string{ID{byte(i), 1}.String()}})
+		}
+		m.must(&SetQuotas{m.scope.Organisation, Quotas{Bytes: usage(m)}})
+		return m
+	}
+	raise := &RaiseLevel{levelOfScopes}
+
+	single := full()
+	backup, before := single.store.State(), usage(single)
+	single.must(raise)
+	raised := usage(single)
+	if raised >= before || backup.Bytes() != before {
+		t.Errorf("the usage went from %d to %d bytes, and the earlier state now has %d", before, raised, backup.Bytes())
+	}
+	single.must(grant(single, 20))
+
+	batched := full()
+	results := batched.apply(grant(batched, 20), raise, grant(batched, 20))
+	if results[0].Err == nil || results[0].Err.problem != bytesQuotaExceeded || results[2].Err != nil {
+		t.Errorf("a grant fails with %v before the level rises, and with %v afterwards", results[0].Err, results[2].Err)
+	}
+	if batched.restart(); usage(batched) != usage(single) {
+		t.Errorf("%d bytes after one batch and a restart, %d after single commands", usage(batched), usage(single))
+	}
+
+	restored := newMachineAt(t, levelOfScopes)
+	for _, c := range restoreOf(rootID, snapshotOf(t, backup), MaxChunkBytes) {
+		restored.mustBy(c)
+	}
+	if usage(restored) != raised {
+		t.Errorf("the backup takes %d bytes, want %d", usage(restored), raised)
+	}
+}

@@ -1,0 +1,77 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// A backlog loads the catalogue records of a large project on another core, in order, while the reader goes on to the grants. Until
+// snapshotLoader.catchUp, the reader must not use anything that such records change.
+type backlog struct {
+	seen    int // how many catalogue records the project had so far
+	pending []heldRecord
+	done    chan error // of the last batch that was started
+}
+
+type heldRecord struct {
+	kind recordKind
+	data []byte
+}
+
+// backlogBatch is how many records are handed over at a time. A project's first ones are loaded at once, so most need no goroutine.
+const backlogBatch = 1024
+
+func (k recordKind) isOfCatalogue() bool {
+	switch k {
+	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped:
+		return true
+	}
+	return false
+}
+
+// postpone takes a record into the backlog, or returns false if it is to be loaded at once.
+func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
+	if !kind.isOfCatalogue() {
+		return false
+	}
+	l := &b.backlog
+	if l.seen++; l.seen <= backlogBatch {
+		return false
+	}
+	if l.pending = append(l.pending, heldRecord{kind, bytes.Clone(data)}); len(l.pending) == backlogBatch {
+		b.startBatch()
+	}
+	return true
+}
+
+func (b *snapshotLoader) startBatch() {
+	l := &b.backlog
+	records, previous, done := l.pending, l.done, make(chan error, 1)
+	l.pending, l.done = nil, done
+	go func() {
+		var err error
+		if previous != nil {
+			err = <-previous
+		}
+		for i := 0; i < len(records) && err == nil; i++ {
+			err = recordLoaders[records[i].kind].load(b, records[i].data)
+		}
+		done <- err
+	}()
+}
+
+// catchUp waits until the backlog is loaded, and returns its first error.
+func (b *snapshotLoader) catchUp() error {
+	l := &b.backlog
+	if len(l.pending) > 0 {
+		b.startBatch()
+	}
+	done := l.done
+	if *l = (backlog{}); done == nil {
+		return nil
+	}
+	if err := <-done; err != nil {
+		return fmt.Errorf("an earlier record of project %q: %w", b.project.Name, err)
+	}
+	return nil
+}

@@ -1,0 +1,47 @@
+package index
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// TestLoadedOrder_Long loads grants whose patterns differ, and end, at every offset within a word.
+func TestLoadedOrder_Long(t *testing.T) {
+	t.Parallel()
+	r := rand.New(rand.NewPCG(5, 3))
+	for _, count := range []int{0, 1, 2, 1000, 30_000} {
+		for name, pattern := range map[string]func() string{
+			"the same":     func() string { return "/1234567" },
+			"nested":       func() string { return "/" + strings.Repeat("a", r.IntN(40)) },
+			"two letters":  func() string { return fmt.Sprintf("/%b", r.Uint64()>>r.IntN(64)) },
+			"tenants":      func() string { return "/ws/" + testUUID(r.IntN(50)) + "/doc/" + testUUID(r.IntN(count)) },
+			"a long start": func() string { return fmt.Sprint("/", strings.Repeat("ä", 100), r.IntN(count)) },
+		} {
+			m := model{}
+			for i := range count {
+				value := fmt.Sprint(i % 100)
+				if count == 1000 && i%100 == 0 {
+					value = strings.Repeat("w", 3*spoolPage)
+				}
+				// The first principals have many grants, the last ones few.
+				m[[2]string{fmt.Sprint("u", r.IntN(1+count>>r.IntN(16))), pattern()}] = value
+			}
+			var got, want []Entry
+			for k, value := range m {
+				want = append(want, Entry{k[1] + separator + k[0], copied(value)})
+			}
+			x := load(m)
+			for key, value := range from(&x.byPattern, "") {
+				got = append(got, Entry{key, value})
+			}
+			if slices.SortFunc(want, func(a, b Entry) int { return cmp.Compare(a.Key, b.Key) }); !slices.Equal(got, want) {
+				t.Errorf("%d grants, %s: got %d, or another order", len(want), name, len(got))
+			}
+			checkInvariants(t, &x)
+		}
+	}
+}
