@@ -61,7 +61,8 @@ func (h *projectHistory) putScopedGroup(name string) projectOperation {
 func (h *projectHistory) nextOfScopes(m *rightsModel) projectOperation {
 	permissions, roles, scope := idsOf(m.permissions), idsOf(m.roles), pick(h.r, modelScopes)
 	name, group := pick(h.r, modelRoles[:2])+"@"+scope, pick(h.r, modelScopedGroups)
-	switch n := h.r.IntN(20); {
+	n := h.r.IntN(20)
+	switch {
 	case n < 5:
 		c := &PutRole{h.scope, h.id(), name, "", h.some(permissions, 4), h.included(roles)}
 		var body Body = c
