@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// MaxClosed limits the closed resources of a project. It is a part of level 14, so it never changes.
+// MaxClosed limits the closed resources of a project below level 18. It is a part of level 14, so it never changes.
 const MaxClosed = 10_000
 
 // CloseResource closes a resource, or opens it again.
@@ -33,14 +33,14 @@ func (c *CloseResource) apply(b *batch) Result {
 	return Result{Err: b.close(o, p, MaxClosed, uri)}
 }
 
-// close closes canonical URIs, all or none, if there are not more than most closed ones then.
+// close closes canonical URIs, all or none. Below level 18, a project can have up to most closed resources.
 func (b *batch) close(o *organisationDraft, p *projectDraft, most int, uris ...string) *Error {
 	uris = slices.DeleteFunc(uris, p.IsClosed)
 	var bytes int64
 	for _, uri := range uris {
 		bytes += bytesOfClosed(uri)
 	}
-	if len(uris) > 0 && len(p.closed.All())+len(uris) > most {
+	if b.state.Level < levelOfScopes && len(uris) > 0 && p.closed.Len()+len(uris) > most {
 		return tooManyClosed.with(p.Name, MaxClosed)
 	}
 	if err := b.checkQuotas(o, Usage{Bytes: bytes}); err != nil {

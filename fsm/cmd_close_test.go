@@ -71,9 +71,9 @@ func TestCloseInOneTransaction(t *testing.T) {
 	want(trial.Next(), "/e")
 }
 
-// With as many closed resources as there can be, one of them can move.
+// With as many closed resources as there can be below level 18, one of them can move. From then on, there can be more.
 func TestMoveOfTheLastClosedResource_Long(t *testing.T) {
-	m := newMachine(t)
+	m := newMachineAt(t, levelOfScopes-1)
 	var all []Body
 	for i := range MaxClosed {
 		all = append(all, &CloseResource{m.scope, fmt.Sprintf("/%d", i), false})
@@ -88,4 +88,6 @@ func TestMoveOfTheLastClosedResource_Long(t *testing.T) {
 	if p := m.project(); !p.IsClosed("/new") || p.IsClosed("/7") {
 		t.Error("the closed resource did not move")
 	}
+	m.must(&RaiseLevel{levelOfScopes})
+	m.must(&CloseResource{m.scope, "/more", false})
 }

@@ -145,13 +145,41 @@ func (c *EndAccess) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	b.expireDue(o, p, c.Time)
+	b.expireDue(o, p, c.Time, maxExpiredAtOnce)
 	return Result{}
 }
 
-// expireDue removes what expires by a time, up to maxExpiredAtOnce.
-func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64) {
-	due, _ := take(p.expiries.due(by), maxExpiredAtOnce)
+// EndAccessInProjects is EndAccess for projects of one organisation, which share one step in this order. Deleted projects are skipped. The
+// history records it as an EndAccess.
+type EndAccessInProjects struct {
+	Organisation ID    `msgpack:"organisation"`
+	Projects     []ID  `msgpack:"projects"`
+	Time         int64 `msgpack:"time"`
+}
+
+// within makes the organisation's usage part of the running sum.
+func (c *EndAccessInProjects) within() Scope { return Scope{Organisation: c.Organisation} }
+
+func (c *EndAccessInProjects) apply(b *batch) Result {
+	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfScopes)); err != nil {
+		return failed(err)
+	}
+	o, err := b.organisationDraft(c.Organisation)
+	if err != nil {
+		return failed(err)
+	}
+	left := maxExpiredAtOnce
+	for _, id := range c.Projects[:min(len(c.Projects), maxExpiredAtOnce)] {
+		if p, ok := o.projectWith(id); ok && left > 0 {
+			left = b.expireDue(o, b.projectDraft(o, p), c.Time, left)
+		}
+	}
+	return Result{}
+}
+
+// expireDue removes up to so many things that expire by a time, and returns what is left of that number.
+func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64, most int) (left int) {
+	due, left := take(p.expiries.due(by), most)
 	for len(due) > 0 {
 		switch due[0][0] {
 		case grantTag:
@@ -164,6 +192,7 @@ func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64) {
 		}
 		due = due[1:]
 	}
+	return left
 }
 
 // expireGrant removes the first permission or role, with others of the same grant that follow. It returns what is left.

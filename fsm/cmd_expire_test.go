@@ -315,3 +315,29 @@ func TestCraftedExpiries(t *testing.T) {
 		}
 	}
 }
+
+// Projects share one step in the order of the command, and a project that is gone is skipped.
+func TestExpiryInSeveralProjects(t *testing.T) {
+	m := newMachine(t)
+	var projects []ID
+	var commands []*Command
+	for i, grants := range []int{1, maxExpiredAtOnce, 1} {
+		scope := Scope{m.scope.Organisation, ID{0x70, byte(i)}}
+		projects = append(projects, scope.Project)
+		m.apply(&CreateProject{scope, fmt.Sprint("p", i)}, &PutPermission{scope, ID{0x71, byte(i)}, "read", "", nil})
+		for j := range grants {
+			commands = append(commands, expiring(100, &PutGrant{scope, fmt.Sprint("u", j), "/a", []ID{{0x71, byte(i)}}, nil}))
+		}
+	}
+	m.play(commands...)
+	expire := &EndAccessInProjects{m.scope.Organisation, append([]ID{{0x72}}, projects...), 100}
+	for _, want := range []int{maxExpiredAtOnce, 2, 0} {
+		if changes := m.must(expire).Changes; len(changes) != want {
+			t.Errorf("%d grants expired, want %d", len(changes), want)
+		}
+	}
+	m.checkExpiries()
+	if early := newMachineAt(t, levelOfScopes-1); early.apply(expire)[0].Err == nil {
+		t.Error("the command was applied below its level")
+	}
+}

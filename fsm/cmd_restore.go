@@ -295,7 +295,7 @@ func (b *batch) expireAllDue(by int64) {
 	for scope := range b.state.EndingBy(by) {
 		o, p, err := b.project(scope)
 		for err == nil && p.expiries.first() != 0 && p.expiries.first() <= by {
-			b.expireDue(o, p, by)
+			b.expireDue(o, p, by, maxExpiredAtOnce)
 			b.changes = nil
 		}
 	}

@@ -61,6 +61,7 @@ const (
 	KindRemovePrincipalFrom
 	KindPutScopedRole
 	KindPutScopedGroup
+	KindEndAccessInProjects
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -128,6 +129,7 @@ var commandTypes = [...]struct {
 	KindRemovePrincipalFrom: {new(RemovePrincipalFrom), inTransaction},
 	KindPutScopedRole:       {new(PutScopedRole), inTransaction},
 	KindPutScopedGroup:      {new(PutScopedGroup), inTransaction},
+	KindEndAccessInProjects: {new(EndAccessInProjects), 0},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -122,6 +122,7 @@ var goldenCommands = map[string]Body{
 	"48_remove_principal_from":           &RemovePrincipalFrom{goldenScope, "zoë@example.com", "/büro"},
 	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{[]ID{goldenID(0x19)}}},
 	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
+	"51_end_access_in_projects":          &EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
 	"40_change_grants": &ChangeGrants{

@@ -85,6 +85,9 @@ func (b *batch) record(c *Command, changes []Change) {
 	if b.state.Level < levelOfHistory || len(changes)+len(b.causes) == 0 || kind.is(notInHistory) {
 		return
 	}
+	if kind == KindEndAccessInProjects {
+		kind = KindEndAccess
+	}
 	e := &Entry{
 		Time: c.Envelope.Time, Call: kind, Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,

@@ -25,6 +25,19 @@ func metered[T any](p *Project, steps int, all iter.Seq[T]) iter.Seq[T] {
 	}
 }
 
+// chained yields the values of one sequence after the other.
+func chained[T any](all ...iter.Seq[T]) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for _, values := range all {
+			for v := range values {
+				if !yield(v) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // take returns up to limit values, and what is left of the limit.
 func take[T any](all iter.Seq[T], limit int) (list []T, left int) {
 	for v := range all {

@@ -1,13 +1,6 @@
 package fsm
 
-import (
-	"cmp"
-	"iter"
-	"slices"
-	"strings"
-
-	"github.com/remit-io/remit/index"
-)
+import "iter"
 
 // IsClosed reports whether exactly this canonical URI is closed.
 func (p *Project) IsClosed(uri string) bool { return p.closed.Has(uri) }
@@ -27,9 +20,11 @@ func (p *Project) Narrow(pattern, uri string) (there string, ok bool) {
 
 // LeftOut yields the closed resources that a pattern matches or reaches below, and on which a grant on it does not count. It leaves out
 // those below others.
-func (p *Project) LeftOut(pattern string) iter.Seq[string] {
-	plain, _, _ := strings.Cut(pattern, "/"+index.Wildcard)
-	return where(p.ClosedBelow(cmp.Or(plain, "/"), ""), func(uri string) bool { return p.closed.Stops(pattern, uri) })
+func (p *Project) LeftOut(pattern string) iter.Seq[string] { return p.LeftOutAfter(pattern, "") }
+
+// LeftOutAfter is LeftOut, in order, starting after the given closed resource.
+func (p *Project) LeftOutAfter(pattern, after string) iter.Seq[string] {
+	return p.closed.Stopping(pattern, after, p.budget)
 }
 
 // AllOpen returns the project as it would be without closed resources.
@@ -49,18 +44,5 @@ func (p *Project) WithClosed(uris []string) *Project {
 
 // ClosedBelow yields the closed resources on the canonical URI and below it, in order, starting after the given one.
 func (p *Project) ClosedBelow(uri, after string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		from, found := slices.BinarySearch(p.closed.All(), max(uri, after))
-		if found && after != "" && after >= uri {
-			from++
-		}
-		for _, closed := range p.closed.All()[from:] {
-			if !strings.HasPrefix(closed, uri) || !p.budget.Spend(1) {
-				return
-			}
-			if index.Covers(uri, closed) && !yield(closed) {
-				return
-			}
-		}
-	}
+	return metered(p, 1, p.closed.Below(uri, after))
 }

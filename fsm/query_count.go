@@ -36,7 +36,22 @@ func (s *State) Totals() (t Totals) {
 
 // RoleGrants counts the grants that have the role. If the budget ends early, so does the
 // count.
-func (p *Project) RoleGrants(r *Role) int { return p.countGrants(eval.Target(r.number)) }
+func (p *Project) RoleGrants(r *Role) (grants int) {
+	scope := p.ScopeOf(r.Name)
+	if scope == "" {
+		return p.countGrants(eval.Target(r.number))
+	}
+	rules := p.evaluator(&anyCondition)
+	for g := range p.grantsWithin(scope) {
+		if rules.Gives(packed.Set(g.Value), eval.Target(r.number)) {
+			grants++
+		}
+	}
+	return grants
+}
+
+// HasConditions reports whether any role has conditions.
+func (p *Project) HasConditions() bool { return len(p.conditional) > 0 }
 
 // PermissionGrants counts the grants that have the permission, directly or through a role.
 func (p *Project) PermissionGrants(permission *Permission) int {

@@ -55,18 +55,34 @@ func (p *Project) WhyDenied(who Subject, uri string, wanted *Permission, maxUnme
 		}
 	}
 	if maxHeldOn > 0 {
-		holdings := p.Holdings(who, "/", wanted)
-		for g := range p.GrantsOf(who, "/", nil, index.Grant{}) {
-			if !p.budget.Spend(1) || len(d.HeldOn) == maxHeldOn {
-				break
-			}
-			if held, ok := holdings.Of(who.Principal, g); ok {
-				d.HeldOn = append(d.HeldOn, held.URI)
-			}
-		}
+		d.HeldOn = p.heldOn(who, uri, wanted, maxHeldOn)
 	}
 	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn) > 0)
 	return d
+}
+
+// heldOn returns some resources on which the subject has a permission. Within a scope, it leaves out what other tenants have granted to
+// everyone: that says nothing about the subject, and grows with the project.
+func (p *Project) heldOn(who Subject, uri string, wanted *Permission, most int) (all []string) {
+	holdings, grants := p.Holdings(who, "/", wanted), p.GrantsOf(who, "/", wanted, index.Grant{})
+	if p.toEveryone && !who.WithoutEveryone && !who.WithoutGroups && (who.Principal == Everyone || !IsGroup(who.Principal)) {
+		if scope := p.ScopeAbove(uri); scope != "" {
+			own := who
+			own.WithoutEveryone = true
+			grants = p.GrantsOf(Subject{Principal: Everyone}, scope, wanted, index.Grant{})
+			if grants = where(grants, func(g index.Grant) bool { return eval.Overlaps(g.Pattern, scope) }); who.Principal != Everyone {
+				grants = chained(p.GrantsOf(own, "/", wanted, index.Grant{}), grants)
+			}
+		}
+	}
+	for g := range metered(p, 1, grants) {
+		if held, ok := holdings.Of(who.Principal, g); ok {
+			if all = append(all, held.URI); len(all) == most {
+				break
+			}
+		}
+	}
+	return all
 }
 
 func (p *Project) unmet(who Subject, uri string, wanted *Permission, most int) (all []UnmetCondition) {

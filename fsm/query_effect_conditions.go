@@ -37,12 +37,12 @@ func (e *Effect) covers(p *Project, g, other granted) bool {
 }
 
 // otherwise returns the conditions on which somebody has a permission there on the other side, if it has it at all.
-func (e *Effect) otherwise(other *Project, g granted, others []granted) []Condition {
+func (e *Effect) otherwise(other *Project, g granted, others *grantList) []Condition {
 	if len(e.limits.all) == 1 {
 		return nil
 	}
-	for _, o := range others {
-		if o.permission == g.permission && other.Applies(o.pattern, g.pattern) {
+	for _, i := range others.near(g, other.budget) {
+		if o := others.all[i]; other.Applies(o.pattern, g.pattern) {
 			return conditionsOf(e.limits.all[o.limit])
 		}
 	}

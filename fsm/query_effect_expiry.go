@@ -32,29 +32,9 @@ func (p *Project) splitExpiring(principal, pattern, value string, each func(valu
 	return string(packed.Make(packed.Without(packed.Set(value).Numbers(), expiring)))
 }
 
-// memberUntil returns until when the principal is in each of its groups, by the chain of memberships that lasts longest.
-func (h *holders) memberUntil() map[string]int64 {
-	until := map[string]int64{h.who.Principal: noExpiry}
-	for queue := []string{h.who.Principal}; len(queue) > 0; queue = queue[1:] {
-		member := queue[0]
-		for group := range h.above(member) {
-			if !h.project.budget.Spend(1) {
-				return until
-			}
-			through := until[member]
-			if expiry := h.project.MembershipEnd(member, group); expiry != 0 {
-				through = min(through, expiry)
-			}
-			if through > until[group] {
-				until[group], queue = through, append(queue, group)
-			}
-		}
-	}
-	return until
-}
-
-// changedExpiries returns the permissions that a principal has on both sides, but until different times. Both lists are sorted.
-func (e *Effect) changedExpiries(had, has []granted) (all []Difference) {
+// changedExpiries returns the permissions that a principal has on both sides, but until different times.
+func (e *Effect) changedExpiries(hadList, hasList *grantList) (all []Difference) {
+	had, has := hadList.all, hasList.all
 	expires := func(g granted) bool { return g.until != noExpiry }
 	if !slices.ContainsFunc(had, expires) && !slices.ContainsFunc(has, expires) {
 		return nil
@@ -67,7 +47,7 @@ func (e *Effect) changedExpiries(had, has []granted) (all []Difference) {
 		if same, ok := slices.BinarySearchFunc(others, g, granted.compare); ok && (!isOld || others[same].until == g.until) {
 			continue // unchanged, or looked at already
 		}
-		before, after := e.heldUntil(&e.before, had, g), e.heldUntil(&e.after, has, g)
+		before, after := e.heldUntil(&e.before, hadList, g), e.heldUntil(&e.after, hasList, g)
 		if before == 0 || after == 0 || before == after {
 			continue
 		}
@@ -83,15 +63,10 @@ func (e *Effect) changedExpiries(had, has []granted) (all []Difference) {
 	return all
 }
 
-// heldUntil returns until when a sorted list gives all that one grant does, or 0 if it does not now.
-func (e *Effect) heldUntil(s *side, all []granted, wanted granted) (until int64) {
-	_, all = ofPermission(all, wanted.permission-1)
-	all, _ = ofPermission(all, wanted.permission)
-	if !s.project.budget.Spend(len(all)) {
-		return 0
-	}
-	for _, g := range all {
-		if g.until > until && e.covers(s.places, g, wanted) {
+// heldUntil returns until when a list gives all that one grant does, or 0 if it does not now.
+func (e *Effect) heldUntil(s *side, list *grantList, wanted granted) (until int64) {
+	for _, i := range list.near(wanted, s.project.budget) {
+		if g := list.all[i]; g.until > until && e.covers(s.places, g, wanted) {
 			until = g.until
 		}
 	}

@@ -13,12 +13,27 @@ import (
 // the new path afterwards. The moves must be valid, and in order. If they are unfinished, the grants that are left count as moved.
 func MovedDifferences(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq2[string, Difference] {
 	return func(yield func(string, Difference) bool) {
+		for impact := range MovedImpacts(before, after, commands, unfinished) {
+			for d := range impact.Differences() {
+				previous := d.PreviousURI
+				if d.PreviousURI = ""; !yield(previous, d) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// MovedImpacts is MovedDifferences by principal. A principal can come once for each move.
+func MovedImpacts(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq[Impact] {
+	return func(yield func(Impact) bool) {
 		all := make(moves, len(commands))
 		for i, c := range commands {
 			all[i].from, _ = index.ParseURI(c.From)
 			all[i].to, _ = index.ParseURI(c.To)
 		}
 		var compared moves
+		var shared int // the ids that earlier effects have used
 		for i, step := range all {
 			if !before.budget.Spend(len(all)) {
 				return
@@ -29,13 +44,23 @@ func MovedDifferences(before, after *Project, commands []*MoveResource, unfinish
 				continue
 			}
 			compared = append(compared, m)
-			for d := range effectOfMove(before, after, m, unfinished).Differences("") {
-				// A part that another move takes elsewhere is compared there.
-				previous := rebase(d.URI, m.to, m.from)
-				if !before.budget.Spend(len(all)) || all.destination(previous) == d.URI && !yield(previous, d) {
+			e := effectOfMove(before, after, m, unfinished)
+			e.shared.lastID = shared
+			e.rewrite = func(found []Difference) (kept []Difference) {
+				for _, d := range found {
+					// A part that another move takes elsewhere is compared there.
+					if d.PreviousURI = rebase(d.URI, m.to, m.from); before.budget.Spend(len(all)) && all.destination(d.PreviousURI) == d.URI {
+						kept = append(kept, d)
+					}
+				}
+				return kept
+			}
+			for impact := range e.Impacts("") {
+				if !yield(impact) {
 					return
 				}
 			}
+			shared = e.shared.lastID
 		}
 	}
 }
@@ -76,7 +101,8 @@ func rebase(pattern, from, to string) string {
 
 // effectOfMove compares one resource before with another afterwards, under the path of the second.
 func effectOfMove(before, after *Project, m move, unfinished bool) *Effect {
-	e := &Effect{before: newSide(before), after: newSide(after), all: true, limits: newLimits()}
+	e := newEffect(before, after)
+	e.all = true
 	e.before.narrowTo(m.from, m.to)
 	if e.after.narrowTo(m.to, m.to); unfinished {
 		e.after.pending = m.from
@@ -84,22 +110,22 @@ func effectOfMove(before, after *Project, m move, unfinished bool) *Effect {
 	for _, sides := range [][2]*Project{{e.before.places, e.after.places}, {e.after.places, e.before.places}} {
 		for uri := range sides[0].ClosedBelow(m.to, "") {
 			if !sides[1].IsClosed(uri) {
-				e.closed = append(e.closed, uri)
+				e.closed = e.closed.Add(uri)
 			}
 		}
 	}
-	holders := map[string]bool{}
+	found := newSearch(e)
 	for _, s := range []*side{&e.before, &e.after} {
 		for g := range s.project.GranteesNear(s.within, true, false, nil, Grantee{}) {
 			if !s.project.budget.Spend(1) {
 				break
 			}
 			if _, counts := s.report(g.Grant.Pattern); counts {
-				holders[g.Principal] = true
+				found.holders[g.Principal] = true
 			}
 		}
 	}
-	e.principals = e.concernedPrincipals(holders)
+	e.principals = found.principals()
 	return e
 }
 

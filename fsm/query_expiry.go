@@ -127,6 +127,44 @@ func (s *State) FirstEnd() int64 { return firstIn(s.expiring) }
 // EndingBy yields the projects in which something expires by a time.
 func (s *State) EndingBy(time int64) iter.Seq[Scope] { return dueIn(s.expiring, time) }
 
+// EndingTogether yields the projects in which something expires by a time. Those of one organisation come together if one
+// EndAccessInProjects can remove all that is due in them. A project that comes alone may need several commands.
+func (s *State) EndingTogether(by int64) iter.Seq2[ID, []ID] {
+	type step struct {
+		projects []ID
+		due      int
+	}
+	return func(yield func(organisation ID, projects []ID) bool) {
+		var organisations []ID
+		steps := map[ID]*step{}
+		for scope := range s.EndingBy(by) {
+			due, _ := take(s.projectIn(scope).expiries.due(by), maxExpiredAtOnce)
+			if s.Level < levelOfScopes || len(due) == maxExpiredAtOnce {
+				if !yield(scope.Organisation, []ID{scope.Project}) {
+					return
+				}
+				continue
+			}
+			next := steps[scope.Organisation]
+			if next == nil {
+				next = &step{}
+				organisations, steps[scope.Organisation] = append(organisations, scope.Organisation), next
+			} else if next.due+len(due) > maxExpiredAtOnce {
+				if !yield(scope.Organisation, next.projects) {
+					return
+				}
+				*next = step{}
+			}
+			next.projects, next.due = append(next.projects, scope.Project), next.due+len(due)
+		}
+		for _, organisation := range organisations {
+			if !yield(organisation, steps[organisation].projects) {
+				return
+			}
+		}
+	}
+}
+
 // EndsBy reports whether something expires in a project by a time.
 func (s *State) EndsBy(scope Scope, time int64) bool {
 	first := s.projectIn(scope).expiries.first()

@@ -178,8 +178,7 @@ func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 	return h, true
 }
 
-// giversOn returns the givers on exactly this pattern, or nil if more groups were granted something there than a project
-// can have: callers name groups that it does not know.
+// giversOn returns the givers on exactly this pattern, or nil if too many groups were granted something there.
 func (l *Holdings) giversOn(pattern string) givers {
 	if g, ok := l.givers[pattern]; ok {
 		return g

@@ -442,7 +442,7 @@ func (b *snapshotLoader) addClosed(r *closedRecord) error {
 		return fmt.Errorf("%q is closed in a project or level that does not support closed resources", excerpt(r.URI))
 	}
 	uri, err := index.ParseURI(r.URI)
-	if before := b.project.closed.All(); err != nil || uri != r.URI || uri == "/" || len(before) > 0 && uri <= before[len(before)-1] {
+	if err != nil || uri != r.URI || uri == "/" || uri <= b.project.closed.Last() {
 		return fmt.Errorf("invalid or misplaced closed resource %q", excerpt(r.URI))
 	}
 	b.project.closed, b.project.closedBytes = b.project.closed.Add(uri), b.project.closedBytes+bytesOfClosed(uri)

@@ -136,6 +136,9 @@ func (s *State) Organisation(id ID) (*Organisation, bool) { return s.organisatio
 // Project returns the organisation's project with this name.
 func (o *Organisation) Project(name string) (*Project, bool) { return o.projects.get(name) }
 
+// ProjectByID returns the organisation's project with this id.
+func (o *Organisation) ProjectByID(id ID) (*Project, bool) { return o.projectWith(id) }
+
 // projectWith returns the organisation's project with this id.
 func (o *Organisation) projectWith(id ID) (*Project, bool) {
 	name, ok := o.names.get(id.mapKey())

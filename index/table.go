@@ -191,6 +191,9 @@ func (t *Table) Put(e *Edit, key, value string) {
 	}
 }
 
+// Delete removes a key, if it is there. Tables that were copied before the edit began do not change.
+func (t *Table) Delete(e *Edit, key string) { t.remove(e, key) }
+
 // remove removes a key, if it is there.
 func (t *Table) remove(e *Edit, key string) {
 	if t.buckets == 0 {

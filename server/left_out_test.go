@@ -150,13 +150,34 @@ func TestManyClosedResources_Long(t *testing.T) {
 	closeUntil(3000)
 	_, err := access.ListResources(api.ctx, list)
 	wantReason(t, err, "ANSWER_TOO_LARGE", "ben", "/")
+
+	// In parts, they come before the rows that they limit, and once.
+	paged := proto.CloneOf(list)
+	paged.AcceptPagedClosedResources, paged.Pagination = true, &paginationv1.PaginationRequest{Limit: proto.Int32(3), Cursor: new("")}
+	var named, resources []string
+	for more := true; more; more = *paged.Pagination.Cursor != "" {
+		page := do(api, access.ListResources, paged)
+		named, resources = append(named, page.ClosedResources...), append(resources, page.ResourceUris...)
+		if paged.Pagination.Cursor = new(page.Pagination.GetNextCursor()); len(resources) > 0 && len(named) < closed {
+			t.Fatalf("%q came after %d of %d closed resources", resources, len(named), closed)
+		}
+	}
+	if slices.Sort(named); len(named) != closed || len(slices.Compact(named)) != closed || !slices.Equal(resources, []string{"/"}) {
+		t.Errorf("the pages have %q and %d closed resources", resources, len(named))
+	}
+
+	list.MaxClosedResources = 5
+	if page := do(api, access.ListResources, list); len(page.ClosedResources) != 5 || !page.GetMoreClosedResources() {
+		t.Errorf("at most 5: %d closed resources, more: %t", len(page.ClosedResources), page.GetMoreClosedResources())
+	}
+	list.MaxClosedResources = 1
 	list.Below = "/closed/7"
-	if answer := do(api, access.ListResources, list); len(answer.ClosedResources) != 1 {
+	if answer := do(api, access.ListResources, list); len(answer.ClosedResources) != 1 || answer.GetMoreClosedResources() {
 		t.Errorf("below a resource, %d are closed", len(answer.ClosedResources))
 	}
 }
 
-// As many resources as a project can have closed are closed in one call, as by a file, without holding up others.
+// As many resources as a call can name are closed in one call, as by a file, without holding up others. A project can have more.
 func TestCloseManyTogether_Long(t *testing.T) {
 	n := newNode(t).run()
 	api := n.localClient()
@@ -166,6 +187,5 @@ func TestCloseManyTogether_Long(t *testing.T) {
 		all[i] = changeWith(&changesv1.CloseResourceRequest{ResourceUri: fmt.Sprintf("/w/%d/pay", i)})
 	}
 	api.apply(all...)
-	_, err := changesv1.NewChangesServiceClient(api.conn).CloseResource(api.ctx, &changesv1.CloseResourceRequest{ProjectName: project, ResourceUri: "/one/more"})
-	wantReason(t, err, "TOO_MANY_CLOSED_RESOURCES")
+	do(api, changesv1.NewChangesServiceClient(api.conn).CloseResource, &changesv1.CloseResourceRequest{ProjectName: project, ResourceUri: "/one/more"})
 }

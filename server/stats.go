@@ -10,6 +10,7 @@ type Figures struct {
 	Age          time.Duration // of the state; -1 before the first response of the leader
 	WaitingReads int64         // for a newer state
 	WaitingTurns int           // expensive calls that wait for a turn
+	ReadSteps    int64         // that reads and previews have used of their work budgets
 	Watchers     int
 	MemoryLimit  int64 // for the state, of the smallest node; 0 if there is none
 	EndingSoon   int   // what expires within a day, up to maxExpiringSoon
@@ -24,7 +25,7 @@ func (s *Server) Figures() Figures {
 	p := s.pipeline
 	return Figures{
 		Ready: s.Ready() == nil, Age: p.States.Age(), WaitingReads: p.States.Waiters.Load(), WaitingTurns: p.Reader.Turns.Waits(),
-		Watchers: s.history.Watchers.Waits(), MemoryLimit: p.Memory.Mark(),
+		Watchers: s.history.Watchers.Waits(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
 	}
 }

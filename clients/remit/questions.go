@@ -237,7 +237,7 @@ func (c *Client) Where(ctx context.Context, who Subject, permission string, opti
 	for cursor := ""; ; {
 		request := &accessv1.ListResourcesRequest{
 			ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values, AcceptClosedResources: true,
-			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor},
+			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor}, AcceptPagedClosedResources: true,
 		}
 		request.PrincipalId, request.Everyone, request.Acting = who.fields()
 		page := new(accessv1.ListResourcesResponse)

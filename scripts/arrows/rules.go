@@ -60,7 +60,7 @@ var rooms = []room{
 	},
 	{folder: "fsm/history"},
 	{folder: "fsm/internal/codec", modules: []string{msgpack}, refused: nondeterministic},
-	{folder: "fsm/internal/eval", rooms: []string{"fsm/internal/packed", "index"}, refused: nondeterministic},
+	{folder: "fsm/internal/eval", rooms: []string{"fsm/internal/packed", "index"}, modules: []string{btree}, refused: nondeterministic},
 	{folder: "fsm/internal/packed"},
 	{folder: "fsm/internal/visible", refused: nondeterministic, testModules: []string{norm}},
 	{folder: "cluster/clustertest", modules: []string{uuid}, onlyTests: true},

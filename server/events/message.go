@@ -49,6 +49,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindEndAccess:           "EndAccess",
 	fsm.KindRemovePrincipal:     "RemovePrincipal",
 	fsm.KindRemovePrincipalFrom: "RemovePrincipalFromResource",
+	fsm.KindEndAccessInProjects: "EndAccess",
 	fsm.KindPutScopedRole:       "CreateScopedRole",
 	fsm.KindPutScopedGroup:      "CreateScopedGroup",
 	fsm.KindRemoveResource:      "RemoveResource",

@@ -65,6 +65,8 @@ var gauges = []gauge{
 	{"remit_clock_ahead_seconds", "How far the node's clock is ahead of the clocks of most voters.", gaugeValue, func(f *Figures) float64 { return f.Server.ClockAhead.Seconds() }},
 	{"remit_waiting_reads", "Number of reads waiting for a newer revision.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.WaitingReads) }},
 	{"remit_waiting_turns", "Number of expensive requests waiting in the fair queue.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.WaitingTurns) }},
+	{"remit_read_steps_total", "Work done by reads and previews, in steps of the work budget. A step takes about 50 ns.", counter,
+		func(f *Figures) float64 { return float64(f.Server.ReadSteps) }},
 	{"remit_watchers", "Number of requests waiting for changes.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.Watchers) }},
 
 	{"remit_raft_leader", "1 if the node is the leader.", gaugeValue, func(f *Figures) float64 { return flag(f.Cluster.Leads) }},

@@ -18,11 +18,13 @@ type definition struct {
 	role       *permissionsv1.CreateRoleRequest
 	conditions []string // of the role
 	group      *accessv1.CreateGroupRequest
+	scope      string // of the role or the group
 	closed     string
 }
 
 func (d definition) weigh() int {
-	return proto.Size(d.permission) + proto.Size(&changesv1.ConditionalRole{Role: d.role, Conditions: d.conditions}) + proto.Size(d.group) + len(d.closed)
+	role := &changesv1.ConditionalRole{Role: d.role, Conditions: d.conditions}
+	return proto.Size(d.permission) + proto.Size(role) + proto.Size(d.group) + len(d.scope) + len(d.closed)
 }
 
 // AddTo adds it to the definitions of an answer, if it is one.
@@ -30,6 +32,10 @@ func (d definition) AddTo(all *changesv1.Definitions) {
 	switch {
 	case d.permission != nil:
 		all.Permissions = append(all.Permissions, d.permission)
+	case d.scope != "" && d.role != nil:
+		all.ScopedRoles = append(all.ScopedRoles, &changesv1.ScopedRoleDefinition{Role: d.role, Scope: d.scope, Conditions: d.conditions})
+	case d.scope != "":
+		all.ScopedGroups = append(all.ScopedGroups, &changesv1.ScopedGroupDefinition{Group: d.group, Scope: d.scope})
 	case len(d.conditions) > 0:
 		all.ConditionalRoles = append(all.ConditionalRoles, &changesv1.ConditionalRole{Role: d.role, Conditions: d.conditions})
 	case d.role != nil:
@@ -44,21 +50,68 @@ func (d definition) AddTo(all *changesv1.Definitions) {
 // The kinds of definitions, in their order.
 const permissionKind, roleKind, groupKind, closedKind = "1", "2", "3", "4"
 
-// WithDefinitions yields the permissions, roles and groups of a project, each by name, then the closed resources and the grants on a
-// resource and below it, and then all memberships, starting behind a place.
+// WithDefinitions is Selection.WithDefinitions for an export that is read in one go.
 func WithDefinitions(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	return new(Selection).WithDefinitions(p, below, place)
+}
+
+// WithDefinitions yields permissions, roles and groups, each by scope and name, then the closed resources and the grants on a resource and
+// below it, and then the memberships of those groups, starting behind a place.
+func (s *Selection) WithDefinitions(p *fsm.Project, below, place string) iter.Seq[Exported] {
 	return func(yield func(Exported) bool) {
+		place := place
 		if definition, is := strings.CutPrefix(place, "\n"); is || place == "" {
-			if !definitions(p, below, definition, yield) {
+			if !s.definitions(p, below, definition, yield) {
 				return
 			}
 			place = ""
 		}
-		of(p, below, place, true)(yield)
+		s.rows(p, below, place, func(after string) iter.Seq[*fsm.Group] { return s.groups(p, below, after) })(yield)
 	}
 }
 
-func definitions(p *fsm.Project, below, place string, yield func(Exported) bool) bool {
+// ClosedResources yields only the closed resources on a resource and below it, starting behind a place.
+func ClosedResources(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	return func(yield func(Exported) bool) {
+		after, _ := strings.CutPrefix(place, "\n"+closedKind)
+		closed(p, below, after, yield)
+	}
+}
+
+func closed(p *fsm.Project, below, after string, yield func(Exported) bool) bool {
+	for uri := range p.ClosedBelow(below, after) {
+		if !yield(Exported{on: closedKind + uri, definition: definition{closed: uri}}) {
+			return false
+		}
+	}
+	return true
+}
+
+// permissions yields those that an export defines.
+func (s *Selection) permissions(p *fsm.Project, below, after string) iter.Seq[*fsm.Permission] {
+	if needed := s.needed(p, below); needed != nil {
+		return needed.Permissions(p, after)
+	}
+	return p.Permissions(after)
+}
+
+// roles yields those that an export defines.
+func (s *Selection) roles(p *fsm.Project, below, after string) iter.Seq[*fsm.Role] {
+	if needed := s.needed(p, below); needed != nil {
+		return needed.Roles(p, after)
+	}
+	return p.Roles(after)
+}
+
+// groups yields those that an export defines.
+func (s *Selection) groups(p *fsm.Project, below, after string) iter.Seq[*fsm.Group] {
+	if needed := s.needed(p, below); needed != nil {
+		return needed.Groups(p, after)
+	}
+	return p.Groups(after)
+}
+
+func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(Exported) bool) bool {
 	behind := func(kind string) (name string, isDone bool) {
 		if name, ok := strings.CutPrefix(place, kind); ok {
 			return name, false
@@ -66,7 +119,7 @@ func definitions(p *fsm.Project, below, place string, yield func(Exported) bool)
 		return "", place > kind
 	}
 	if after, isDone := behind(permissionKind); !isDone {
-		for permission := range p.Permissions(after) {
+		for permission := range s.permissions(p, below, after) {
 			request := &permissionsv1.CreatePermissionRequest{Name: permission.Name, Description: permission.Description}
 			if permission.Sensitive {
 				request.Sensitive = new(true)
@@ -77,8 +130,8 @@ func definitions(p *fsm.Project, below, place string, yield func(Exported) bool)
 		}
 	}
 	if after, isDone := behind(roleKind); !isDone {
-		for role := range p.Roles(after) {
-			made := definition{role: roleRequest(p, role)}
+		for role := range s.roles(p, below, after) {
+			made := definition{role: roleRequest(p, role), scope: p.ScopeOf(role.Name)}
 			for _, c := range role.Conditions() {
 				made.conditions = append(made.conditions, c.String())
 			}
@@ -88,20 +141,15 @@ func definitions(p *fsm.Project, below, place string, yield func(Exported) bool)
 		}
 	}
 	if after, isDone := behind(groupKind); !isDone {
-		for group := range p.Groups(after) {
+		for group := range s.groups(p, below, after) {
 			request := &accessv1.CreateGroupRequest{Name: group.Name, Description: group.Description}
-			if !yield(Exported{on: groupKind + group.Name, definition: definition{group: request}}) {
+			if !yield(Exported{on: groupKind + group.Name, definition: definition{group: request, scope: p.ScopeOf(group.Name)}}) {
 				return false
 			}
 		}
 	}
 	after, _ := behind(closedKind)
-	for uri := range p.ClosedBelow(below, after) {
-		if !yield(Exported{on: closedKind + uri, definition: definition{closed: uri}}) {
-			return false
-		}
-	}
-	return true
+	return closed(p, below, after, yield)
 }
 
 func roleRequest(p *fsm.Project, role *fsm.Role) *permissionsv1.CreateRoleRequest {

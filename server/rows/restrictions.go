@@ -46,15 +46,22 @@ type Exporter = func(p *fsm.Project, below, place string) iter.Seq[Exported]
 // restrictionPlace begins the place of a restriction, before a digit for its section and its name. No kind of definition is "0".
 const restrictionPlace = "0"
 
-// WithRestrictions returns an exporter that first yields the restrictions that the given one leaves out. Some of what it yields is empty.
+// WithRestrictions is Selection.WithRestrictions with a new selection for each use of the exporter.
 func WithRestrictions(rest Exporter, hasDefinitions bool) Exporter {
+	return func(p *fsm.Project, below, place string) iter.Seq[Exported] {
+		return new(Selection).WithRestrictions(rest, hasDefinitions)(p, below, place)
+	}
+}
+
+// WithRestrictions returns an exporter that first yields the restrictions that the given one leaves out. Some of what it yields is empty.
+func (s *Selection) WithRestrictions(rest Exporter, hasDefinitions bool) Exporter {
 	return func(p *fsm.Project, below, place string) iter.Seq[Exported] {
 		from, isAmongThem := strings.CutPrefix(place, "\n"+restrictionPlace)
 		if place != "" && !isAmongThem {
 			return rest(p, below, place)
 		}
 		return func(yield func(Exported) bool) {
-			for i, s := range sections(p, below, hasDefinitions) {
+			for i, s := range s.sections(p, below, hasDefinitions) {
 				digit := string(rune('0' + i))
 				after, isInside := strings.CutPrefix(from, digit)
 				if !isInside && from > digit {
@@ -77,11 +84,16 @@ func WithRestrictions(rest Exporter, hasDefinitions bool) Exporter {
 	}
 }
 
+// FirstRestrictions is Selection.FirstRestrictions with a new selection.
+func FirstRestrictions(p *fsm.Project, below string, hasDefinitions bool, most int, hasSteps func() bool) *changesv1.Restrictions {
+	return new(Selection).FirstRestrictions(p, below, hasDefinitions, most, hasSteps)
+}
+
 // FirstRestrictions returns up to so many restrictions of each kind that an export leaves out, as far as it gets while hasSteps is true.
 // It returns nil only if it has looked at everything and found none.
-func FirstRestrictions(p *fsm.Project, below string, hasDefinitions bool, most int, hasSteps func() bool) *changesv1.Restrictions {
+func (s *Selection) FirstRestrictions(p *fsm.Project, below string, hasDefinitions bool, most int, hasSteps func() bool) *changesv1.Restrictions {
 	first, found := &changesv1.Restrictions{}, map[RestrictionKind]int{}
-	for _, s := range sections(p, below, hasDefinitions) {
+	for _, s := range s.sections(p, below, hasDefinitions) {
 		for name := range s.names("") {
 			if found[s.kind] == most || !hasSteps() {
 				break
@@ -106,7 +118,7 @@ type section struct {
 }
 
 // sections returns the cheap ones first, so that a search through many principals does not keep them from being named.
-func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
+func (s *Selection) sections(p *fsm.Project, below string, hasDefinitions bool) []section {
 	closedAbove := func(after string) iter.Seq[string] {
 		return func(yield func(string) bool) {
 			if uri := p.ClosedAbove(below); uri != "" && uri != below && after == "" {
@@ -114,30 +126,52 @@ func sections(p *fsm.Project, below string, hasDefinitions bool) []section {
 			}
 		}
 	}
-	roles := func(after string) iter.Seq[string] {
+	all := []section{{Closed, closedAbove, nil}}
+	if !hasDefinitions {
+		all = append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, s.conditional(p, below))
+	}
+	subtree := s.subtree(below)
+	if subtree == nil || hasDefinitions && s.needed(p, below) == nil {
+		gets := getsAccess(p, below, func() bool { return true })
+		return append(all, section{Stopped, p.Stopped, gets}, section{Deactivated, p.Deactivated, gets})
+	}
+	gets := getsAccess(p, below, func() bool { return hasDefinitions && subtree.IsLarge(p) })
+	return append(all,
+		section{Stopped, func(after string) iter.Seq[string] { return subtree.Stopped(p, after) }, gets},
+		section{Deactivated, func(after string) iter.Seq[string] { return subtree.Deactivated(p, after) }, gets})
+}
+
+// conditional is the section of the roles with conditions.
+func (s *Selection) conditional(p *fsm.Project, below string) section {
+	var last *fsm.Role
+	names := func(after string) iter.Seq[string] {
 		return func(yield func(string) bool) {
-			for role := range p.Roles(after) {
-				if len(role.Conditions()) > 0 && !yield(role.Name) {
+			if !p.HasConditions() {
+				return
+			}
+			for last = range s.roles(p, below, after) {
+				if !yield(last.Name) {
 					return
 				}
 			}
 		}
 	}
-	all := []section{{Closed, closedAbove, nil}}
-	if !hasDefinitions {
-		all = append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, section{Conditional, roles, nil})
-	}
-	gets := getsAccess(p, below, hasDefinitions || below == "/")
-	return append(all, section{Stopped, p.Stopped, gets}, section{Deactivated, p.Deactivated, gets})
+	return section{Conditional, names, func(string) bool { return len(last.Conditions()) > 0 }}
 }
 
-// getsAccess returns a test of whether a copy could give a principal access: through a membership, or through a grant of its own, of one
-// of its groups or of everyone.
-func getsAccess(p *fsm.Project, below string, withMembers bool) func(principal string) bool {
+// getsAccess returns a test of whether a copy could give a principal access: through an exported membership, or through a grant of its
+// own, of one of its groups or of everyone. The members of groups that are scoped on the resource or below it are always exported.
+func getsAccess(p *fsm.Project, below string, hasAllMembers func() bool) func(principal string) bool {
 	return func(principal string) bool {
-		if withMembers {
-			for group := range p.GroupsOf(principal, "") {
-				if !p.IsProvisioned(group) { // whose members are not exported
+		for group := range p.GroupsOf(principal, "") {
+			if hasAllMembers() && !p.IsProvisioned(group) { // whose members are not exported
+				return true
+			}
+			if !p.UsesScopes() {
+				continue
+			}
+			for outer := range p.Holders(fsm.Subject{Principal: group}) {
+				if scope := p.ScopeOf(outer); scope != "" && index.Covers(below, scope) {
 					return true
 				}
 			}

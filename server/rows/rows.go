@@ -44,57 +44,129 @@ func (e Exported) Weigh() (bytes int) {
 	return bytes
 }
 
-// Of yields the grants of a project on a resource and below it and, for the root, the memberships, starting behind a place. Those of
-// everyone come first, so that who writes a table knows at once whether it needs a column for them.
-func Of(p *fsm.Project, below, place string) iter.Seq[Exported] {
-	return of(p, below, place, below == "/")
+// A Selection says how much an export of a resource has, and keeps what its pages share. It serves one resource of one version of a
+// project. The zero value is ready.
+type Selection struct {
+	// NeededOnly limits definitions and restrictions to what the resource needs. In a project that uses scopes, they always are.
+	NeededOnly bool
+	Subtree    fsm.Subtree
 }
 
-func of(p *fsm.Project, below, place string, withMembers bool) iter.Seq[Exported] {
+// subtree returns that of the exported resource, or nil for the root.
+func (s *Selection) subtree(below string) *fsm.Subtree {
+	if below == "/" {
+		return nil
+	}
+	if s.Subtree.URI != below {
+		s.Subtree = fsm.Subtree{URI: below}
+	}
+	return &s.Subtree
+}
+
+// needed is subtree, or nil if definitions and restrictions are those of the whole project.
+func (s *Selection) needed(p *fsm.Project, below string) *fsm.Subtree {
+	if !s.NeededOnly && !p.UsesScopes() {
+		return nil
+	}
+	return s.subtree(below)
+}
+
+// Of is Selection.Of for an export that is read in one go.
+func Of(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	return new(Selection).Of(p, below, place)
+}
+
+// Of yields the grants of a project on a resource and below it, starting behind a place. Those of everyone come first, so that who writes
+// a table knows at once whether it needs a column for them. Then follow the memberships of the groups that are scoped there or, for the
+// root, of all groups. Some of what it yields is empty.
+func (s *Selection) Of(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	if below == "/" {
+		return s.rows(p, below, place, p.Groups)
+	}
+	return s.rows(p, below, place, func(after string) iter.Seq[*fsm.Group] { return p.GroupsIn(below, after) })
+}
+
+// rows yields the grants, and then the memberships of some groups.
+func (s *Selection) rows(p *fsm.Project, below, place string, groups func(after string) iter.Seq[*fsm.Group]) iter.Seq[Exported] {
 	return func(yield func(Exported) bool) {
 		principal, after, _ := strings.Cut(place, "\n")
 		if !fsm.IsGroup(after) {
-			if principal == "" || principal == fsm.Everyone {
-				if !grants(p, fsm.Everyone, below, after, yield) {
-					return
-				}
-				principal = ""
-			}
-			if principal != "" && !grants(p, principal, below, after, yield) {
+			if !s.grants(p, below, principal, after, yield) {
 				return
 			}
-			for next := range p.Principals(principal) {
-				if next != fsm.Everyone && !grants(p, next, below, "", yield) {
-					return
-				}
-			}
-			principal, after = "", ""
-		}
-		if !withMembers {
+			after = ""
+		} else if !members(p, after, principal, yield) {
 			return
 		}
-		for group := range groupsFrom(p, after) {
-			from := ""
-			if group == after {
-				from = principal
-			}
-			for member := range p.Members(group, from) {
-				row := &changesv1.Row{PrincipalId: member, Group: group, Until: convert.Until(p.MembershipEnd(member, group))}
-				if !yield(Exported{principal: member, on: group, Rows: []*changesv1.Row{row}}) {
-					return
-				}
+		for group := range groups(after) {
+			if !members(p, group.Name, "", yield) {
+				return
 			}
 		}
 	}
 }
 
+// grants yields them by principal, starting after one grant. It reports whether it came to their end.
+func (s *Selection) grants(p *fsm.Project, below, principal, after string, yield func(Exported) bool) bool {
+	if principal == "" || principal == fsm.Everyone {
+		if _, ok := grantsOf(p, fsm.Everyone, below, after, yield); !ok {
+			return false
+		}
+		principal = ""
+	} else if _, ok := grantsOf(p, principal, below, after, yield); !ok {
+		return false
+	}
+	others, subtree := p.AllPrincipals(principal), s.subtree(below)
+	if subtree != nil {
+		others = subtree.Principals(p, principal)
+	}
+	for next := range others {
+		if next == fsm.Everyone {
+			continue
+		}
+		found, ok := grantsOf(p, next, below, "", yield)
+		if !ok || !found && subtree != nil && subtree.IsLarge(p) && !yield(Exported{principal: next}) {
+			return false
+		}
+	}
+	return true
+}
+
+// grantsOf yields the grants of one principal. It reports whether there were any, and whether it came to their end.
+func grantsOf(p *fsm.Project, principal, below, after string, yield func(Exported) bool) (found, ok bool) {
+	for g := range p.GrantsWithin(principal, below, after) {
+		if !g.HoldsAnything() {
+			continue
+		}
+		if found = true; !yield(Exported{principal: principal, on: g.URI, Rows: rowsOf(p, g)}) {
+			return true, false
+		}
+	}
+	return found, true
+}
+
+func members(p *fsm.Project, group, after string, yield func(Exported) bool) bool {
+	for member := range p.Members(group, after) {
+		row := &changesv1.Row{PrincipalId: member, Group: group, Until: convert.Until(p.MembershipEnd(member, group))}
+		if !yield(Exported{principal: member, on: group, Rows: []*changesv1.Row{row}}) {
+			return false
+		}
+	}
+	return true
+}
+
 // Grants yields only the grants on a resource and below it, by resource, starting behind a place. Some of what it yields is empty.
 func Grants(p *fsm.Project, below, place string) iter.Seq[Exported] {
 	return func(yield func(Exported) bool) {
-		var after fsm.Grantee
-		after.Grant.Principal, after.Grant.Pattern, _ = strings.Cut(place, "\n")
+		after := fsm.Grantee{Grant: index.Grant{Pattern: below}} // behind the grants above it, which can be many
+		if place != "" {
+			after.Grant.Principal, after.Grant.Pattern, _ = strings.Cut(place, "\n")
+		}
 		for g := range p.GranteesNear(below, true, false, nil, after) {
 			e := Exported{principal: g.Principal, on: g.Grant.Pattern}
+			if !strings.HasPrefix(e.on, below) {
+				return
+			}
 			if index.Covers(below, e.on) {
 				e.Rows = rowsOf(p, p.Grant(e.principal, e.on))
 			}
@@ -103,29 +175,6 @@ func Grants(p *fsm.Project, below, place string) iter.Seq[Exported] {
 			}
 		}
 	}
-}
-
-// groupsFrom yields the names of the groups from one on.
-func groupsFrom(p *fsm.Project, first string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		if _, exists := p.Group(first); exists && !yield(first) {
-			return
-		}
-		for g := range p.Groups(first) {
-			if !yield(g.Name) {
-				return
-			}
-		}
-	}
-}
-
-func grants(p *fsm.Project, principal, below, after string, yield func(Exported) bool) bool {
-	for g := range p.AllGrants(principal, below, after) {
-		if g.HoldsAnything() && index.Covers(below, g.URI) && !yield(Exported{principal: principal, on: g.URI, Rows: rowsOf(p, g)}) {
-			return false
-		}
-	}
-	return true
 }
 
 // rowsOf returns a grant as rows: together what ends together.

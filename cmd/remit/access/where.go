@@ -44,6 +44,7 @@ Requires permission to read grants, which the viewer admin role has.` + question
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{
 				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
 				Permission: permission, Below: c.Resource(cmp.Or(string(below), "/")), IncludeSources: true, AcceptClosedResources: known.accepted(c),
+				AcceptPagedClosedResources: true,
 			})
 			if err != nil {
 				return err

@@ -47,6 +47,7 @@ Requires permission to read grants, which the viewer admin role has.`,
 			request.ProjectName, request.ResourceUri = c.Project, c.Resource(string(on))
 			request.ExpandGroups = !asIs
 			request.AcceptClosedResources, request.IncludeConditional = known.accepted(c), known.accepted(c)
+			request.AcceptPagedClosedResources = true
 			all, err := api.Collect(cmd.Context(), &list, client.ListHolders, &request)
 			if err != nil {
 				return err

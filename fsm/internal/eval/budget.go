@@ -4,15 +4,16 @@ package eval
 // permission or role that the read looks at, and more for slow operations. A nil Budget has no
 // limit.
 type Budget struct {
-	left int
-	more func() (steps int, err error)
-	err  error
+	left    int
+	granted int
+	more    func() (steps int, err error)
+	err     error
 }
 
 // NewBudget returns a budget of some steps. When they are used up, it calls more, which returns
 // further steps, or an error that ends the read.
 func NewBudget(steps int, more func() (steps int, err error)) *Budget {
-	return &Budget{left: steps, more: more}
+	return &Budget{left: steps, granted: steps, more: more}
 }
 
 // Spend takes steps and reports whether the read may continue.
@@ -28,13 +29,16 @@ func (b *Budget) refill() bool {
 	for b.err == nil && b.left < 0 {
 		var steps int
 		steps, b.err = b.more()
-		b.left += steps
+		b.left, b.granted = b.left+steps, b.granted+steps
 	}
 	return b.err == nil
 }
 
 // Left returns how many steps are left before the budget asks for more.
 func (b *Budget) Left() int { return b.left }
+
+// Used returns how many steps were spent.
+func (b *Budget) Used() int { return b.granted - b.left }
 
 // Err returns why the read had to end early, or nil. After an error, what the read found is
 // incomplete.

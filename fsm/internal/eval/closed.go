@@ -3,60 +3,10 @@ package eval
 import (
 	"cmp"
 	"iter"
-	"maps"
-	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/index"
 )
-
-// Closed is a set of closed resources, by canonical URI. A closed resource stops inheritance: on it and below it, only grants on it or
-// below it count. nil is the empty set. The root is never closed.
-type Closed struct {
-	uris  map[string]bool
-	order []string // the same, sorted
-	// depths has a bit for each number of segments that one of them has: others need not be looked up.
-	depths uint64
-}
-
-// Clone returns a set that can be changed. A published one never is.
-func (c *Closed) Clone() *Closed {
-	if c == nil {
-		return nil
-	}
-	return &Closed{maps.Clone(c.uris), slices.Clone(c.order), c.depths}
-}
-
-// Add adds a resource that is not in the set. Like append, it may change the set, and returns it.
-func (c *Closed) Add(uri string) *Closed {
-	if c == nil {
-		c = &Closed{uris: map[string]bool{}}
-	}
-	place, _ := slices.BinarySearch(c.order, uri)
-	c.uris[uri], c.order, c.depths = true, slices.Insert(c.order, place, uri), c.depths|1<<(strings.Count(uri, "/")-1)
-	return c
-}
-
-// Remove is the inverse of Add. It leaves the depth noted, which costs a check one lookup at most.
-func (c *Closed) Remove(uri string) *Closed {
-	place, _ := slices.BinarySearch(c.order, uri)
-	if c.order = slices.Delete(c.order, place, place+1); len(c.order) == 0 {
-		return nil
-	}
-	delete(c.uris, uri)
-	return c
-}
-
-// All returns the resources in order. The caller must not change them.
-func (c *Closed) All() []string {
-	if c == nil {
-		return nil
-	}
-	return c.order
-}
-
-// Has reports whether exactly this resource is closed.
-func (c *Closed) Has(uri string) bool { return c != nil && c.uris[uri] }
 
 // Above returns the nearest closed resource on the URI or above it, or "".
 func (c *Closed) Above(uri string) string {
@@ -68,7 +18,7 @@ func (c *Closed) Above(uri string) string {
 
 func (c *Closed) above(uri string) string {
 	for depth := strings.Count(uri, "/"); c.depths&(1<<depth-1) != 0; depth-- {
-		if c.depths&(1<<(depth-1)) != 0 && c.uris[uri] {
+		if c.depths&(1<<(depth-1)) != 0 && c.Has(uri) {
 			return uri
 		}
 		uri = uri[:strings.LastIndexByte(uri, '/')]

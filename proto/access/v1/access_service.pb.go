@@ -1230,9 +1230,15 @@ type ListHoldersRequest struct {
 	// permissions, and the grants of stopped and deactivated principals. Each grant is returned as a
 	// holder with one source, once per membership if groups are expanded. Cannot be combined with
 	// actor_id or values.
-	Stored        bool `protobuf:"varint,14,opt,name=stored,proto3" json:"stored,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stored bool `protobuf:"varint,14,opt,name=stored,proto3" json:"stored,omitempty"`
+	// With accept_closed_resources: the client applies the closed_resources of each page to all later
+	// pages too. Those of one entry can then span several pages, so their number is not limited.
+	AcceptPagedClosedResources bool `protobuf:"varint,15,opt,name=accept_paged_closed_resources,json=acceptPagedClosedResources,proto3" json:"accept_paged_closed_resources,omitempty"`
+	// Return at most about this many closed resources per entry. 0 means all. For display only: a
+	// truncated list overstates access.
+	MaxClosedResources int32 `protobuf:"varint,16,opt,name=max_closed_resources,json=maxClosedResources,proto3" json:"max_closed_resources,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ListHoldersRequest) Reset() {
@@ -1363,6 +1369,20 @@ func (x *ListHoldersRequest) GetStored() bool {
 	return false
 }
 
+func (x *ListHoldersRequest) GetAcceptPagedClosedResources() bool {
+	if x != nil {
+		return x.AcceptPagedClosedResources
+	}
+	return false
+}
+
+func (x *ListHoldersRequest) GetMaxClosedResources() int32 {
+	if x != nil {
+		return x.MaxClosedResources
+	}
+	return 0
+}
+
 // ListHoldersResponse is one page of holders.
 type ListHoldersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1386,9 +1406,11 @@ type ListHoldersResponse struct {
 	ActorId string `protobuf:"bytes,7,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
 	// True if the list contains stored grants. Nodes running an earlier release ignore stored and
 	// leave this unset.
-	Stored        *bool `protobuf:"varint,8,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stored *bool `protobuf:"varint,8,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
+	// True if max_closed_resources truncated closed_resources.
+	MoreClosedResources *bool `protobuf:"varint,9,opt,name=more_closed_resources,json=moreClosedResources,proto3,oneof" json:"more_closed_resources,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ListHoldersResponse) Reset() {
@@ -1473,6 +1495,13 @@ func (x *ListHoldersResponse) GetActorId() string {
 func (x *ListHoldersResponse) GetStored() bool {
 	if x != nil && x.Stored != nil {
 		return *x.Stored
+	}
+	return false
+}
+
+func (x *ListHoldersResponse) GetMoreClosedResources() bool {
+	if x != nil && x.MoreClosedResources != nil {
+		return *x.MoreClosedResources
 	}
 	return false
 }
@@ -1611,9 +1640,15 @@ type ListResourcesRequest struct {
 	// groups or everyone. This includes roles with conditions or without permissions, and works for
 	// stopped and deactivated principals. The grants are returned in holders, and resource_uris is
 	// empty. Cannot be combined with permission, groups, acting or values.
-	Stored        bool `protobuf:"varint,15,opt,name=stored,proto3" json:"stored,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stored bool `protobuf:"varint,15,opt,name=stored,proto3" json:"stored,omitempty"`
+	// With accept_closed_resources: the client applies the closed_resources of each page to all later
+	// pages too. Those of one entry can then span several pages, so their number is not limited.
+	AcceptPagedClosedResources bool `protobuf:"varint,16,opt,name=accept_paged_closed_resources,json=acceptPagedClosedResources,proto3" json:"accept_paged_closed_resources,omitempty"`
+	// Return at most about this many closed resources per entry. 0 means all. For display only: a
+	// truncated list overstates access.
+	MaxClosedResources int32 `protobuf:"varint,17,opt,name=max_closed_resources,json=maxClosedResources,proto3" json:"max_closed_resources,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *ListResourcesRequest) Reset() {
@@ -1751,6 +1786,20 @@ func (x *ListResourcesRequest) GetStored() bool {
 	return false
 }
 
+func (x *ListResourcesRequest) GetAcceptPagedClosedResources() bool {
+	if x != nil {
+		return x.AcceptPagedClosedResources
+	}
+	return false
+}
+
+func (x *ListResourcesRequest) GetMaxClosedResources() int32 {
+	if x != nil {
+		return x.MaxClosedResources
+	}
+	return 0
+}
+
 // ListResourcesResponse is a page of resources.
 type ListResourcesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1768,9 +1817,11 @@ type ListResourcesResponse struct {
 	ClosedResources []string `protobuf:"bytes,5,rep,name=closed_resources,json=closedResources,proto3" json:"closed_resources,omitempty"`
 	// True if the list contains stored grants. Nodes running an earlier release ignore stored and
 	// leave this unset.
-	Stored        *bool `protobuf:"varint,6,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Stored *bool `protobuf:"varint,6,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
+	// True if max_closed_resources truncated closed_resources.
+	MoreClosedResources *bool `protobuf:"varint,7,opt,name=more_closed_resources,json=moreClosedResources,proto3,oneof" json:"more_closed_resources,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *ListResourcesResponse) Reset() {
@@ -1841,6 +1892,13 @@ func (x *ListResourcesResponse) GetClosedResources() []string {
 func (x *ListResourcesResponse) GetStored() bool {
 	if x != nil && x.Stored != nil {
 		return *x.Stored
+	}
+	return false
+}
+
+func (x *ListResourcesResponse) GetMoreClosedResources() bool {
+	if x != nil && x.MoreClosedResources != nil {
+		return *x.MoreClosedResources
 	}
 	return false
 }
@@ -5583,7 +5641,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\x9d\x05\n" +
+	"\x06_value\"\x92\x06\n" +
 	"\x12ListHoldersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -5603,11 +5661,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x13include_conditional\x18\v \x01(\bR\x12includeConditional\x12A\n" +
 	"\x06values\x18\f \x03(\v2).access.v1.ListHoldersRequest.ValuesEntryR\x06values\x12\x19\n" +
 	"\bactor_id\x18\r \x01(\tR\aactorId\x12\x16\n" +
-	"\x06stored\x18\x0e \x01(\bR\x06stored\x1a9\n" +
+	"\x06stored\x18\x0e \x01(\bR\x06stored\x12A\n" +
+	"\x1daccept_paged_closed_resources\x18\x0f \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
+	"\x14max_closed_resources\x18\x10 \x01(\x05R\x12maxClosedResources\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xf3\x02\n" +
+	"\v_pagination\"\xc6\x03\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -5618,16 +5678,18 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12'\n" +
 	"\x0fclosed_resource\x18\x06 \x01(\tR\x0eclosedResource\x12\x19\n" +
 	"\bactor_id\x18\a \x01(\tR\aactorId\x12\x1b\n" +
-	"\x06stored\x18\b \x01(\bH\x01R\x06stored\x88\x01\x01B\r\n" +
+	"\x06stored\x18\b \x01(\bH\x01R\x06stored\x88\x01\x01\x127\n" +
+	"\x15more_closed_resources\x18\t \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_stored\"\xd4\x01\n" +
+	"\a_storedB\x18\n" +
+	"\x16_more_closed_resources\"\xd4\x01\n" +
 	"\x06Holder\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
 	"\asources\x18\x03 \x03(\v2\x11.access.v1.SourceR\asources\x12!\n" +
 	"\fmore_sources\x18\x04 \x01(\bR\vmoreSources\x12\x1a\n" +
 	"\beveryone\x18\x05 \x01(\bR\beveryone\x12\x18\n" +
-	"\astopped\x18\x06 \x01(\bR\astopped\"\xdb\x05\n" +
+	"\astopped\x18\x06 \x01(\bR\astopped\"\xd0\x06\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -5648,12 +5710,14 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06acting\x18\f \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x12C\n" +
 	"\x06values\x18\r \x03(\v2+.access.v1.ListResourcesRequest.ValuesEntryR\x06values\x12/\n" +
 	"\x13include_conditional\x18\x0e \x01(\bR\x12includeConditional\x12\x16\n" +
-	"\x06stored\x18\x0f \x01(\bR\x06stored\x1a9\n" +
+	"\x06stored\x18\x0f \x01(\bR\x06stored\x12A\n" +
+	"\x1daccept_paged_closed_resources\x18\x10 \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
+	"\x14max_closed_resources\x18\x11 \x01(\x05R\x12maxClosedResources\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_acting\"\xa9\x02\n" +
+	"\a_acting\"\xfc\x02\n" +
 	"\x15ListResourcesResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12F\n" +
 	"\n" +
@@ -5662,9 +5726,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x12+\n" +
 	"\aholders\x18\x04 \x03(\v2\x11.access.v1.HolderR\aholders\x12)\n" +
 	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12\x1b\n" +
-	"\x06stored\x18\x06 \x01(\bH\x01R\x06stored\x88\x01\x01B\r\n" +
+	"\x06stored\x18\x06 \x01(\bH\x01R\x06stored\x88\x01\x01\x127\n" +
+	"\x15more_closed_resources\x18\a \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_stored\"\xaa\x04\n" +
+	"\a_storedB\x18\n" +
+	"\x16_more_closed_resources\"\xaa\x04\n" +
 	"\x1aListHeldPermissionsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +

@@ -3126,12 +3126,13 @@ type ExportRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The project name. Optional with a project key.
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
-	// Export only grants on and below this resource, without memberships.
+	// Export only the grants on and below this resource, and the memberships of the groups that are
+	// scoped there.
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The page to return. Defaults to the first page.
 	Pagination *v1.PaginationRequest `protobuf:"bytes,3,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
-	// Also export all permissions, roles and groups of the project, before the rows. Memberships are
-	// then included even if resource_uri is set.
+	// Also export permissions, roles, groups and closed resources, before the rows. The rows then
+	// include the memberships of all exported groups. See needed_only for which are exported.
 	WithDefinitions bool `protobuf:"varint,4,opt,name=with_definitions,json=withDefinitions,proto3" json:"with_definitions,omitempty"`
 	// List every restriction that the export omits, in pages that precede the definitions and rows.
 	// JSON Lines cannot represent restrictions, so without this option a JSON Lines export fails if
@@ -3141,6 +3142,14 @@ type ExportRequest struct {
 	// restrictions. Use it to compare or revoke grants, not to copy a project. A caller with
 	// principal.assignment.get on the resource needs no other admin permission except principal.list.
 	GrantsOnly bool `protobuf:"varint,6,opt,name=grants_only,json=grantsOnly,proto3" json:"grants_only,omitempty"`
+	// With resource_uri, limit definitions and restrictions to the roles and groups that are scoped on
+	// or below the resource, and the permissions, roles and groups that these or the grants refer to.
+	// A project that uses scopes always does this. For a resource with more than 250,000 records, and
+	// on a node of an earlier release, the export can have unneeded ones too.
+	NeededOnly bool `protobuf:"varint,7,opt,name=needed_only,json=neededOnly,proto3" json:"needed_only,omitempty"`
+	// Export only the closed resources on and below the resource, in definitions. Set
+	// with_definitions too if a node can be of an earlier release, which exports them before the rows.
+	ClosedOnly bool `protobuf:"varint,8,opt,name=closed_only,json=closedOnly,proto3" json:"closed_only,omitempty"`
 	// The consistency level of the read.
 	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -3221,6 +3230,20 @@ func (x *ExportRequest) GetGrantsOnly() bool {
 	return false
 }
 
+func (x *ExportRequest) GetNeededOnly() bool {
+	if x != nil {
+		return x.NeededOnly
+	}
+	return false
+}
+
+func (x *ExportRequest) GetClosedOnly() bool {
+	if x != nil {
+		return x.ClosedOnly
+	}
+	return false
+}
+
 func (x *ExportRequest) GetConsistency() v13.Consistency {
 	if x != nil {
 		return x.Consistency
@@ -3248,6 +3271,9 @@ type ExportResponse struct {
 	// they appear only on the first page, limited to 100 of each kind and to what the work budget of
 	// one page finds, and the field is unset only if there are none. Always unset with grants_only.
 	Restrictions *Restrictions `protobuf:"bytes,4,opt,name=restrictions,proto3,oneof" json:"restrictions,omitempty"`
+	// True if the project uses scopes. A role or group name such as reviewer@/ws/1 then has the scope
+	// that follows the @, in rows too. Otherwise it is plain text.
+	UsesScopes *bool `protobuf:"varint,5,opt,name=uses_scopes,json=usesScopes,proto3,oneof" json:"uses_scopes,omitempty"`
 	// The revision token at which all pages are read.
 	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3310,6 +3336,13 @@ func (x *ExportResponse) GetRestrictions() *Restrictions {
 		return x.Restrictions
 	}
 	return nil
+}
+
+func (x *ExportResponse) GetUsesScopes() bool {
+	if x != nil && x.UsesScopes != nil {
+		return *x.UsesScopes
+	}
+	return false
 }
 
 func (x *ExportResponse) GetToken() string {
@@ -3682,8 +3715,13 @@ type Definitions struct {
 	// The roles with conditions, sorted by name. They are separate from roles so that a client that
 	// does not support conditions cannot recreate them as unconditional roles.
 	ConditionalRoles []*ConditionalRole `protobuf:"bytes,5,rep,name=conditional_roles,json=conditionalRoles,proto3" json:"conditional_roles,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The scoped roles, sorted by scope and name. They are separate from roles so that a client that
+	// does not support scopes cannot recreate them as unscoped roles.
+	ScopedRoles []*ScopedRoleDefinition `protobuf:"bytes,6,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
+	// The scoped groups, sorted by scope and name. Their members are in the rows.
+	ScopedGroups  []*ScopedGroupDefinition `protobuf:"bytes,7,rep,name=scoped_groups,json=scopedGroups,proto3" json:"scoped_groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Definitions) Reset() {
@@ -3751,6 +3789,139 @@ func (x *Definitions) GetConditionalRoles() []*ConditionalRole {
 	return nil
 }
 
+func (x *Definitions) GetScopedRoles() []*ScopedRoleDefinition {
+	if x != nil {
+		return x.ScopedRoles
+	}
+	return nil
+}
+
+func (x *Definitions) GetScopedGroups() []*ScopedGroupDefinition {
+	if x != nil {
+		return x.ScopedGroups
+	}
+	return nil
+}
+
+// ScopedRoleDefinition is a role with its scope.
+type ScopedRoleDefinition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The role, with its full name, such as reviewer@/ws/1.
+	Role *v11.CreateRoleRequest `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
+	// The role's scope.
+	Scope string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	// The role's conditions, if any.
+	Conditions    []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScopedRoleDefinition) Reset() {
+	*x = ScopedRoleDefinition{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScopedRoleDefinition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScopedRoleDefinition) ProtoMessage() {}
+
+func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
+func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
+	if x != nil {
+		return x.Role
+	}
+	return nil
+}
+
+func (x *ScopedRoleDefinition) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
+func (x *ScopedRoleDefinition) GetConditions() []string {
+	if x != nil {
+		return x.Conditions
+	}
+	return nil
+}
+
+// ScopedGroupDefinition is a group with its scope.
+type ScopedGroupDefinition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The group, with its full name, such as group:eng@/ws/1.
+	Group *v12.CreateGroupRequest `protobuf:"bytes,1,opt,name=group,proto3" json:"group,omitempty"`
+	// The group's scope.
+	Scope         string `protobuf:"bytes,2,opt,name=scope,proto3" json:"scope,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScopedGroupDefinition) Reset() {
+	*x = ScopedGroupDefinition{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScopedGroupDefinition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScopedGroupDefinition) ProtoMessage() {}
+
+func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
+func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
+	if x != nil {
+		return x.Group
+	}
+	return nil
+}
+
+func (x *ScopedGroupDefinition) GetScope() string {
+	if x != nil {
+		return x.Scope
+	}
+	return ""
+}
+
 // ConditionalRole is a role with its conditions.
 type ConditionalRole struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3764,7 +3935,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3776,7 +3947,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3789,7 +3960,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -3830,7 +4001,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3842,7 +4013,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3855,7 +4026,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -4178,7 +4349,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\"(\n" +
 	"\x10UndeleteResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\xfe\x02\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\xc0\x03\n" +
 	"\rExportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12E\n" +
@@ -4188,20 +4359,27 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10with_definitions\x18\x04 \x01(\bR\x0fwithDefinitions\x12/\n" +
 	"\x13accept_restrictions\x18\x05 \x01(\bR\x12acceptRestrictions\x12\x1f\n" +
 	"\vgrants_only\x18\x06 \x01(\bR\n" +
-	"grantsOnly\x12>\n" +
+	"grantsOnly\x12\x1f\n" +
+	"\vneeded_only\x18\a \x01(\bR\n" +
+	"neededOnly\x12\x1f\n" +
+	"\vclosed_only\x18\b \x01(\bR\n" +
+	"closedOnly\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xb2\x02\n" +
+	"\v_pagination\"\xe8\x02\n" +
 	"\x0eExportResponse\x12#\n" +
 	"\x04rows\x18\x01 \x03(\v2\x0f.changes.v1.RowR\x04rows\x12A\n" +
 	"\n" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseR\n" +
 	"pagination\x12>\n" +
 	"\vdefinitions\x18\x03 \x01(\v2\x17.changes.v1.DefinitionsH\x00R\vdefinitions\x88\x01\x01\x12A\n" +
-	"\frestrictions\x18\x04 \x01(\v2\x18.changes.v1.RestrictionsH\x01R\frestrictions\x88\x01\x01\x12\x14\n" +
+	"\frestrictions\x18\x04 \x01(\v2\x18.changes.v1.RestrictionsH\x01R\frestrictions\x88\x01\x01\x12$\n" +
+	"\vuses_scopes\x18\x05 \x01(\bH\x02R\n" +
+	"usesScopes\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05tokenB\x0e\n" +
 	"\f_definitionsB\x0f\n" +
-	"\r_restrictions\"\xcc\x01\n" +
+	"\r_restrictionsB\x0e\n" +
+	"\f_uses_scopes\"\xcc\x01\n" +
 	"\fRestrictions\x12)\n" +
 	"\x10closed_resources\x18\x01 \x03(\tR\x0fclosedResources\x12-\n" +
 	"\x12stopped_principals\x18\x02 \x03(\tR\x11stoppedPrincipals\x125\n" +
@@ -4231,13 +4409,24 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\bresource\x18\x04 \x01(\tR\bresource\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\tR\x05until\x12\x1a\n" +
-	"\beveryone\x18\a \x01(\bR\beveryone\"\xbd\x02\n" +
+	"\beveryone\x18\a \x01(\bR\beveryone\"\xca\x03\n" +
 	"\vDefinitions\x12I\n" +
 	"\vpermissions\x18\x01 \x03(\v2'.permissions.v1.CreatePermissionRequestR\vpermissions\x127\n" +
 	"\x05roles\x18\x02 \x03(\v2!.permissions.v1.CreateRoleRequestR\x05roles\x125\n" +
 	"\x06groups\x18\x03 \x03(\v2\x1d.access.v1.CreateGroupRequestR\x06groups\x12)\n" +
 	"\x10closed_resources\x18\x04 \x03(\tR\x0fclosedResources\x12H\n" +
-	"\x11conditional_roles\x18\x05 \x03(\v2\x1b.changes.v1.ConditionalRoleR\x10conditionalRoles\"h\n" +
+	"\x11conditional_roles\x18\x05 \x03(\v2\x1b.changes.v1.ConditionalRoleR\x10conditionalRoles\x12C\n" +
+	"\fscoped_roles\x18\x06 \x03(\v2 .changes.v1.ScopedRoleDefinitionR\vscopedRoles\x12F\n" +
+	"\rscoped_groups\x18\a \x03(\v2!.changes.v1.ScopedGroupDefinitionR\fscopedGroups\"\x83\x01\n" +
+	"\x14ScopedRoleDefinition\x125\n" +
+	"\x04role\x18\x01 \x01(\v2!.permissions.v1.CreateRoleRequestR\x04role\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
+	"\n" +
+	"conditions\x18\x03 \x03(\tR\n" +
+	"conditions\"b\n" +
+	"\x15ScopedGroupDefinition\x123\n" +
+	"\x05group\x18\x01 \x01(\v2\x1d.access.v1.CreateGroupRequestR\x05group\x12\x14\n" +
+	"\x05scope\x18\x02 \x01(\tR\x05scope\"h\n" +
 	"\x0fConditionalRole\x125\n" +
 	"\x04role\x18\x01 \x01(\v2!.permissions.v1.CreateRoleRequestR\x04role\x12\x1e\n" +
 	"\n" +
@@ -4277,7 +4466,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 34)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -4311,168 +4500,174 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ImportResponse)(nil),                                      // 29: changes.v1.ImportResponse
 	(*Line)(nil),                                                // 30: changes.v1.Line
 	(*Definitions)(nil),                                         // 31: changes.v1.Definitions
-	(*ConditionalRole)(nil),                                     // 32: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 33: changes.v1.Row
-	(*v1.PaginationRequest)(nil),                                // 34: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 35: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 36: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 37: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 38: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 39: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 40: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 41: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 42: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 43: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 44: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 45: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 46: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 47: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 48: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 49: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 50: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 51: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 52: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 53: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 54: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 55: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 56: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 57: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 58: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 59: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 60: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 61: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 62: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 63: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 64: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 65: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 66: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 67: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 68: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 69: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 70: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 71: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 72: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 73: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 74: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 75: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 76: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 77: history.v1.Event
-	(v13.Consistency)(0),                                        // 78: organisation.v1.Consistency
+	(*ScopedRoleDefinition)(nil),                                // 32: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 33: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 34: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 35: changes.v1.Row
+	(*v1.PaginationRequest)(nil),                                // 36: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 37: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 38: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 39: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 40: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 41: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 42: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 43: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 44: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 45: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 46: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 47: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 48: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 49: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 50: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 51: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 52: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 53: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 54: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 55: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 56: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 57: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 58: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 59: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 60: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 61: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 62: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 63: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 64: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 65: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 66: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 67: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 68: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 69: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 70: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 71: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 72: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 73: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 74: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 75: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 76: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 77: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 78: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 79: history.v1.Event
+	(v13.Consistency)(0),                                        // 80: organisation.v1.Consistency
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
-	3,  // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	34, // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	2,  // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
-	2,  // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	35, // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	36, // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	37, // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	38, // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	39, // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	40, // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	41, // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	42, // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	43, // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	44, // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	45, // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	46, // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	47, // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	48, // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	8,  // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	12, // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	14, // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	23, // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
-	1,  // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
-	16, // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	18, // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	49, // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	50, // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	51, // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	52, // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	53, // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	54, // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	10, // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	7,  // 32: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	5,  // 33: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,  // 34: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	55, // 35: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	6,  // 36: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	6,  // 37: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	56, // 38: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	56, // 39: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	56, // 40: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	57, // 41: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	58, // 42: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	59, // 43: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	60, // 44: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	61, // 45: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	62, // 46: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	63, // 47: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	64, // 48: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	65, // 49: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	66, // 50: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	67, // 51: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	68, // 52: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	69, // 53: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	70, // 54: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,  // 55: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	13, // 56: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	15, // 57: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	24, // 58: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	17, // 59: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	19, // 60: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	71, // 61: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	72, // 62: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	73, // 63: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	74, // 64: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	75, // 65: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	76, // 66: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	11, // 67: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	56, // 68: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	34, // 69: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	77, // 70: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	22, // 71: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,  // 72: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	34, // 73: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78, // 74: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	33, // 75: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	55, // 76: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	31, // 77: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	27, // 78: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	33, // 79: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	35, // 80: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	38, // 81: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	43, // 82: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	32, // 83: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	38, // 84: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	56, // 85: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,  // 86: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,  // 87: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10, // 88: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12, // 89: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14, // 90: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16, // 91: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18, // 92: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20, // 93: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23, // 94: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25, // 95: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28, // 96: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	4,  // 97: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,  // 98: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11, // 99: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13, // 100: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15, // 101: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17, // 102: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19, // 103: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21, // 104: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24, // 105: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26, // 106: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29, // 107: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	97, // [97:108] is the sub-list for method output_type
-	86, // [86:97] is the sub-list for method input_type
-	86, // [86:86] is the sub-list for extension type_name
-	86, // [86:86] is the sub-list for extension extendee
-	0,  // [0:86] is the sub-list for field type_name
+	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
+	36,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
+	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
+	37,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	38,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	39,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	40,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	41,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	42,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	43,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	44,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	45,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	46,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	47,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	48,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	49,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	50,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	23,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
+	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	51,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	52,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	53,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	54,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	55,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	56,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	7,   // 32: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	5,   // 33: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	6,   // 34: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	57,  // 35: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	6,   // 36: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	6,   // 37: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	58,  // 38: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	58,  // 39: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	58,  // 40: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	59,  // 41: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	60,  // 42: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	61,  // 43: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	62,  // 44: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	63,  // 45: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	64,  // 46: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	65,  // 47: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	66,  // 48: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	67,  // 49: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	68,  // 50: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	69,  // 51: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	70,  // 52: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	71,  // 53: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	72,  // 54: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	9,   // 55: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	13,  // 56: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	15,  // 57: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	24,  // 58: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	17,  // 59: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	19,  // 60: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	73,  // 61: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	74,  // 62: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	75,  // 63: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	76,  // 64: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	77,  // 65: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	78,  // 66: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	11,  // 67: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	58,  // 68: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	36,  // 69: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 70: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	22,  // 71: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,   // 72: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	36,  // 73: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	80,  // 74: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	35,  // 75: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	57,  // 76: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	31,  // 77: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	27,  // 78: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	35,  // 79: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	37,  // 80: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	40,  // 81: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	45,  // 82: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	34,  // 83: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	32,  // 84: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	33,  // 85: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	40,  // 86: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	45,  // 87: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	40,  // 88: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	58,  // 89: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,   // 90: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,   // 91: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10,  // 92: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12,  // 93: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14,  // 94: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16,  // 95: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18,  // 96: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20,  // 97: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23,  // 98: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25,  // 99: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28,  // 100: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	4,   // 101: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,   // 102: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11,  // 103: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13,  // 104: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15,  // 105: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17,  // 106: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19,  // 107: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21,  // 108: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24,  // 109: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26,  // 110: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29,  // 111: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	101, // [101:112] is the sub-list for method output_type
+	90,  // [90:101] is the sub-list for method input_type
+	90,  // [90:90] is the sub-list for extension type_name
+	90,  // [90:90] is the sub-list for extension extendee
+	0,   // [0:90] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -4559,14 +4754,14 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[33].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[35].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   34,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -335,9 +335,11 @@ type Event struct {
 	Person string `protobuf:"bytes,13,opt,name=person,proto3" json:"person,omitempty"`
 	// For an undo, the revisions of the events that it fully or partly undoes. Set from cluster
 	// feature level 17.
-	Undoes        []uint64 `protobuf:"varint,14,rep,packed,name=undoes,proto3" json:"undoes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Undoes []uint64 `protobuf:"varint,14,rep,packed,name=undoes,proto3" json:"undoes,omitempty"`
+	// The number of further changes that were omitted because of max_changes in the request.
+	OmittedChanges *int32 `protobuf:"varint,15,opt,name=omitted_changes,json=omittedChanges,proto3,oneof" json:"omitted_changes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
@@ -466,6 +468,13 @@ func (x *Event) GetUndoes() []uint64 {
 		return x.Undoes
 	}
 	return nil
+}
+
+func (x *Event) GetOmittedChanges() int32 {
+	if x != nil && x.OmittedChanges != nil {
+		return *x.OmittedChanges
+	}
+	return 0
 }
 
 // Change describes what happened to one record.
@@ -994,7 +1003,8 @@ type ListEventsRequest struct {
 	// Return only direct grants to and revocations from this principal, and changes to the
 	// permissions and roles granted to it.
 	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
-	// Return only grants that apply to this resource or its descendants.
+	// Return only grants that apply to this resource or its descendants, and changes to the roles,
+	// groups and memberships that are scoped on or below it.
 	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// Return only changes to and grants of this role, by name or ID.
 	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
@@ -1012,6 +1022,9 @@ type ListEventsRequest struct {
 	Since *timestamppb.Timestamp `protobuf:"bytes,10,opt,name=since,proto3" json:"since,omitempty"`
 	// Return only events before this time.
 	Until *timestamppb.Timestamp `protobuf:"bytes,11,opt,name=until,proto3" json:"until,omitempty"`
+	// Return at most this many changes of each event, and count the rest in omitted_changes. 0 returns
+	// all of them, as do nodes of earlier releases.
+	MaxChanges uint32 `protobuf:"varint,13,opt,name=max_changes,json=maxChanges,proto3" json:"max_changes,omitempty"`
 	// The consistency level of the read.
 	Consistency v1.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -1134,6 +1147,13 @@ func (x *ListEventsRequest) GetUntil() *timestamppb.Timestamp {
 	return nil
 }
 
+func (x *ListEventsRequest) GetMaxChanges() uint32 {
+	if x != nil {
+		return x.MaxChanges
+	}
+	return 0
+}
+
 func (x *ListEventsRequest) GetConsistency() v1.Consistency {
 	if x != nil {
 		return x.Consistency
@@ -1237,7 +1257,8 @@ type WatchEventsRequest struct {
 	// principal or any group, and changes to permissions, roles and groups.
 	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
 	// Return only grants that apply to this resource or its descendants, and changes to permissions,
-	// roles and groups.
+	// roles and groups. In a project that uses scopes, the scoped roles, scoped groups and closed
+	// resources that are neither above nor below this resource are omitted.
 	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// Return only changes to and grants of this role, by name or ID.
 	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
@@ -1431,7 +1452,8 @@ type PollEventsRequest struct {
 	// principal or any group, and changes to permissions, roles and groups.
 	PrincipalId string `protobuf:"bytes,3,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
 	// Return only grants that apply to this resource or its descendants, and changes to permissions,
-	// roles and groups.
+	// roles and groups. In a project that uses scopes, the scoped roles, scoped groups and closed
+	// resources that are neither above nor below this resource are omitted.
 	ResourceUri string `protobuf:"bytes,4,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// Return only changes to and grants of this role, by name or ID.
 	Role string `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`
@@ -1948,7 +1970,7 @@ var File_proto_history_v1_history_service_proto protoreflect.FileDescriptor
 const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"&proto/history/v1/history_service.proto\x12\n" +
-	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\xa8\x03\n" +
+	"history.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a&proto/cluster/v1/cluster_service.proto\x1a0proto/organisation/v1/organisation_service.proto\x1a$proto/pagination/v1/pagination.proto\"\xea\x03\n" +
 	"\x05Event\x12\x14\n" +
 	"\x05token\x18\x01 \x01(\tR\x05token\x12\x1a\n" +
 	"\brevision\x18\x02 \x01(\x04R\brevision\x12.\n" +
@@ -1965,7 +1987,9 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"onBehalfOf\x12\x1c\n" +
 	"\toperation\x18\f \x01(\tR\toperation\x12\x16\n" +
 	"\x06person\x18\r \x01(\tR\x06person\x12\x16\n" +
-	"\x06undoes\x18\x0e \x03(\x04R\x06undoes\"\xa7\x05\n" +
+	"\x06undoes\x18\x0e \x03(\x04R\x06undoes\x12,\n" +
+	"\x0fomitted_changes\x18\x0f \x01(\x05H\x00R\x0eomittedChanges\x88\x01\x01B\x12\n" +
+	"\x10_omitted_changes\"\xa7\x05\n" +
 	"\x06Change\x12*\n" +
 	"\x06action\x18\x01 \x01(\x0e2\x12.history.v1.ActionR\x06action\x12*\n" +
 	"\x04type\x18\x02 \x01(\x0e2\x16.history.v1.RecordTypeR\x04type\x12!\n" +
@@ -2018,7 +2042,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\n" +
 	"conditions\x18\x04 \x03(\tR\n" +
 	"conditionsB\b\n" +
-	"\x06_until\"\xb0\x04\n" +
+	"\x06_until\"\xd1\x04\n" +
 	"\x11ListEventsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12E\n" +
 	"\n" +
@@ -2037,7 +2061,9 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\areviews\x18\f \x01(\bR\areviews\x120\n" +
 	"\x05since\x18\n" +
 	" \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x120\n" +
-	"\x05until\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12>\n" +
+	"\x05until\x18\v \x01(\v2\x1a.google.protobuf.TimestampR\x05until\x12\x1f\n" +
+	"\vmax_changes\x18\r \x01(\rR\n" +
+	"maxChanges\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
 	"\v_pagination\"\xcc\x01\n" +
@@ -2269,6 +2295,7 @@ func file_proto_history_v1_history_service_proto_init() {
 	if File_proto_history_v1_history_service_proto != nil {
 		return
 	}
+	file_proto_history_v1_history_service_proto_msgTypes[0].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[3].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_history_v1_history_service_proto_msgTypes[6].OneofWrappers = []any{}

@@ -19,6 +19,8 @@ const (
 	// turn of others.
 	maxExpiringProjects = 64
 	maxExpirySteps      = 8
+	// maxSharedExpiries is how many commands that each span that many projects are under way at a time. Other writes queue behind them.
+	maxSharedExpiries = 2
 )
 
 // Expirer removes expired access.
@@ -75,11 +77,21 @@ func (e Expirer) expire(ctx context.Context) time.Duration {
 func (e Expirer) expireDue(ctx context.Context, now int64) error {
 	turns, ctx := errgroup.WithContext(ctx)
 	turns.SetLimit(maxExpiringProjects)
-	for scope := range e.States.Store.State().EndingBy(now) {
+	shared := make(chan struct{}, maxSharedExpiries)
+	for organisation, projects := range e.States.Store.State().EndingTogether(now) {
 		if ctx.Err() != nil {
 			break
 		}
-		turns.Go(func() error { return e.expireIn(ctx, scope, now) })
+		turns.Go(func() error {
+			if len(projects) == 1 {
+				return e.expireIn(ctx, fsm.Scope{Organisation: organisation, Project: projects[0]}, now)
+			}
+			if len(projects) >= maxExpiringProjects {
+				shared <- struct{}{}
+				defer func() { <-shared }()
+			}
+			return e.Propose(ctx, &fsm.EndAccessInProjects{Organisation: organisation, Projects: projects, Time: now})
+		})
 	}
 	return turns.Wait()
 }

@@ -327,6 +327,7 @@ func (r *run) exported() (resp *changesv1.ExportResponse, token string) {
 	})
 	r.check(err)
 	token, resp.Token = resp.Token, ""
+	resp.UsesScopes = nil // which no undo turns off
 	return resp, token
 }
 

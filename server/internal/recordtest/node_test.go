@@ -45,7 +45,7 @@ func commandOf(body fsm.Body) *fsm.Command {
 		c.Body, c.Envelope.Until = b.Body, b.until.UnixMilli()
 	case *fsm.Push, *fsm.DeletePushed:
 		c.Envelope.Key = scimKey
-	case *fsm.Init, *fsm.EndAccess, *fsm.Sweep, *fsm.SweepKeys:
+	case *fsm.Init, *fsm.EndAccess, *fsm.EndAccessInProjects, *fsm.Sweep, *fsm.SweepKeys:
 		c.Envelope.Key = fsm.ID{}
 	}
 	return c

@@ -80,7 +80,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"add a member", fsm.Granted, gains, nil, join, nil},
 			{"remove a member", fsm.Revoked, loses, commands{join}, leave, nil},
 			{"set the expiry of a membership", fsm.Updated, same, commands{join}, expiring{leave, future}, nil},
-			{"expire a membership", fsm.Revoked, loses, commands{expiring{join, past}}, expire, exceptions{undo: "it would expire again"}},
+			{"expire a membership", fsm.Revoked, loses, commands{expiring{join, past}}, expireShared, exceptions{undo: "it would expire again"}},
 		},
 	},
 	fsm.TypeGroup: {
@@ -269,6 +269,7 @@ var (
 	annaReads    = commands{grant("anna", "/docs")}
 	revoke       = &fsm.Revoke{Scope: production, Principal: "anna", URI: "/docs", Roles: ids(reader)}
 	expire       = &fsm.EndAccess{Scope: production, Time: past.UnixMilli()}
+	expireShared = &fsm.EndAccessInProjects{Organisation: production.Organisation, Projects: ids(production.Project), Time: past.UnixMilli()}
 	join         = &fsm.AddMembers{Scope: production, Group: "group:eng", Members: []string{"anna"}}
 	leave        = &fsm.RemoveMembers{Scope: production, Group: "group:eng", Members: []string{"anna"}}
 	closeDoc     = &fsm.CloseResource{Scope: production, URI: "/docs/1"}

@@ -3,6 +3,7 @@ package rpc
 import (
 	"iter"
 
+	"github.com/remit-io/remit/fsm"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/lookalike"
@@ -14,6 +15,8 @@ type Source[T any] struct {
 	Place func(T) string // a cursor resumes after it
 	Keep  func(T) bool   // nil keeps all
 	Weigh func(T) int
+	// Subtree, if set, is what the source reads. VersionPage keeps its survey for the next pages.
+	Subtree *fsm.Subtree
 }
 
 // Names is the source of a list of names, each of which is its own place.

@@ -107,11 +107,8 @@ func VersionPage[T any](ctx context.Context, s *Versions, c *Call, v convert.Vie
 func (r versionReader[T]) begin(v convert.View) (taken []T, at versionPosition, err error) {
 	now := r.Uptime()
 	version := kept.Version{Project: v.Project, Organisation: v.Organisation, Epoch: v.State.Epoch, Revision: v.State.Revision, Newest: now - r.Age()}
-	if taken, at.after, err = r.read(version, ""); err != nil {
+	if taken, at.after, err = r.read(version, "", func() { at.node, at.version = r.node, r.Kept.Keep(version, now) }); err != nil {
 		return nil, at, err
-	}
-	if at.after != "" {
-		at.node, at.version = r.node, r.Kept.Keep(version, now)
 	}
 	at.token = tokens.New(v.State.Cluster, version.Epoch, version.Revision).String()
 	return taken, at, nil
@@ -130,25 +127,31 @@ func (r versionReader[T]) resume(v convert.View, cursor string) (taken []T, at v
 	if !ok || !v.Project.HasStopsOf(version.Project) {
 		return nil, at, reason.ListExpired.With()
 	}
-	if taken, at.after, err = r.read(version, at.after); err == nil && at.after == "" {
+	if taken, at.after, err = r.read(version, at.after, func() {}); err == nil && at.after == "" {
 		r.Kept.End(at.version)
 	}
 	return taken, at, err
 }
 
-// read returns what a page has, and after which place the next one resumes, if there may be more.
-func (r versionReader[T]) read(version kept.Version, behind string) (taken []T, next string, err error) {
+// read returns what a page has, and after which place the next one resumes, if there may be more. In that case it calls keep.
+func (r versionReader[T]) read(version kept.Version, behind string, keep func()) (taken []T, next string, err error) {
 	w := r.Work(r.ctx, r.call)
 	defer w.Done()
 	from, err := r.from(convert.View{Organisation: version.Organisation, Project: version.WithBudget(w.Budget)})
 	if err = cmp.Or(err, r.ctx.Err()); err != nil {
 		return nil, "", err
 	}
-	taken, last, more := take(w, from, behind, r.limit)
-	if more {
-		next = from.Place(last)
+	if from.Subtree != nil {
+		r.Kept.Recall(version.Project, r.call.Caller.Principal(), from.Subtree)
 	}
-	return taken, next, w.Err()
+	taken, last, more := take(w, from, behind, r.limit)
+	if !more || w.Err() != nil {
+		return taken, "", w.Err()
+	}
+	if keep(); from.Subtree != nil {
+		r.Kept.Remember(version.Project, r.call.Caller.Principal(), from.Subtree)
+	}
+	return taken, from.Place(last), nil
 }
 
 // askKeeper forwards a call to the node that keeps the list, with the credential that it came with. That node authorizes it

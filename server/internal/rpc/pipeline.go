@@ -121,7 +121,7 @@ func New(cfg Config) *Pipeline {
 		p.States.Fresh.compare = cfg.Cluster.Compare
 	}
 	p.Authenticator = &authenticator{p.States, p.Peers, &People{Verifier: cfg.People, logger: cfg.Logger, started: started}, make(chan struct{}, maxUnknownKeys)}
-	p.Reader = &Reader{p.States, turns.New(cores)}
+	p.Reader = &Reader{States: p.States, Turns: turns.New(cores)}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)
 	p.Writer = &Writer{States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1)}

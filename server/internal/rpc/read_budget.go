@@ -3,6 +3,7 @@ package rpc
 import (
 	"cmp"
 	"context"
+	"sync/atomic"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -25,8 +26,9 @@ type Work struct {
 	caller  context.Context
 	ctx     context.Context // which ends sooner, where the caller sets no deadline
 	cancel  context.CancelFunc
-	turns   *turns.Queue
+	reader  *Reader
 	Granted int // steps so far
+	counted int // of the steps used, those that are in Reader.Steps
 	hasTurn bool
 }
 
@@ -34,12 +36,13 @@ type Work struct {
 type Reader struct {
 	*States
 	Turns *turns.Queue
+	Steps atomic.Int64 // that all reads have used
 }
 
 // Work begins that of a call, which ends it with Done, and looks at Err before it
 // answers.
 func (r *Reader) Work(ctx context.Context, c *Call) *Work {
-	w := &Work{Call: c, caller: ctx, ctx: ctx, cancel: func() {}, turns: r.Turns, Granted: freeSteps}
+	w := &Work{Call: c, caller: ctx, ctx: ctx, cancel: func() {}, reader: r, Granted: freeSteps}
 	w.Budget = fsm.NewBudget(freeSteps, w.more)
 	return w
 }
@@ -52,7 +55,7 @@ func (w *Work) more() (steps int, err error) {
 	if w.Granted == freeSteps {
 		w.ctx, w.cancel = withReadTimeout(w.ctx)
 	}
-	err = w.turns.Take(w.ctx, w.Call.Caller.Organisation.ID, w.hasTurn)
+	err = w.reader.Turns.Take(w.ctx, w.Call.Caller.Organisation.ID, w.hasTurn)
 	w.hasTurn = err == nil
 	if err = cmp.Or(err, w.ctx.Err()); err != nil {
 		if w.caller.Err() == nil && w.ctx.Err() != nil {
@@ -86,9 +89,11 @@ func (w *Work) Used() int { return w.Granted - w.Left() }
 // Done may be called again.
 func (w *Work) Done() {
 	w.cancel()
+	w.reader.Steps.Add(int64(w.Used() - w.counted))
+	w.counted = w.Used()
 	if w.hasTurn {
 		w.hasTurn = false
-		w.turns.Give()
+		w.reader.Turns.Give()
 	}
 }
 

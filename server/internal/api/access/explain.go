@@ -87,7 +87,7 @@ func (s *Service) Explain(ctx context.Context, req *accessv1.ExplainRequest) (*a
 type explanation struct {
 	who      fsm.Subject
 	response *accessv1.ExplainResponse
-	giving   []*historyv1.NamedRecord // the permission and all roles that have it, if the subject has not
+	giving   []*historyv1.NamedRecord // the permission and roles that have it, if the subject has not
 }
 
 // explain answers for one subject, whoever acts for it.
@@ -128,8 +128,14 @@ func permissionNames(c *rpc.Call, v convert.View) iter.Seq[string] {
 	}
 }
 
-// principalsLike yields the principals whose names begin as the given one, in lower or upper case.
-func principalsLike(v convert.View, name string) iter.Seq[string] {
+// principalsLike yields the principals that may have been meant: those of the tenant that has the resource or, if there is none, those
+// whose names begin as the given one, in lower or upper case.
+func principalsLike(v convert.View, name, uri string) iter.Seq[string] {
+	if scope := v.Project.ScopeAbove(uri); scope != "" {
+		return func(yield func(string) bool) {
+			v.Project.PrincipalsIn(scope)(func(principal string) bool { return principal == fsm.Everyone || yield(principal) })
+		}
+	}
 	first, _ := utf8.DecodeRuneInString(strings.TrimSpace(lookalike.Fold(name)))
 	beginnings := []string{name[:min(len(name), 1)], string(first)[:1], string(unicode.ToUpper(first))[:1]}
 	return func(yield func(string) bool) {
@@ -166,11 +172,11 @@ func similar(w *rpc.Work, name string, names iter.Seq[string]) []string {
 	return all[:min(len(all), maxNear)]
 }
 
-// giving returns the permission, and all roles that have it: those without conditions first, and of these those with the fewest
-// permissions.
-func giving(v convert.View, wanted *fsm.Permission) []*historyv1.NamedRecord {
+// giving returns the permission, and the roles that have it and can be granted on the resource: those without conditions first, and of
+// these those with the fewest permissions.
+func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.NamedRecord {
 	all := []*historyv1.NamedRecord{{Id: wanted.ID.String(), Name: wanted.Name}}
-	for _, role := range slices.SortedStableFunc(v.Project.RolesWith(wanted), func(a, b *fsm.Role) int {
+	for _, role := range slices.SortedStableFunc(v.Project.RolesGiving(uri, wanted), func(a, b *fsm.Role) int {
 		return cmp.Or(cmp.Compare(len(a.Conditions()), len(b.Conditions())), cmp.Compare(a.Size(), b.Size()))
 	}) {
 		all = append(all, convert.RoleRecord(role))
@@ -196,9 +202,9 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 		d.ClosedOff = v.SourceMessage(who.Principal, *why.ClosedOff, wanted)
 	}
 	if why.HoldsNothing && who.Principal != fsm.Everyone && c.MaySee("principal.list") {
-		d.SimilarPrincipals = similar(w, who.Principal, principalsLike(v, who.Principal))
+		d.SimilarPrincipals = similar(w, who.Principal, principalsLike(v, who.Principal, uri))
 	}
-	e.giving = giving(v, wanted)
+	e.giving = giving(v, uri, wanted)
 	for _, role := range e.giving[1:] {
 		if len(d.Roles) < maxNear && c.MaySee("role.get", "role", role.Id) {
 			d.Roles = append(d.Roles, role)

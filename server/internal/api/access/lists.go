@@ -23,7 +23,12 @@ type row struct {
 	grantee fsm.Grantee
 	acting  index.Grant // of who acts for the grantee, if the list is about that
 	message *accessv1.Holder
-	closed  []string // what the list leaves out since it has the row
+	stored  *fsm.Source // in a list of stored grants, in place of the grantee
+	// withClosed sets these.
+	closed      []string // what the list leaves out since it has the row
+	isTruncated bool     // whether there are more of them
+	at          closedPlace
+	resumes     *row // after which the next page goes on, if this page has come to one
 }
 
 // place and rowAt write down and read where a page ended.
@@ -82,7 +87,8 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 			role, err = v.FindRole(req.Role)
 		}
 		if req.Stored {
-			return storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role}.source(), err
+			stored := storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role}
+			return withClosed(v.Project, stored.source(), req), err
 		}
 		if role != nil && wanted == nil && len(v.Project.RolePermissions(role)) > 0 {
 			wanted = role.AsPermission() // which takes less work than to look at all grants
@@ -103,16 +109,17 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		if !actorMay {
 			from.After = func(string) iter.Seq[*row] { return slices.Values([]*row{}) }
 		}
-		return from, err
+		return withClosed(v.Project, from, req), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	resp := &accessv1.ListHoldersResponse{Pagination: next, Token: token, ClosedResource: closed, ActorId: of.Actor, Stored: convert.OnlyTrue(req.Stored)}
+	resp.MoreClosedResources = moreClosed(holders)
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
-	for _, h := range holders {
+	for _, h := range withMessages(holders) {
 		if req.ExpandGroups && fsm.IsGroup(h.message.PrincipalId) {
 			resp.UnresolvedGroups = append(resp.UnresolvedGroups, h.message.PrincipalId)
 		}
@@ -175,20 +182,22 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 	list := rpc.ListingOf(v, "resources", rpc.DescribeSubject(who, req.Permission, below))
 	holders, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[*row], error) {
 		wanted, err := permissionOrAny(v, req.Permission)
-		return holdersOf(v, who, below, wanted, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
+		from := holdersOf(v, who, below, wanted, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
 			return rpc.Map(v.Project.GrantsOf(who, below, wanted, after.Grant), func(grant index.Grant) fsm.Grantee {
 				return fsm.Grantee{Principal: who.Principal, Grant: grant}
 			})
-		}), err
+		})
+		return withClosed(v.Project, from, req), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token}
+	resp.MoreClosedResources = moreClosed(holders)
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
-	for _, h := range holders {
+	for _, h := range withMessages(holders) {
 		resp.ResourceUris = append(resp.ResourceUris, h.message.ResourceUri)
 		if req.IncludeSources {
 			resp.Holders = append(resp.Holders, h.message)
@@ -327,7 +336,7 @@ func holdersOf(v convert.View,
 			r.message.Sources, r.message.MoreSources = v.SourceMessages(held.Principal, held.By, held.More, wanted)
 			return true
 		},
-		Weigh: weighRows(v.Project),
+		Weigh: weighRow,
 	}
 }
 

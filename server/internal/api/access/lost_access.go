@@ -28,7 +28,7 @@ type lostAccess struct {
 	who     fsm.Subject
 	uri     string
 	wanted  map[string]bool // the permission, and deleted ones of its name, by id
-	giving  map[string]bool // the roles that have it now, by id
+	current *fsm.Permission // the one that exists now
 	links   map[string]map[link]bool
 }
 
@@ -61,22 +61,20 @@ type linkChange struct {
 	deletedRecord  string // to which no link leads any more
 }
 
-// findLostAccess returns the event, if the history has it. The first of giving is the permission, the others are the roles.
+// findLostAccess returns the event, if the history has it. The first of giving is the permission.
 func findLostAccess(v convert.View,
 	w *rpc.Work, who fsm.Subject, uri string, giving []*historyv1.NamedRecord, history *historySearch,
 ) *historyv1.Event {
 	l := &lostAccess{
 		project: v.Project.AllOpen(), work: w, who: who, uri: uri,
-		wanted: map[string]bool{giving[0].Id: true}, giving: map[string]bool{}, links: map[string]map[link]bool{open: {}},
+		wanted: map[string]bool{giving[0].Id: true}, links: map[string]map[link]bool{open: {}},
 	}
 	for above := range towardsRoot(uri) {
 		if !v.Project.IsClosed(above) {
 			l.links[open][link{above, ""}] = true
 		}
 	}
-	for _, role := range giving[1:] {
-		l.giving[role.Id] = true
-	}
+	l.current, _ = v.Project.Permission(giving[0].Id)
 	var changes []linkChange // the latest first
 	next := 1                // how many there are when it is worth to look at them
 	for event, change := range history.changes() {
@@ -233,7 +231,7 @@ func (l *lostAccess) from(name string) map[link]bool {
 				links[unmetConditions] = true
 			}
 			isWanted := func(p *fsm.Permission) bool { return l.wanted[p.ID.String()] }
-			if l.giving[name] && !slices.ContainsFunc(l.project.InheritedPermissions(role), isWanted) {
+			if l.project.RoleHas(role, l.current) && !slices.ContainsFunc(l.project.InheritedPermissions(role), isWanted) {
 				for id := range l.wanted {
 					links[link{id, ""}] = true
 				}

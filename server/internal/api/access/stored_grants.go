@@ -5,8 +5,6 @@ import (
 	"iter"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -21,44 +19,40 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 	if req.Permission != "" || req.Acting != nil || len(req.Groups)+len(req.Values) > 0 {
 		return nil, problem.FieldsExclusive.With("stored", "permission, groups, acting or values")
 	}
-	type stored struct {
-		fsm.Source
-		row
-	}
 	list := rpc.ListingOf(v, "stored grants", principal+"\n"+below)
-	taken, next, token, err := rpc.VersionPage(ctx, s.versions, rpc.CallOf(ctx), v, list, req, func(v convert.View) (rpc.Source[*stored], error) {
-		weigh := weighRows(v.Project)
-		return rpc.Source[*stored]{
-			After: func(place string) iter.Seq[*stored] {
+	taken, next, token, err := rpc.VersionPage(ctx, s.versions, rpc.CallOf(ctx), v, list, req, func(v convert.View) (rpc.Source[*row], error) {
+		from := rpc.Source[*row]{
+			After: func(place string) iter.Seq[*row] {
 				var after index.Grant
-				after.Principal, after.Pattern, _ = strings.Cut(place, "\n")
-				return rpc.Map(v.Project.StoredGrantsOf(principal, below, after), func(by fsm.Source) *stored { return &stored{Source: by} })
+				after.Principal, after.Pattern, _ = strings.Cut(parseClosedPlace(place).row, "\n")
+				return rpc.Map(v.Project.StoredGrantsOf(principal, below, after), func(by fsm.Source) *row { return &row{stored: &by} })
 			},
-			Place: func(g *stored) string { return g.Principal + "\n" + g.URI },
-			Keep: func(g *stored) bool {
-				uri, ok := v.Project.Narrow(g.URI, below)
-				if !ok || !g.HoldsAnything() {
+			Place: func(r *row) string { return r.stored.Principal + "\n" + r.stored.URI },
+			Keep: func(r *row) bool {
+				uri, ok := v.Project.Narrow(r.stored.URI, below)
+				if !ok || !r.stored.HoldsAnything() {
 					return false
 				}
-				g.message = &accessv1.Holder{ResourceUri: uri, Sources: []*accessv1.Source{v.SourceMessage(principal, g.Source, nil)}}
-				g.message.Stopped = v.Project.IsStopped(principal)
-				g.message.PrincipalId, g.message.Everyone = convert.Named(principal)
+				r.message = &accessv1.Holder{ResourceUri: uri, Sources: []*accessv1.Source{v.SourceMessage(principal, *r.stored, nil)}}
+				r.message.Stopped = v.Project.IsStopped(principal)
+				r.message.PrincipalId, r.message.Everyone = convert.Named(principal)
 				return true
 			},
-			Weigh: func(g *stored) int {
-				if req.AcceptClosedResources {
-					return weigh(&g.row)
-				}
-				return proto.Size(g.message)
-			},
-		}, nil
+			Weigh: weighRow,
+		}
+		if req.AcceptClosedResources {
+			from = withClosed(v.Project, from, req)
+		}
+		return from, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token, Stored: new(true)}
-	for _, g := range taken {
-		resp.Holders, resp.ClosedResources = append(resp.Holders, g.message), append(resp.ClosedResources, g.closed...)
+	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token, Stored: new(true), MoreClosedResources: moreClosed(taken)}
+	for _, r := range taken {
+		if resp.ClosedResources = append(resp.ClosedResources, r.closed...); r.message != nil {
+			resp.Holders = append(resp.Holders, r.message)
+		}
 	}
 	resp.ClosedResources = convert.SortedOnce(resp.ClosedResources)
 	return resp, nil

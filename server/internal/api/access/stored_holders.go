@@ -48,7 +48,7 @@ func (s storedHolders) source() rpc.Source[*row] {
 			r.message.PrincipalId, r.message.Everyone = convert.Named(g.Principal)
 			return true
 		},
-		Weigh: weighRows(s.Project),
+		Weigh: weighRow,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"iter"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -24,39 +25,48 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	if err != nil {
 		return nil, problem.InvalidResource(err)
 	}
-	list, all := rpc.ListingOf(v, "export", below), rows.Of
+	selection := &rows.Selection{NeededOnly: req.NeededOnly, Subtree: fsm.Subtree{URI: below}}
+	list, all := rpc.ListingOf(v, "export", below), selection.Of
+	if req.WithDefinitions {
+		list, all = rpc.ListingOf(v, "export with definitions", below), selection.WithDefinitions
+	}
+	hasRestrictions := !req.GrantsOnly && !req.ClosedOnly
 	switch {
 	case req.GrantsOnly && req.WithDefinitions:
 		return nil, problem.FieldsExclusive.With("grants_only", "with_definitions")
+	case req.GrantsOnly && req.ClosedOnly:
+		return nil, problem.FieldsExclusive.With("grants_only", "closed_only")
 	case req.GrantsOnly:
 		list, all = rpc.ListingOf(v, "export of grants", below), rows.Grants
-	case req.WithDefinitions:
-		list, all = rpc.ListingOf(v, "export with definitions", below), rows.WithDefinitions
+	case req.ClosedOnly: // an older node that passes a later page on knows the list by its name without this field
+		all = rows.ClosedResources
+	case req.AcceptRestrictions:
+		all = selection.WithRestrictions(all, req.WithDefinitions)
 	}
-	if req.AcceptRestrictions && !req.GrantsOnly {
-		all = rows.WithRestrictions(all, req.WithDefinitions)
-	}
+	var usesScopes bool
 	taken, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
+		usesScopes = v.Project.UsesScopes()
 		return rpc.Source[rows.Exported]{
-			After: func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
-			Place: rows.Exported.Place,
-			Keep:  func(e rows.Exported) bool { return !e.IsEmpty() },
-			Weigh: rows.Exported.Weigh,
+			After:   func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
+			Place:   rows.Exported.Place,
+			Keep:    func(e rows.Exported) bool { return !e.IsEmpty() },
+			Weigh:   rows.Exported.Weigh,
+			Subtree: &selection.Subtree,
 		}, nil
 	})
 	if err != nil {
 		return nil, err
 	}
-	resp := &changesv1.ExportResponse{Pagination: next, Token: token}
-	if req.WithDefinitions {
+	resp := &changesv1.ExportResponse{Pagination: next, Token: token, UsesScopes: convert.OnlyTrue(usesScopes)}
+	if req.WithDefinitions || req.ClosedOnly {
 		resp.Definitions = &changesv1.Definitions{}
 	}
 	switch {
-	case req.GrantsOnly:
+	case !hasRestrictions:
 	case req.AcceptRestrictions:
 		resp.Restrictions = &changesv1.Restrictions{}
 	case req.GetPagination().GetCursor() == "":
-		resp.Restrictions = s.firstRestrictions(ctx, c, v, below, req.WithDefinitions)
+		resp.Restrictions = s.firstRestrictions(ctx, c, v, selection, req.WithDefinitions)
 	}
 	for _, e := range taken {
 		e.Restriction.AddTo(resp.Restrictions)
@@ -68,9 +78,9 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 
 // firstRestrictions returns some of the restrictions that an export leaves out, or nil if it is certain that there are none. It has a
 // budget of its own and never fails, so that restrictions change nothing else for programs that do not know them.
-func (s *Service) firstRestrictions(ctx context.Context, c *rpc.Call, v convert.View, below string, hasDefinitions bool) *changesv1.Restrictions {
+func (s *Service) firstRestrictions(ctx context.Context, c *rpc.Call, v convert.View, of *rows.Selection, hasDefinitions bool) *changesv1.Restrictions {
 	w := s.versions.Work(ctx, c)
 	defer w.Done()
 	hasSteps := func() bool { return w.Spend(1) && w.Used() < rpc.PageSteps }
-	return rows.FirstRestrictions(v.Project.WithBudget(w.Budget), below, hasDefinitions, maxRestrictionsNamed, hasSteps)
+	return of.FirstRestrictions(v.Project.WithBudget(w.Budget), of.Subtree.URI, hasDefinitions, maxRestrictionsNamed, hasSteps)
 }

@@ -1,0 +1,253 @@
+package fsm
+
+import (
+	"iter"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// An effectSearch finds whom changes may concern, and where. It may find too much, which the comparison then drops.
+type effectSearch struct {
+	*Effect
+	budget  *eval.Budget
+	holders map[string]bool
+	found   map[string]bool // the patterns for Effect.places; nil once they are too many to help
+	read    map[sideHolder]bool
+	// lastStep is the step of the budget by which all holders should be compared, or 0 if the search must find them all.
+	lastStep int
+}
+
+type sideHolder struct {
+	*side
+	name string
+}
+
+const (
+	// effectSteps is the budget of one read. A search that would use it up ends in time to compare those that it has found.
+	effectSteps = 10_000_000
+	// sortSteps is what it takes to put one name in order among very many, and principalSteps the least that it takes to compare a principal.
+	sortSteps, principalSteps = 6, 24
+	// maxPlaces limits Effect.places.
+	maxPlaces = 100_000
+)
+
+func newSearch(e *Effect) *effectSearch {
+	return &effectSearch{Effect: e, budget: e.before.project.budget, holders: map[string]bool{}, found: map[string]bool{}, read: map[sideHolder]bool{}}
+}
+
+// EffectOf returns the effect of changes that led from one version of a project to another.
+func EffectOf(before, after *Project, changes []Change) *Effect {
+	return effectWithin(before, after, changes, effectSteps)
+}
+
+func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
+	e := newEffect(before, after)
+	s := newSearch(e)
+	if s.budget != nil {
+		s.lastStep = s.budget.Used() + steps
+	}
+	var scopes []string // in which grants may give something else than before
+	for i := range changes {
+		c := &changes[i]
+		switch {
+		case c.Project != before.ID:
+		case c.Type == TypeGrant:
+			s.add(c.Grant.Principal, c.Grant.URI)
+			e.concern(c.Grant)
+		case c.Type == TypeMembership:
+			s.addAll(c.Grant.Principal, c.Name)
+		case c.Type == TypePrincipal: // who is stopped has nothing
+			s.addAll(c.Grant.Principal, c.Grant.Principal)
+		case c.Type == TypeGroup && c.Action == Deleted:
+			s.addAll(c.Name, c.Name)
+		case c.Type == TypeKey && c.Action == Invalidated:
+			s.addAll(KeyPrincipal(c.ID), KeyPrincipal(c.ID))
+		case c.Type == TypeRole || c.Type == TypePermission:
+			if scope, ok := e.concernRecord(c); ok {
+				scopes = append(scopes, scope)
+			}
+		case c.Type == TypeResource:
+			e.closed, e.all = e.closed.Add(c.Grant.URI), true
+		}
+	}
+	s.addRedefined(scopes)
+	s.addClosed()
+	if e.principals = s.principals(); s.found != nil && !e.isPartial && s.budget.Spend(sortSteps*len(s.found)) {
+		e.places = slices.AppendSeq(make([]string, 0, len(s.found)), maps.Keys(s.found))
+		slices.Sort(e.places)
+	}
+	return e
+}
+
+// concern notes the permissions of a grant, and those of its roles before and after the changes.
+func (e *Effect) concern(g Grant) {
+	for _, p := range g.Permissions {
+		e.concerned[p.number] = true
+	}
+	for _, role := range g.Roles {
+		for _, s := range []*side{&e.before, &e.after} {
+			for _, given := range e.itemGives(s, role.number) {
+				e.concerned[given.permission] = true
+			}
+		}
+	}
+}
+
+// concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns the resource that
+// has all grants of the record. Those of the roles that include a scoped role are there too.
+func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
+	for _, p := range []*Project{e.before.project, e.after.project} {
+		var n number
+		if role, exists := p.roles.byID(c.ID); exists && c.Type == TypeRole {
+			n, scope = role.number, p.ScopeOf(role.Name)
+		} else if permission, exists := p.permissions.byID(c.ID); exists && c.Type == TypePermission {
+			n = permission.number
+		} else {
+			continue
+		}
+		if n/2 >= e.before.project.nextNumber { // it is new, so its grants are among the changes
+			return "", false
+		}
+		had, has := e.itemGives(&e.before, n), e.itemGives(&e.after, n)
+		for _, lists := range [][2][]limited{{had, has}, {has, had}} {
+			for _, given := range lists[0] {
+				if _, same := slices.BinarySearchFunc(lists[1], given, limited.order); !same {
+					e.concerned[given.permission], ok = true, true
+				}
+			}
+		}
+		break
+	}
+	if scope == "" {
+		scope = "/"
+	}
+	return scope, ok
+}
+
+// hasRoom spends steps, and reports whether the search can go on.
+func (s *effectSearch) hasRoom(steps int) bool {
+	if s.lastStep > 0 && s.budget.Used()+principalSteps*len(s.holders) > s.lastStep {
+		s.isPartial = true
+	}
+	return s.budget.Spend(steps) && !s.isPartial
+}
+
+func (s *effectSearch) add(holder, pattern string) {
+	s.holders[holder] = true
+	s.addPlace(pattern)
+}
+
+func (s *effectSearch) addPlace(pattern string) {
+	if s.found != nil {
+		if s.found[pattern] = true; len(s.found) > maxPlaces {
+			s.found = nil
+		}
+	}
+}
+
+// addAll adds a holder that gains or loses all that a principal has, itself and through its groups.
+func (s *effectSearch) addAll(holder, principal string) {
+	s.holders[holder], s.all = true, true
+	for _, side := range []*side{&s.before, &s.after} {
+		if s.read[sideHolder{side, principal}] {
+			continue
+		}
+		for name := range side.project.Holders(Subject{Principal: principal}) {
+			if s.read[sideHolder{side, name}] {
+				continue
+			}
+			s.read[sideHolder{side, name}] = true
+			for pattern := range side.project.grantsOf(name).Held(name, "") {
+				if s.found == nil || !s.budget.Spend(lookSteps) {
+					return
+				}
+				s.addPlace(pattern)
+			}
+		}
+	}
+}
+
+// addRedefined adds the grants on and below some resources that give something else than before. Whoever has such a grant only now is a
+// holder by a change of a grant.
+func (s *effectSearch) addRedefined(scopes []string) {
+	slices.SortFunc(scopes, func(a, b string) int { return strings.Compare(scopeKey(a), scopeKey(b)) }) // each before those below it
+	differs, last := map[string]bool{}, ""                                                              // many grants have the same value
+	for _, scope := range scopes {
+		if last != "" && index.Covers(last, scope) {
+			continue
+		}
+		last = scope
+		for g := range s.before.project.grantsWithin(scope) {
+			is, known := differs[g.Value]
+			if !known {
+				is = !slices.Equal(s.gives(&s.before, packed.Set(g.Value), s.isConcerned), s.gives(&s.after, packed.Set(g.Value), s.isConcerned))
+				differs[g.Value] = is
+			}
+			if !s.hasRoom(0) {
+				return
+			}
+			if is {
+				s.add(g.Principal, g.Pattern)
+			}
+		}
+	}
+}
+
+// addClosed adds the grants that are in a resource that is closed on one side only, or reach into it.
+func (s *effectSearch) addClosed() {
+	if s.closed == nil {
+		return
+	}
+	for _, pattern := range slices.Sorted(maps.Keys(s.found)) {
+		for uri := range s.closedNear(pattern) {
+			s.addPlace(index.Narrow(pattern, uri))
+		}
+	}
+	for uri := range s.closed.Below("/", "") {
+		for g := range s.before.project.GranteesNear(uri, true, false, nil, Grantee{}) {
+			if !s.hasRoom(1) {
+				return
+			}
+			if pattern := g.Grant.Pattern; eval.Overlaps(pattern, uri) {
+				s.add(g.Principal, index.Narrow(pattern, uri))
+			}
+		}
+	}
+}
+
+// closedNear yields the resources that are closed on one side only, and that a pattern reaches into.
+func (e *Effect) closedNear(pattern string) iter.Seq[string] {
+	plain := eval.Plain(pattern)
+	return where(metered(e.before.project, 1, e.closed.Below(plain, plain)), func(uri string) bool { return eval.Overlaps(pattern, uri) })
+}
+
+// principals returns the holders with all who are in groups among them, in order.
+func (s *effectSearch) principals() []string {
+	groups := slices.Sorted(where(maps.Keys(s.holders), IsGroup)) // a partial result must not depend on the order of a map
+	for _, side := range []*side{&s.before, &s.after} {
+		seen := map[string]bool{}
+		for queue := slices.Clone(groups); len(queue) > 0 && s.hasRoom(membershipSteps); queue = queue[1:] {
+			if seen[queue[0]] {
+				continue
+			}
+			seen[queue[0]] = true
+			for member := range side.project.Members(queue[0], "") {
+				if !s.hasRoom(lookSteps) {
+					break
+				}
+				if s.holders[member] = true; IsGroup(member) {
+					queue = append(queue, member)
+				}
+			}
+		}
+	}
+	if !s.budget.Spend(sortSteps * len(s.holders)) {
+		return nil
+	}
+	return slices.Sorted(maps.Keys(s.holders))
+}

@@ -1,0 +1,137 @@
+package changes
+
+import (
+	"iter"
+	"strconv"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+// An effectPage collects one page of differences, and counts the principals on all pages. Outside of the page it reads one impact of each
+// class, so a large group costs its members, and not its members times its grants.
+type effectPage struct {
+	*changesv1.Effect
+	call    *rpc.Call
+	room    int         // for more differences
+	at      effectPlace // of the last difference that was added
+	last    effectPlace // of the last one on this page, or on the page before
+	isOpen  bool        // whether the page has begun
+	hasNext bool
+	counted map[counted]bool
+}
+
+// An effectPlace is the number of a difference in its project, from 1.
+type effectPlace struct {
+	project string
+	number  int
+}
+
+func (p effectPlace) String() string { return p.project + "\n" + strconv.Itoa(p.number) }
+
+type counted struct {
+	count              *int64
+	project, principal string
+}
+
+// A summary says which kinds of differences the caller may see in an impact.
+type summary struct{ gains, loses, later, earlier bool }
+
+func newEffectPage(c *rpc.Call, effect *changesv1.Effect, limit int, behind string) *effectPage {
+	project, text, _ := strings.Cut(behind, "\n")
+	number, _ := strconv.Atoi(text) // cursors are authenticated
+	return &effectPage{Effect: effect, call: c, room: limit, last: effectPlace{project, number}, isOpen: behind == "", counted: map[counted]bool{}}
+}
+
+// add adds the next impacts.
+func (p *effectPage) add(project string, impacts iter.Seq[fsm.Impact]) {
+	if p.at.project != project {
+		p.at = effectPlace{project: project}
+	}
+	summaries := map[int]summary{}
+	for impact := range impacts {
+		s, known := summaries[impact.Class]
+		if known && !p.needs(impact, s) {
+			p.at.number += impact.Len()
+		} else {
+			s = p.read(impact)
+			summaries[impact.Class] = s
+		}
+		p.count(impact.Principal, s)
+	}
+}
+
+// needs reports whether the page begins within the next impact, or may show some of it.
+func (p *effectPage) needs(impact fsm.Impact, s summary) bool {
+	if p.isOpen {
+		return !p.hasNext && s != summary{}
+	}
+	return p.last.project == p.at.project && p.at.number < p.last.number && p.last.number <= p.at.number+impact.Len()
+}
+
+// read goes through the differences of an impact, and puts those on the page that belong there.
+func (p *effectPage) read(impact fsm.Impact) (s summary) {
+	for d := range impact.Differences() {
+		p.at.number++
+		if !p.maySee(d) {
+			p.More = true
+			continue
+		}
+		rows, gaining, losing := &p.Differences, &s.gains, &s.loses
+		if d.Until != 0 || d.PreviousUntil != 0 {
+			rows, gaining, losing = &p.ExpiryDifferences, &s.later, &s.earlier
+		} else if d.PreviousURI != "" {
+			rows = &p.MovedDifferences
+		}
+		*gaining, *losing = *gaining || d.Gained, *losing || !d.Gained
+		switch {
+		case !p.isOpen:
+			p.isOpen = p.at == p.last
+		case p.room > 0:
+			*rows, p.room, p.last = append(*rows, differenceMessage(p.at.project, d)), p.room-1, p.at
+		default:
+			p.hasNext = true
+		}
+	}
+	return s
+}
+
+func (p *effectPage) maySee(d fsm.Difference) bool {
+	c, project := p.call, p.at.project
+	return c.MaySee("permission.get", "permission", d.Permission.Name) && c.MayAskAbout(project, d.URI) &&
+		(d.PreviousURI == "" || c.MayAskAbout(project, d.PreviousURI))
+}
+
+// count counts each principal once in each count of the effect. Everyone counts as one, and other groups do not count.
+func (p *effectPage) count(principal string, s summary) {
+	if principal == fsm.Everyone {
+		p.EveryoneGains, p.EveryoneLoses = p.EveryoneGains || s.gains, p.EveryoneLoses || s.loses
+	} else if fsm.IsGroup(principal) {
+		return
+	}
+	for _, kind := range [...]struct {
+		applies bool
+		count   *int64
+	}{{s.gains, &p.Gaining}, {s.loses, &p.Losing}, {s.later, &p.ExpiringLater}, {s.earlier, &p.ExpiringEarlier}} {
+		if one := (counted{kind.count, p.at.project, principal}); kind.applies && !p.counted[one] {
+			p.counted[one] = true
+			*kind.count++
+		}
+	}
+}
+
+func differenceMessage(project string, d fsm.Difference) *changesv1.Difference {
+	m := &changesv1.Difference{
+		Permission: d.Permission.Name, ResourceUri: d.URI, Gained: d.Gained, ProjectName: project,
+		Conditions: convert.TextsOf(d.Conditions), OtherConditions: convert.TextsOf(d.Otherwise),
+		Until: convert.Until(d.Until), PreviousUntil: convert.Until(d.PreviousUntil), GainedUntil: convert.Until(d.GainedUntil),
+	}
+	if d.PreviousURI != "" {
+		m.PreviousResourceUri = &d.PreviousURI
+	}
+	m.PrincipalId, m.Everyone = convert.Named(d.Principal)
+	return m
+}
