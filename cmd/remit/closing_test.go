@@ -136,7 +136,7 @@ func TestClosedResourcesStay(t *testing.T) {
 	prints(t, "{\n  \"closed_resources\": [\n    \"/x\"\n  ]\n}\n", "resource", "closed", "--on", "/x", "-o", "json")
 	prints(t, "moved 1 closed resource on /x and below it\n", "resource", "move", "/x", "/y", "--yes")
 	prints(t, "moved 1 grant on /w and below it\nmoved 2 closed resources\n", "resource", "move", "/w", "/v", "--yes")
-	prints(t, "removed 1 grant on /v and below it\n2 closed resources there stay closed: remit resource closed lists them\n", "resource", "remove", "/v", "--yes")
+	prints(t, "removed 1 grant on /v and below it\n2 closed resources there stay closed: remit resource closed --on /v lists them\n", "resource", "remove", "/v", "--yes")
 	prints(t, "there are no grants on /y or below it: nothing changed. Check the path.\n/y stays closed\n", "resource", "remove", "/y", "--yes")
 	prints(t, "/v/board\n/v/pay\n/y\n", "resource", "closed")
 }

@@ -59,8 +59,13 @@ var firstProposals = []proposal{
 		before: "Create one: ", after: atEnd, then: "role get document_editor"},
 	{site: "access/principals.go grant", ask: "principals",
 		before: "Create one: ", after: atEnd, then: "check usr_123 document.read --on /project/456"},
-	{site: "group/members.go group create", ask: "group list",
+	{site: "group/list.go group create", ask: "group list",
 		before: "Create one: ", after: atEnd, then: "group get engineering"},
+	{site: "role/list.go role create", ask: "role list --scope /", before: "Create one: ", after: atEnd, then: "role get reviewer@/ws/1"},
+	{site: "group/list.go group create", ask: "group list --scope /ws/2", before: "Create one: ", after: atEnd, then: "group get engineering@/ws/2"},
+	{site: `api/scope_flag.go kind + " list"`, ask: "role list", before: "not listed: ", after: " lists them", shows: "reviewer@/ws/1"},
+	{site: "api/advice.go role list", ask: "resource move /ws /v --yes", before: "hint: ", after: " and ", shows: "reviewer@/ws/1"},
+	{site: "api/advice.go group list", ask: "resource move /ws /v --yes", before: "/ws and ", after: " show", shows: "engineering@/ws/2"},
 	{site: "organisation/key.go key create", ask: "key list", before: "Create one: ", after: atEnd, then: "key list", shows: "my-app"},
 	{site: "organisation/project.go project create", ask: "project list",
 		before: "Create one: ", after: atEnd, then: "project get staging", empty: true},
@@ -255,6 +260,9 @@ var comparedProposals = []string{
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",
 	"transfer/undo_size.go history limits", // TestImportTooLargeToUndo_Long
 	"history/undo.go undo",                 // TestUndoFinishesOrFails
+	`api/scope_flag.go kind + " create"`,   // TestScopedNameWithoutScope
+	"access/removal_remains.go where",      // TestRemovePrincipalFromResource
+	"access/removal.go resource closed",    // TestRemoveTenant
 }
 
 // A new proposal needs a line in the lists above.

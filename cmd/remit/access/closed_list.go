@@ -26,6 +26,9 @@ principal's access.`,
   remit resource closed --on /workspace`,
 		Args: cli.ExactArgs(),
 		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, _ []string) error {
+			if on == "" {
+				c.TenantFlag = "--on"
+			}
 			closed, err := closedBelow(cmd.Context(), c, client, c.Resource(string(on)))
 			if err != nil {
 				return err
@@ -57,9 +60,12 @@ principal's access.`,
 // exportPage is the longest page of an export.
 const exportPage = 1000
 
-// closedBelow returns what is closed on a resource and below it. In an export, that stands before all grants.
+// closedBelow returns what is closed on a resource and below it. An older node sends it behind the other definitions, and before all grants.
 func closedBelow(ctx context.Context, c *api.Connection, client changesv1.ChangesServiceClient, uri string) (closed []string, err error) {
-	request := &changesv1.ExportRequest{ProjectName: c.Project, ResourceUri: uri, WithDefinitions: true, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(exportPage))}}
+	request := &changesv1.ExportRequest{
+		ProjectName: c.Project, ResourceUri: uri, ClosedOnly: true, WithDefinitions: true,
+		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(exportPage))},
+	}
 	for {
 		page, err := client.Export(ctx, request)
 		if err != nil {

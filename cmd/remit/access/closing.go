@@ -179,7 +179,13 @@ func (cl *closing) nothingToKeep(name string) error {
 	there, _ := accessOf(cl.c).ListHolders(cl.cmd.Context(), &accessv1.ListHoldersRequest{
 		ProjectName: cl.c.Project, ResourceUri: cl.uri, AcceptClosedResources: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
 	})
+	var meant []string
+	if strings.HasPrefix(name, groupPrefix) {
+		meant = cl.c.FullNames(cl.cmd.Context(), name, cl.uri)
+	}
 	switch {
+	case len(meant) > 0:
+		failed.Hint = api.DidYouMean(meant)
 	case there.GetClosedResource() == cl.uri:
 		failed.Hint = "the resource is already closed: use remit grant to give access to it"
 	case cli.MistakenForEveryone(name) != "":

@@ -2,6 +2,7 @@ package access
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -26,7 +27,7 @@ func explainCheck(c *api.Connection, cmd *cobra.Command, asked *question, reques
 	if err != nil {
 		return err
 	}
-	lines := append([]string{word(answer.GetAllowed())}, reasonLines(c, asked, request, answer)...)
+	lines := append([]string{word(answer.GetAllowed())}, reasonLines(cmd.Context(), c, asked, request, answer)...)
 	err = c.Say(cmd, answer, "%s", strings.Join(lines, "\n  "))
 	if err == nil && !answer.GetAllowed() {
 		return cli.ErrDenied
@@ -35,13 +36,13 @@ func explainCheck(c *api.Connection, cmd *cobra.Command, asked *question, reques
 }
 
 // reasonLines say why. If somebody acts for the subject, they say whose right is missing.
-func reasonLines(c *api.Connection, asked *question, request *accessv1.ExplainRequest, answer *accessv1.ExplainResponse) []string {
+func reasonLines(ctx context.Context, c *api.Connection, asked *question, request *accessv1.ExplainRequest, answer *accessv1.ExplainResponse) []string {
 	acting := answer.GetActor()
 	if acting == nil || answer.GetDenial().GetReason() == accessv1.DenialReason_NO_SUCH_PERMISSION {
 		if answer.GetDenial() == nil {
 			return sourceLines(c, answer)
 		}
-		return denialLines(c, &asked.subject, request, answer)
+		return denialLines(ctx, c, &asked.subject, request, answer)
 	}
 	actor := &subject{principal: string(asked.actor)}
 	principal, agent := asked.String(), actor.String()
@@ -50,12 +51,12 @@ func reasonLines(c *api.Connection, asked *question, request *accessv1.ExplainRe
 	}
 	switch mayNot, actorMayNot := answer.GetDenial() != nil, acting.GetDenial() != nil; {
 	case mayNot && actorMayNot:
-		lines := append([]string{principal + " is denied:"}, denialLines(c, &asked.subject, request, answer)...)
-		return append(append(lines, agent+" is denied:"), denialLines(c, actor, request, acting)...)
+		lines := append([]string{principal + " is denied:"}, denialLines(ctx, c, &asked.subject, request, answer)...)
+		return append(append(lines, agent+" is denied:"), denialLines(ctx, c, actor, request, acting)...)
 	case mayNot:
-		return append([]string{agent + " is allowed, but " + principal + " is denied:"}, denialLines(c, &asked.subject, request, answer)...)
+		return append([]string{agent + " is allowed, but " + principal + " is denied:"}, denialLines(ctx, c, &asked.subject, request, answer)...)
 	case actorMayNot:
-		return append([]string{principal + " is allowed, but " + agent + " is denied:"}, denialLines(c, actor, request, acting)...)
+		return append([]string{principal + " is allowed, but " + agent + " is denied:"}, denialLines(ctx, c, actor, request, acting)...)
 	}
 	lines := append([]string{principal + " is allowed:"}, sourceLines(c, answer)...)
 	return append(append(lines, agent+" is allowed:"), sourceLines(c, acting)...)
@@ -91,7 +92,7 @@ func when(event *historyv1.Event) string {
 	return text
 }
 
-func denialLines(c *api.Connection, who *subject, asked *accessv1.ExplainRequest, answer *accessv1.ExplainResponse) (lines []string) {
+func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *accessv1.ExplainRequest, answer *accessv1.ExplainResponse) (lines []string) {
 	d := answer.GetDenial()
 	principal, permission := who.String(), cli.Name(asked.GetPermission())
 	var similar []string
@@ -162,6 +163,9 @@ func denialLines(c *api.Connection, who *subject, asked *accessv1.ExplainRequest
 	switch d.GetReason() {
 	case accessv1.DenialReason_NO_SUCH_PERMISSION, accessv1.DenialReason_CONDITION_NOT_MET: // another grant would go around the condition
 		return lines
+	}
+	if scope := scopeOfGroup(ctx, c, who.principal); scope != "" && !api.IsBelow(asked.GetResourceUri(), scope) {
+		return append(lines, fmt.Sprintf("%s can be granted access only on %s and below it", principal, cli.Name(scope)))
 	}
 	if len(d.GetRoles()) > 0 {
 		lines = append(lines, "roles with this permission: "+cli.NameList(cli.Names(d.GetRoles())))

@@ -23,6 +23,7 @@ import (
 type rights struct {
 	on          cli.Resource
 	roles       []string
+	scope       api.ScopeFlag // of the roles
 	permissions cli.PermissionNames
 	ends        []end // of what was granted
 }
@@ -51,23 +52,33 @@ func (r *rights) until() string {
 	return strings.Join(all, ", ")
 }
 
-func (r *rights) addFlags(cmd *cobra.Command, verb string) {
+func (r *rights) addFlags(c *api.Connection, cmd *cobra.Command, verb string) {
 	cmd.Flags().Var(&r.on, "on", "resource path, such as /project/456/documents")
 	cmd.Flags().StringArrayVar(&r.roles, "role", nil, "`role` to "+verb+", by name or ID; can be repeated")
+	r.scope.Add(c, cmd, "scope of the roles, such as /ws/1; the same as their full names ROLE@/ws/1")
 	cmd.Flags().Var(&r.permissions, "permission", "`permission` to "+verb+"; can be repeated")
 }
 
 func (r *rights) isEmpty() bool { return len(r.roles)+len(r.permissions) == 0 }
 
-// complete checks the flags, and makes the resource one that the API knows.
-func (r *rights) complete(s *api.Scope) error {
+// complete checks the flags, and makes the resource and the roles ones that the API knows.
+func (r *rights) complete(c *api.Connection) (err error) {
 	if slices.Contains(r.roles, "") {
 		return cli.Usagef("--role must not be empty")
 	}
 	if r.on == "" {
 		return cli.Usagef("--on is required: specify a resource")
 	}
-	r.on = cli.Resource(s.Resource(string(r.on)))
+	if r.scope != "" && len(r.roles) == 0 {
+		return cli.Usagef("--scope applies only to --role: specify a scoped group by its full name, such as group:eng@/ws/1")
+	}
+	for i, role := range r.roles {
+		if r.roles[i], err = r.scope.Qualify(role); err != nil {
+			return err
+		}
+	}
+	r.on = cli.Resource(c.Resource(string(r.on)))
+	c.UsedOn = string(r.on)
 	return nil
 }
 
@@ -113,6 +124,9 @@ existing grants are kept.
 --until sets an expiry; without it, the grant does not expire. Granting never shortens existing
 access. To bring an expiry forward, use remit revoke --at.
 
+Scoped roles and groups can be used only on or below their scope. Specify them by their full names,
+such as reviewer@/ws/1 and group:eng@/ws/1, or add --scope to the short names of roles.
+
 A * in the resource path is a wildcard that matches any one segment.
 
 --everyone makes the grant public: it applies to all current and future principals, and to anonymous
@@ -124,19 +138,20 @@ usr_123, the command prints a warning, except with -o json.`,
   remit grant usr_123 --permission document.read --permission document.share --on /project/456/documents/789
   remit grant service:ci --role auditor --on '/project/*/documents'
   remit grant contractor-7 --role document_editor --on /project/456 --until 14d
+  remit grant group:eng@/ws/1 --role reviewer --scope /ws/1 --on /ws/1/documents
   remit grant --everyone --role reader --on /public`,
 		Args: who.args(cli.ExactArgs),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 			if r.isEmpty() {
 				return cli.Usagef("nothing to grant: specify --role or --permission")
 			}
-			if err := r.complete(&c.Scope); err != nil {
+			if err := r.complete(c); err != nil {
 				return err
 			}
 			if who.take(args); who.everyone {
 				cmd.PrintErrf("warning: this makes %s and everything below it public, including to anonymous users\n", cli.Name(string(r.on)))
 			} else {
-				warnOfGrant(c, cmd, client, who.principal, string(r.on))
+				warnOfGrant(c, cmd, client, who.principal, &r)
 			}
 			request := &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
 				ProjectName: c.Project,
@@ -169,7 +184,7 @@ usr_123, the command prints a warning, except with -o json.`,
 	}
 	c.AddFlags(cmd)
 	c.AddReasonFlags(cmd)
-	r.addFlags(cmd, "grant")
+	r.addFlags(c, cmd, "grant")
 	who.addFlag(c, cmd, "grant to everyone, including anonymous users, instead of PRINCIPAL")
 	until.AddFlag(cmd, "until", "when the grant expires")
 	preview.AddFlag(cmd)
@@ -190,7 +205,8 @@ func grantUntil(
 
 // warnOfGrant warns of what is probably a mistake in a grant: a new principal or resource
 // that looks like another one, and a key outside of remit admin.
-func warnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, principal, uri string) {
+func warnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, principal string, r *rights) {
+	uri := string(r.on)
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	warn(cmd, keyWarning(ctx, c, principal))
@@ -198,10 +214,10 @@ func warnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 		return
 	}
 	if c.Project != api.AdminProject {
-		WarnOfGroup(c, cmd, principal)
+		WarnOfGroup(c, cmd, principal, uri)
 	}
-	if hasNoGrants(c, ctx, client, principal) {
-		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNamed(c, client))
+	if hasNoGrants(c, ctx, client, principal) && !isMember(ctx, c, principal) {
+		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, client, principal, r))
 	}
 	around, _ := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true,

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"strings"
 
@@ -61,14 +63,45 @@ func noteGroups(c *api.Connection, cmd *cobra.Command, principal string) {
 	}
 }
 
-// WarnOfGroup warns if a new grant or member may be meant for a group, and is not.
-func WarnOfGroup(c *api.Connection, cmd *cobra.Command, principal string) {
+// isMember reports whether a principal is in a group, as far as the key may see.
+func isMember(ctx context.Context, c *api.Connection, principal string) bool {
+	if c.Project == api.AdminProject {
+		return false
+	}
+	in, _ := api.Collect(ctx, api.First(1), accessOf(c).ListGroups, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: principal})
+	return len(in.GetGroups()) > 0
+}
+
+// WarnOfGroup warns if a new grant or member may be meant for a group, and is not. On is the resource of the grant, or the scope of the
+// group that gets the member.
+func WarnOfGroup(c *api.Connection, cmd *cobra.Command, principal, on string) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	_, err := accessOf(c).GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: GroupName(principal)})
-	if found, err := cli.Exists(err); err == nil {
-		warn(cmd, groupWarning(ctx, c, principal, found))
+	found, err := cli.Exists(err)
+	warning := ""
+	if err == nil {
+		warning = groupWarning(ctx, c, principal, found)
 	}
+	if strings.HasPrefix(principal, groupPrefix) && !found && (warning != "" || api.IsDenied(err)) {
+		if meant := c.FullNames(ctx, principal, on); len(meant) > 0 {
+			warning = cmp.Or(warning, "this key is not allowed to see whether "+cli.Name(principal)+" exists") + "; " + api.DidYouMean(meant)
+		}
+	}
+	warn(cmd, warning)
+}
+
+// scopeOfGroup returns the scope of a principal, or "" if it has none. A name that ends with a scope is taken at its word, unless the
+// node shows an unscoped group of that name.
+func scopeOfGroup(ctx context.Context, c *api.Connection, principal string) string {
+	scope := api.ScopeInName(principal)
+	if scope == "" || !strings.HasPrefix(principal, groupPrefix) {
+		return ""
+	}
+	if got, err := accessOf(c).GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: principal}); err == nil {
+		return got.GetGroup().GetScope()
+	}
+	return scope
 }
 
 // checkInGroups decides a check for a principal that is in more groups. The published call cannot name them.

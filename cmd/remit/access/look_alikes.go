@@ -53,7 +53,8 @@ func WarnOfLookAlikes(c *api.Connection, cmd *cobra.Command, kind, name, present
 	}
 }
 
-// lookAlikes returns the names that look like one, and whether that one exists.
+// lookAlikes returns the names that look like one, and whether that one exists. In a project so large that the node ends a page before
+// it is full, it does not ask for the rest.
 func lookAlikes(ctx context.Context, name, present string, search NameSearch) (alike []string, known bool) {
 	part := api.Paging{Limit: lookAlikeNames}
 	_, _ = part.Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
@@ -63,6 +64,9 @@ func lookAlikes(ctx context.Context, name, present string, search NameSearch) (a
 			if other != present && lookalike.Are(other, name) {
 				alike = append(alike, other)
 			}
+		}
+		if len(found) < int(page.GetLimit()) {
+			next = nil
 		}
 		return len(found), next, err
 	})
@@ -76,15 +80,65 @@ func principalsNamed(c *api.Connection, client permissionsv1.PermissionsServiceC
 	}
 }
 
+// principalsIn searches the principals that have grants or memberships in a scope, as far as one page has them.
+func principalsIn(c *api.Connection, scope string) NameSearch {
+	var names []string
+	isRead := false
+	return func(ctx context.Context, _ string, _ *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
+		if isRead {
+			return names, nil, nil
+		}
+		answer, err := accessOf(c).ListHolders(ctx, &accessv1.ListHoldersRequest{
+			ProjectName: c.Project, ResourceUri: scope, IncludeBelow: true, ExpandGroups: true, Stored: true, AcceptClosedResources: true,
+			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(lookAlikeNames))},
+		})
+		for _, h := range answer.GetHolders() {
+			names = append(names, h.GetPrincipalId())
+			for _, s := range h.GetSources() {
+				names = append(names, s.GetGroups()...)
+			}
+		}
+		names, isRead = sorted(names), true
+		return names, nil, err
+	}
+}
+
+// principalsNear searches the principals that could be taken for that of a grant: those of its tenant, if a scoped name tells which
+// that is, and otherwise all.
+func principalsNear(c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, r *rights) NameSearch {
+	for _, name := range append(slices.Clone(r.roles), principal) {
+		if scope := api.ScopeInName(name); scope != "" {
+			return principalsIn(c, scope)
+		}
+	}
+	return principalsNamed(c, client)
+}
+
 // maxWarned is for how many names of a call a command looks for others.
 const maxWarned = 10
 
-// WarnOfNames is warnOfName for names of groups and their members, as far as they are new.
-func WarnOfNames(c *api.Connection, cmd *cobra.Command, kind string, names ...string) {
-	if c.Output != cli.AsJSON {
-		eachUnknown(c, cmd, names[:min(len(names), maxWarned)], func(name string, alike []string) {
-			warnOfName(cmd, kind, name, alike)
+// WarnOfNewGroup is warnOfName for a group, if it is new. A scoped one is compared with those of its scope.
+func WarnOfNewGroup(c *api.Connection, cmd *cobra.Command, name string) {
+	scope := api.ScopeInName(name)
+	if scope == "" {
+		warnOfUnknown(c, cmd, "group", "", name)
+		return
+	}
+	WarnOfLookAlikes(c, cmd, "group", name, "",
+		func(ctx context.Context, _ string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
+			answer, err := accessOf(c).ListScopedGroups(ctx, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope, Pagination: page})
+			return cli.Names(answer.GetGroups()), answer.GetPagination(), err
 		})
+}
+
+// WarnOfMembers is warnOfName for the members that a group gets, as far as they are new.
+func WarnOfMembers(c *api.Connection, cmd *cobra.Command, group string, members []string) {
+	warnOfUnknown(c, cmd, "principal", api.ScopeInName(group), members...)
+}
+
+func warnOfUnknown(c *api.Connection, cmd *cobra.Command, kind, scope string, names ...string) {
+	if c.Output != cli.AsJSON {
+		eachUnknown(c, cmd, scope, names, func(name string, alike []string) { warnOfName(cmd, kind, name, alike) })
 	}
 }
 
@@ -94,22 +148,64 @@ func HintAtAlike(c *api.Connection, cmd *cobra.Command, names ...string) {
 		cmd.PrintErrln("hint: to refer to everyone, use --everyone instead of a name")
 		return
 	}
-	eachUnknown(c, cmd, names, func(name string, alike []string) {
+	hintInScope(c, cmd, "", names)
+}
+
+// HintAtMembers is HintAtAlike for principals that are not in a group.
+func HintAtMembers(c *api.Connection, cmd *cobra.Command, group string, members []string) {
+	scope := api.ScopeInName(group)
+	hintInScope(c, cmd, scope, members)
+	if len(members) == 1 && strings.HasPrefix(members[0], groupPrefix) {
+		ctx, cancel := api.Aside(cmd.Context())
+		defer cancel()
+		if meant := c.FullNames(ctx, members[0], scope); len(meant) > 0 {
+			cmd.PrintErrln("hint: " + api.DidYouMean(meant))
+		}
+	}
+}
+
+func hintInScope(c *api.Connection, cmd *cobra.Command, scope string, names []string) {
+	eachUnknown(c, cmd, scope, names, func(name string, alike []string) {
 		for _, other := range alike {
 			cmd.PrintErrf("hint: %s looks like %s: did you mean that?\n", cli.Apart(name, other), cli.Apart(other, name))
 		}
 	})
 }
 
-// eachUnknown tells each of the names that no search finds, with those that look like it.
-func eachUnknown(c *api.Connection, cmd *cobra.Command, names []string, tell func(name string, alike []string)) {
+// eachUnknown tells each of the first names that the project does not have, with those that look like it. With a scope, principals are
+// compared only with those there.
+func eachUnknown(c *api.Connection, cmd *cobra.Command, scope string, names []string, tell func(name string, alike []string)) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
+	inScope := principalsIn(c, scope)
 	for _, name := range names[:min(len(names), maxWarned)] {
-		found, _ := accessOf(c).Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
-		known := slices.Concat(found.GetPrincipals(), found.GetGroups(), found.GetResourceUris())
+		var known []string
+		switch isPath := strings.HasPrefix(name, "/"); {
+		case name == "", !isPath && isInUse(ctx, c, name):
+			continue
+		case isPath && !hasLookAlike(ctx, c, name):
+		case scope != "" && !isPath:
+			known, _, _ = inScope(ctx, name, nil)
+		default:
+			found, _ := accessOf(c).Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
+			known = slices.Concat(found.GetPrincipals(), found.GetGroups(), found.GetResourceUris())
+		}
 		if !slices.Contains(known, name) {
-			tell(name, slices.DeleteFunc(known, func(other string) bool { return !lookalike.Are(other, name) }))
+			tell(name, slices.DeleteFunc(slices.Clone(known), func(other string) bool { return !lookalike.Are(other, name) }))
 		}
 	}
+}
+
+// isInUse reports whether a principal has a grant or a membership. Unlike a search, that takes two lookups in a project of any size.
+func isInUse(ctx context.Context, c *api.Connection, principal string) bool {
+	held, _ := api.Collect(ctx, api.First(1), permissionsv1.NewPermissionsServiceClient(c.Node()).GetAllAssignmentsForPrincipal,
+		&permissionsv1.GetAllAssignmentsForPrincipalRequest{ProjectName: c.Project, PrincipalId: principal})
+	return len(held.GetAssignments()) > 0 || isMember(ctx, c, principal)
+}
+
+// hasLookAlike reports whether a search may find a resource that looks like this one. The node looks only at its siblings for that.
+func hasLookAlike(ctx context.Context, c *api.Connection, uri string) bool {
+	around, err := permissionsv1.NewPermissionsServiceClient(c.Node()).GetUserPermissionsAndRolesOnResource(ctx,
+		&permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{ProjectName: c.Project, Everyone: true, ResourceUri: uri, IncludeLookAlikes: true})
+	return err != nil || len(around.GetLookAlikes()) > 0
 }

@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -53,14 +54,15 @@ func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string
 func NoteRemaining(c *api.Connection, cmd *cobra.Command, group string, members []string) {
 	withAccessNotes(c, cmd, func(r *accessNotes) {
 		var places []string
-		for _, h := range r.holdings(&subject{principal: group}, "/") {
+		below := cmp.Or(scopeOfGroup(r.ctx, c, group), "/")
+		for _, h := range r.holdings(&subject{principal: group}, below) {
 			places = append(places, h.GetResourceUri())
 		}
 		if len(places) == 0 {
 			return
 		}
 		for _, member := range members[:min(len(members), notedMembers)] {
-			r.add(&subject{principal: member}, "/", places, func(s *accessv1.Source) bool {
+			r.add(&subject{principal: member}, below, places, func(s *accessv1.Source) bool {
 				return len(s.GetGroups()) == 0 || s.GetGroups()[0] != group // a membership that has yet to expire is no other way
 			})
 		}

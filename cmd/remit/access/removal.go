@@ -2,7 +2,10 @@ package access
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -11,6 +14,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -23,9 +27,11 @@ func NewPrincipalCommand(c *api.Connection) *cobra.Command {
 		Long: `Principals exist only through their grants and group memberships, so you never create one. You can
 remove one, for example when an employee leaves.`,
 		Example: `  remit principal remove anna
+  remit principal remove anna --on /ws/1
   remit principal remove anna --dry-run`,
 	}
 	c.AddFlags(cmd)
+	var on cli.Resource
 	remove := newRemovalCommand(c, &cobra.Command{
 		Use:        "remove PRINCIPAL",
 		SuggestFor: []string{"delete", "end", "offboard"},
@@ -37,21 +43,43 @@ get it back.
 Memberships in identity provider groups must be changed at the provider. A warning lists any access
 that remains through those groups.
 
+--on removes the principal from one resource, such as a tenant: only its grants on and below the
+resource, and its memberships in the groups that are scoped there. Warnings list the access that it
+still has there, through grants above the resource, wildcards or other groups.
+
 To revert the removal, find its revision with remit history --revisions, then run remit undo.`,
 		Example: `  remit principal remove anna --dry-run
+  remit principal remove anna --on /ws/1
   remit principal remove anna --reason "left the company" --yes`,
 		Args: cli.ExactArgs("PRINCIPAL"),
-	}, done{
-		none: "%s has no grants or memberships: nothing changed. Check the name.",
-		one:  "removed 1 grant or membership of %s",
-		more: "removed %d grants and memberships of %s",
-	}, func(args []string) *changesv1.Change {
-		return &changesv1.Change{Change: &changesv1.Change_RemovePrincipal{RemovePrincipal: &changesv1.RemovePrincipalRequest{PrincipalId: args[0]}}}
+	}, func(args []string) removal {
+		r := removal{about: cli.Name(args[0]), words: done{
+			none: "%s has no grants or memberships: nothing changed. Check the name.",
+			one:  "removed 1 grant or membership of %s",
+			more: "removed %d grants and memberships of %s",
+		}}
+		if on == "" {
+			r.change = &changesv1.Change{Change: &changesv1.Change_RemovePrincipal{RemovePrincipal: &changesv1.RemovePrincipalRequest{PrincipalId: args[0]}}}
+			return r
+		}
+		r.about += " on " + cli.Name(string(on)) + " and below it"
+		r.words.none = "there are no grants or memberships of %s: nothing changed. Check the name and the path."
+		r.change = &changesv1.Change{Change: &changesv1.Change_RemovePrincipalFromResource{
+			RemovePrincipalFromResource: &changesv1.RemovePrincipalFromResourceRequest{PrincipalId: args[0], ResourceUri: string(on)},
+		}}
+		return r
 	})
+	remove.Flags().Var(&on, "on", "remove the principal only from this resource and those below it")
 	run := remove.RunE
 	remove.RunE = c.RunAnyProject(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 		if err := run(cmd, args); err != nil {
 			return err
+		}
+		if on != "" {
+			if dryRun, _ := cmd.Flags().GetBool("dry-run"); !dryRun { // until the removal, all of its access remains
+				noteRemainingOn(c, cmd, args[0], string(on))
+			}
+			return nil
 		}
 		if err := noteRemainingAccess(c, cmd, client, args[0]); err != nil {
 			cmd.PrintErrf("warning: %s may keep access through identity provider groups, which could not be read: %v\n", cli.Name(args[0]), err)
@@ -81,18 +109,26 @@ only grants on it or below it apply.`,
 	return cli.CommandGroup(cmd, newRemovalCommand(c, &cobra.Command{
 		Use:        "remove RESOURCE",
 		SuggestFor: []string{"delete", "end"},
-		Short:      "Remove all grants on a resource and below it",
+		Short:      "Remove all grants, scoped roles and scoped groups on a resource and below it",
 		Long: `Removes every principal's grants on the resource and below it. Grants on its ancestors are kept, and
 so are wildcard grants above it.
 
-Closed resources stay closed.
+Roles and groups that are scoped on or below the resource are deleted, with their memberships. To
+delete a tenant, remove its resource.
 
-To revert the removal, find its revision with remit history --revisions, then run remit undo.`,
+Closed resources stay closed, so a resource that is created at the same path does not inherit
+grants. Use remit resource open to change that.
+
+To revert the removal, find its revision with remit history --revisions, then run remit undo. One
+undo restores everything, even if the removal took several requests.`,
 		Example: `  remit resource remove /project/456
   remit resource remove /project/456 --yes`,
 		Args: cli.ExactArgs("RESOURCE"),
-	}, done{nothingThere, "removed 1 grant on %s and below it", "removed %d grants on %s and below it"}, func(args []string) *changesv1.Change {
-		return &changesv1.Change{Change: &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: c.Resource(args[0])}}}
+	}, func(args []string) removal {
+		return removal{
+			about: cli.Name(args[0]), words: done{nothingThere, "removed 1 grant on %s and below it", "removed %d grants on %s and below it"},
+			change: &changesv1.Change{Change: &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: c.Resource(args[0])}}},
+		}
 	}), newRemovalCommand(c, &cobra.Command{
 		Use:        "move RESOURCE NEW-RESOURCE",
 		SuggestFor: []string{"rename"},
@@ -100,14 +136,20 @@ To revert the removal, find its revision with remit history --revisions, then ru
 		Long: `Moves every principal's grants on the resource and below it to a new path, for example after a
 rename. Closed resources move too. Existing grants at the destination are kept.
 
+A scope never changes. The move is rejected if roles or groups are scoped on or below the resource,
+or if it would take a grant of a scoped role or group out of its scope.
+
 To revert the move, find its revision with remit history --revisions, then run remit undo.`,
 		Example: `  remit resource move /project/456 /archive/456
   remit resource move /project/456 /archive/456 --dry-run`,
 		Args: cli.ExactArgs("RESOURCE", "NEW-RESOURCE"),
-	}, done{nothingThere, "moved 1 grant on %s and below it", "moved %d grants on %s and below it"}, func(args []string) *changesv1.Change {
-		return &changesv1.Change{Change: &changesv1.Change_MoveResource{MoveResource: &changesv1.MoveResourceRequest{
-			ResourceUri: c.Resource(args[0]), NewResourceUri: c.Resource(args[1]),
-		}}}
+	}, func(args []string) removal {
+		return removal{
+			about: cli.Name(args[0]), words: done{nothingThere, "moved 1 grant on %s and below it", "moved %d grants on %s and below it"},
+			change: &changesv1.Change{Change: &changesv1.Change_MoveResource{MoveResource: &changesv1.MoveResourceRequest{
+				ResourceUri: c.Resource(args[0]), NewResourceUri: c.Resource(args[1]),
+			}}},
+		}
 	}), newCloseCommand(c), newOpenCommand(c), newClosedCommand(c))
 }
 
@@ -126,58 +168,82 @@ func (d done) line(count int32, name string) string {
 	return fmt.Sprintf(d.more, count, name)
 }
 
-// newRemovalCommand completes a command that makes a change again while there is more. It shows first who loses what.
-func newRemovalCommand(c *api.Connection, cmd *cobra.Command, words done, change func(args []string) *changesv1.Change) *cobra.Command {
+// A removal is a change that is made again while there is more, and what it has done so far.
+type removal struct {
+	change *changesv1.Change
+	words  done
+	about  string // the principal or resource, as the words name it
+
+	count, roles, groups int32 // grants and memberships, and scoped records
+}
+
+// newRemovalCommand completes a command that makes a removal. It shows first who loses what.
+func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(args []string) removal) *cobra.Command {
 	var dryRun bool
 	confirm := cli.Confirmation{Verb: cmd.Name()}
 	cmd.RunE = api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
-		request := &changesv1.ApplyRequest{ProjectName: c.Project, Changes: []*changesv1.Change{change(args)}, DryRun: true}
+		r := removalOf(args)
+		if r.change.GetRemovePrincipal() != nil {
+			c.TenantFlag = "--on"
+		}
+		request := &changesv1.ApplyRequest{ProjectName: c.Project, Changes: []*changesv1.Change{r.change}, DryRun: true}
 		if dryRun {
 			request.Pagination = c.DifferencePage()
 			tried, err := client.Apply(cmd.Context(), request)
 			if err != nil {
-				return err
+				return r.explain(err)
 			}
-			return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, api.EffectLines(tried.Effect)) })
+			lines := r.scoped(c, cmd).lines("would delete")
+			if c.Output == cli.AsJSON { // which has no place for them
+				for _, line := range lines {
+					cmd.PrintErrln("note: this " + line)
+				}
+			}
+			return c.Print(cmd, tried, func() error {
+				return cli.WriteLines(cmd, slices.Concat(lines, closedThere(c, cmd, client, r.change).staying(c), api.EffectLines(tried.Effect)))
+			})
 		}
+		closed := closedThere(c, cmd, client, r.change)
 		if !confirm.Yes {
 			tried, err := client.Apply(cmd.Context(), request)
 			if err != nil && !api.IsDenied(err) { // who may not see who has access can still remove it
-				return err
+				return r.explain(err)
 			}
-			deed := showEffect(cmd, tried, "removes")
+			deed, scoped := showEffect(cmd, tried, "removes"), r.scoped(c, cmd)
+			for _, line := range append(scoped.lines("deletes"), closed.staying(c)...) {
+				cmd.PrintErrln("  " + line)
+			}
+			if counts := scoped.String(); counts != "" {
+				deed = "deletes " + counts + ", and " + deed
+			}
 			if err := confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
 				return err
 			}
 		}
-		closed := closedThere(c, cmd, client, request.Changes[0])
 		request.DryRun, request.Everywhere, request.Operation = false, c.Everywhere, seed.NewID().String()
-		total, more := int32(0), true
 		var answer proto.Message
 		var tokens []string
-		for more {
+		for more := true; more; {
 			applied, err := client.Apply(cmd.Context(), request)
-			if err != nil && total > 0 {
-				return &cli.Failure{Message: err.Error(), Cause: err, Hint: words.line(total, cli.Name(args[0])) + ", and more remain: run the same command again"}
-			} else if err != nil {
-				return err
+			if err != nil {
+				return r.explain(err)
 			}
-			var removed int32
-			removed, more, answer = removal(applied, total)
-			if total += removed; removed > 0 {
+			before := r
+			// A batch that only empties a scoped group counts nothing, but then more remains.
+			if more, answer = r.add(applied); more || r != before {
 				tokens = append(tokens, applied.GetToken())
 			}
 		}
 		defer api.HintAtUndo(c, cmd, tokens...)
-		if total == 0 && len(closed.uris) == 0 && c.Output != cli.AsJSON {
-			defer HintAtAlike(c, cmd, args[0])
+		if len(tokens) == 0 && len(closed.uris) == 0 && c.Output != cli.AsJSON {
+			on := r.change.GetRemovePrincipalFromResource().GetResourceUri()
+			defer hintInScope(c, cmd, on, []string{args[0], on})
 		}
 		return c.Print(cmd, answer, func() error {
-			words := words
-			if provider, _ := c.ProviderOf(cmd.Context(), request.Changes[0].GetRemovePrincipal().GetPrincipalId()); provider != "" {
-				words.none = "%s has no grants or memberships that this command can remove"
+			if provider, _ := c.ProviderOf(cmd.Context(), r.change.GetRemovePrincipal().GetPrincipalId()); provider != "" {
+				r.words.none = "%s has no grants or memberships that this command can remove"
 			}
-			return cli.WriteLines(cmd, closed.after(words.line(total, cli.Name(args[0])), total))
+			return cli.WriteLines(cmd, closed.after(c, r.lines(), r.count))
 		})
 	}))
 	c.AddReasonFlags(cmd)
@@ -185,6 +251,43 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, words done, change
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show whose access would change, without changing anything")
 	confirm.AddFlag(cmd)
 	return cmd
+}
+
+// scoped returns the roles and groups that the removal would delete.
+func (r *removal) scoped(c *api.Connection, cmd *cobra.Command) scopedPart {
+	if resource := r.change.GetRemoveResource(); resource != nil {
+		return scopedThere(cmd.Context(), c, resource.GetResourceUri())
+	}
+	return scopedPart{}
+}
+
+// lines say what the removal has done.
+func (r *removal) lines() []string {
+	line, deleted := r.words.line(r.count, r.about), bothCounts(atLeast(int(r.roles), "role", false), atLeast(int(r.groups), "group", false))
+	switch {
+	case deleted == "":
+		return []string{line}
+	case r.count == 0:
+		return []string{fmt.Sprintf("deleted %s scoped on %s and below it", deleted, r.about)}
+	}
+	return []string{line, "deleted " + deleted + " scoped there"}
+}
+
+// explain adds to the error of a call what the earlier ones have done, and how to go on.
+func (r *removal) explain(err error) error {
+	failure, isFailure := errors.AsType[*cli.Failure](err)
+	if !isFailure {
+		return err
+	}
+	next := "run the same command again"
+	if move := r.change.GetMoveResource(); move != nil && reason.Of(failure.Cause) == "OUTSIDE_SCOPE" {
+		next = "revoke the grants of scoped roles and groups on " + r.about + " and below it, then " + next
+		failure.Hint = "nothing was moved: " + next
+	}
+	if r.count+r.roles+r.groups > 0 {
+		failure.Hint = strings.Join(r.lines(), ", ") + ", and more remain: " + next
+	}
+	return failure
 }
 
 // showEffect prints whose access a dry run changes, and returns the rest of a sentence for the question. Tried is nil if it was denied.
@@ -218,39 +321,58 @@ func closedThere(c *api.Connection, cmd *cobra.Command, client changesv1.Changes
 	return there
 }
 
-// after adds to the line about the grants what became of the closed resources.
-func (p closedPart) after(line string, grants int32) []string {
+// after adds to the lines about the grants what became of the closed resources.
+func (p closedPart) after(c *api.Connection, lines []string, grants int32) []string {
 	count := cli.Count(len(p.uris), "closed resource")
 	switch {
-	case len(p.uris) == 0:
-		return []string{line}
-	case p.moves && grants == 0:
+	case len(p.uris) == 0 || !p.moves:
+		return append(lines, p.staying(c)...)
+	case grants == 0:
 		return []string{fmt.Sprintf("moved %s on %s and below it", count, cli.Name(p.on))}
-	case p.moves:
-		return []string{line, "moved " + count}
-	case len(p.uris) == 1:
-		return []string{line, cli.Name(p.uris[0]) + " stays closed"}
 	}
-	return []string{line, fmt.Sprintf("%s there stay closed: remit resource closed lists them", count)}
+	return append(lines, "moved "+count)
 }
 
-// removal returns what a removal came to, and an answer that counts what earlier calls removed, too.
-func removal(applied *changesv1.ApplyResponse, before int32) (removed int32, more bool, answer proto.Message) {
+// staying says which resources stay closed after a removal, if any.
+func (p closedPart) staying(c *api.Connection) []string {
+	switch {
+	case len(p.uris) == 0 || p.moves:
+		return nil
+	case len(p.uris) == 1:
+		return []string{cli.Name(p.uris[0]) + " stays closed"}
+	}
+	return []string{fmt.Sprintf("%d closed resources there stay closed: %s lists them", len(p.uris), c.Command("resource closed", nil, "--on", p.on))}
+}
+
+// add counts what a call has removed. It returns whether more remains, and an answer that counts what earlier calls removed, too.
+func (r *removal) add(applied *changesv1.ApplyResponse) (more bool, answer proto.Message) {
 	if len(applied.GetResults()) == 0 {
-		return 0, false, applied
+		return false, applied
 	}
-	switch r := applied.Results[0].Result.(type) {
+	total := func(sum *int32, count int32) *int32 {
+		*sum += count
+		return new(*sum)
+	}
+	switch result := applied.Results[0].Result.(type) {
 	case *changesv1.Result_RemovePrincipal:
-		removed, more, answer = r.RemovePrincipal.GetRemoved(), r.RemovePrincipal.More, r.RemovePrincipal
-		r.RemovePrincipal.Removed = proto.Int32(before + removed)
+		a := result.RemovePrincipal
+		a.Removed = total(&r.count, a.GetRemoved())
+		return a.More, a
+	case *changesv1.Result_RemovePrincipalFromResource:
+		a := result.RemovePrincipalFromResource
+		a.Removed = total(&r.count, a.GetRemoved())
+		return a.More, a
 	case *changesv1.Result_RemoveResource:
-		removed, more, answer = r.RemoveResource.GetRemoved(), r.RemoveResource.More, r.RemoveResource
-		r.RemoveResource.Removed = proto.Int32(before + removed)
+		a := result.RemoveResource
+		a.Removed = total(&r.count, a.GetRemoved())
+		if roles, groups := total(&r.roles, a.GetDeletedRoles()), total(&r.groups, a.GetDeletedGroups()); *roles+*groups > 0 {
+			a.DeletedRoles, a.DeletedGroups = roles, groups
+		}
+		return a.More, a
 	case *changesv1.Result_MoveResource:
-		removed, more, answer = r.MoveResource.GetMoved(), r.MoveResource.More, r.MoveResource
-		r.MoveResource.Moved = proto.Int32(before + removed)
-	default:
-		return 0, false, applied
+		a := result.MoveResource
+		a.Moved = total(&r.count, a.GetMoved())
+		return a.More, a
 	}
-	return removed, more, answer
+	return false, applied
 }

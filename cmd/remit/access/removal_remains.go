@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -30,7 +31,7 @@ func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, client permissio
 		cmd.PrintErrf("warning: %s stays in %s, which is managed by the identity provider %s, and keeps %s\n", name, cli.Name(group), provider, left.through[group].words(c))
 	}
 	if left.everyone != nil && c.Output != cli.AsJSON {
-		cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", name, what(left.everyone), cli.Name(left.everyone.GetResourceUri()))
+		noteEveryone(cmd, principal, left.everyone)
 	}
 	if provider == "" {
 		return nil
@@ -43,6 +44,55 @@ func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, client permissio
 		cmd.PrintErrf("warning: %s also has admin permissions: to remove them, run this command with --project %s\n", name, api.AdminProject)
 	}
 	return nil
+}
+
+// noteRemainingOn says on stderr what access a principal still has on a resource from which it was removed. Scripts get the warnings, too.
+func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri string) {
+	name, on := cli.Name(principal), cli.Name(uri)
+	answer, err := accessOf(c).ListResources(cmd.Context(), &accessv1.ListResourcesRequest{
+		ProjectName: c.Project, PrincipalId: principal, Below: uri, Stored: true, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(api.MaxPage))},
+	})
+	if err != nil {
+		if !api.IsDenied(err) {
+			cmd.PrintErrf("warning: %s may keep access on %s through other grants, which could not be read: %v\n", name, on, err)
+		} else if c.Output != cli.AsJSON {
+			cmd.PrintErrf("note: this key is not allowed to see whether %s keeps access on %s through other grants\n", name, on)
+		}
+		return
+	}
+	var kept, providers []string
+	var everyone *accessv1.Source
+	for _, h := range answer.GetHolders() {
+		for _, s := range h.GetSources() {
+			if s.GetEveryone() {
+				everyone = cmp.Or(everyone, s)
+				continue
+			}
+			kept = append(kept, source(c, s))
+			if len(s.GetGroups()) > 0 {
+				if provider, _ := c.ProviderOf(cmd.Context(), s.Groups[0]); provider != "" {
+					providers = append(providers, provider)
+				}
+			}
+		}
+	}
+	for _, grant := range kept[:min(len(kept), shownKept)] {
+		cmd.PrintErrf("warning: %s still has %s\n", name, grant)
+	}
+	if len(kept) > shownKept || everyone == nil && answer.GetPagination().GetNextCursor() != "" {
+		cmd.PrintErrf("warning: %s has more access there: %s lists it\n", name, c.Command("where", []string{principal}, "--below", uri))
+	}
+	if everyone != nil && c.Output != cli.AsJSON {
+		noteEveryone(cmd, principal, everyone)
+	}
+	for _, provider := range sorted(providers) {
+		cmd.PrintErrf("hint: groups from %s are managed by the provider: remove %s from them in %s\n", provider, name, provider)
+	}
+}
+
+func noteEveryone(cmd *cobra.Command, principal string, first *accessv1.Source) {
+	cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", cli.Name(principal), what(first), cli.Name(first.GetResourceUri()))
 }
 
 // remaining is what a principal has beside its own grants and the groups of the project.

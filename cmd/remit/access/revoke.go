@@ -51,12 +51,13 @@ extend access, grant it again with a later --until.`,
   remit revoke usr_123 --permission document.share --on /project/456/documents/789
   remit revoke service:ci --role auditor --on '/project/*/documents'
   remit revoke usr_123 --on /project/456 --below
+  remit revoke usr_123 --role reviewer --scope /ws/1 --on /ws/1/documents
   remit revoke --everyone --role reader --on /public
   remit revoke usr_123 --role document_editor --on /project/456 --at 2027-01-05T17:00`,
 		Args: who.args(cli.ExactArgs),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
 			who.take(args)
-			if err := r.complete(&c.Scope); err != nil {
+			if err := r.complete(c); err != nil {
 				return err
 			}
 			if c.Output != cli.AsJSON && c.Project != api.AdminProject && !who.everyone {
@@ -107,7 +108,7 @@ extend access, grant it again with a later --until.`,
 	}
 	c.AddFlags(cmd)
 	c.AddReasonFlags(cmd)
-	r.addFlags(cmd, "revoke")
+	r.addFlags(c, cmd, "revoke")
 	who.addFlag(c, cmd, "revoke a grant to everyone instead of PRINCIPAL; principals keep their own grants")
 	cmd.Flags().BoolVar(&below, "below", false, "also revoke grants below the resource; cannot be combined with --role or --permission")
 	at.AddFlag(cmd, "at", "revoke at this time instead of now")
@@ -142,12 +143,23 @@ func proposeLookAlikes(
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	propose := func(who *subject, on string) {
+		for _, name := range append(who.names(), r.roles...) {
+			if scope := api.ScopeInName(name); scope != "" && !api.IsBelow(on, scope) && !below {
+				return
+			}
+		}
 		var more []string
 		if below {
 			more = append(more, "--below")
 		}
 		meant := &rights{on: cli.Resource(on), roles: r.roles, permissions: r.permissions}
 		cmd.PrintErrln("hint: a similar name has grants: " + c.Command("revoke", who.names(), who.flags(meant.flags(c, more...)...)...))
+	}
+	if strings.HasPrefix(who.principal, groupPrefix) && c.Project != api.AdminProject {
+		if meant := c.FullNames(ctx, who.principal, string(r.on)); len(meant) > 0 {
+			cmd.PrintErrln("hint: " + api.DidYouMean(meant))
+			return
+		}
 	}
 	all, _ := api.Collect(ctx, api.First(lookAlikeNames), client.GetAllAssignmentsForPrincipal, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 		ProjectName: c.Project, PrincipalId: who.principal, Everyone: who.everyone,
@@ -163,10 +175,10 @@ func proposeLookAlikes(
 			propose(who, uri)
 		}
 	}
-	if len(all.Assignments) > 0 || who.everyone {
+	if len(all.Assignments) > 0 || who.everyone || isMember(ctx, c, who.principal) {
 		return
 	}
-	others, _ := lookAlikes(ctx, who.principal, "", principalsNamed(c, client))
+	others, _ := lookAlikes(ctx, who.principal, "", principalsNear(c, client, who.principal, r))
 	for _, other := range others {
 		propose(&subject{principal: other}, string(r.on))
 	}

@@ -56,6 +56,9 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 		if windowsPath.MatchString(about["resource"]) {
 			explained.Hint = "Git Bash converts arguments that start with / to Windows paths: export MSYS_NO_PATHCONV=1 to prevent that"
 		}
+	case "MOVE_OF_SCOPE":
+		explained.Hint = fmt.Sprintf("%s and %s show what is scoped there",
+			c.Command("role list", nil, "--scope", about["resource"]), c.Command("group list", nil, "--scope", about["resource"]))
 	case "HELD_FOR_LESS":
 		explained.Hint = "--until " + about["until"] + " grants it until your own access expires"
 	case "EVENT_NOT_FOUND":

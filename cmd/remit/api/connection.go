@@ -77,11 +77,16 @@ type Connection struct {
 	Everywhere bool
 	// Anonymous keeps the token of remit login from the node.
 	Anonymous bool
-	person    *person
-	providers map[string]string // what ProviderOf has found, by name
-	handshake handshake
-	motive    motive
-	tell      *cli.Progress
+	// UsedOn is the resource on which the command uses roles and groups, if any. Hints name only those whose scope allows that.
+	UsedOn string
+	// TenantFlag is the flag that would limit the command to one tenant, if it has one that was not given.
+	TenantFlag string
+	argument   string // the role or group that the command is about, as the user wrote it
+	person     *person
+	providers  map[string]string // what ProviderOf has found, by name
+	handshake  handshake
+	motive     motive
+	tell       *cli.Progress
 	// timeoutIsSet says that somebody has set Timeout, which then is the limit of waiting, too.
 	timeoutIsSet bool
 	node         grpc.ClientConnInterface // while a call of Dialled runs

@@ -1,26 +1,21 @@
 package api
 
 import (
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net"
 	"net/url"
-	"slices"
-	"strings"
 	"syscall"
 	"time"
 
 	"golang.org/x/net/http/httpproxy"
-	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -34,6 +29,7 @@ func (c *Connection) explain(err error, request any, reached bool) error {
 	}
 	switch {
 	case c.explainHeaders(explained):
+	case reached && !c.handshake.isHTTP() && c.explainScopes(explained, request):
 	case reached && !c.handshake.isHTTP():
 		c.explainAnswer(explained, request)
 	default:
@@ -47,13 +43,13 @@ func (c *Connection) explainAnswer(explained *cli.Failure, request any) {
 	list := "" // the command that shows what exists
 	switch reason.Of(explained.Cause) {
 	case "ROLE_NOT_FOUND":
-		list = c.Command("role list", nil)
+		list = c.Command("role list", nil, scopeFlags(reason.Metadata(explained.Cause)["role"])...)
 	case "PERMISSION_NOT_FOUND":
 		list = c.Command("permission list", nil)
 	case "API_KEY_NOT_FOUND":
 		list = c.Command("key list", nil)
 	case "GROUP_NOT_FOUND":
-		list = c.Command("group list", nil)
+		list = c.Command("group list", nil, scopeFlags(reason.Metadata(explained.Cause)["group"])...)
 	case "PROJECT_NOT_FOUND":
 		list = "remit project list"
 	case "ORGANISATION_NOT_FOUND":
@@ -106,29 +102,6 @@ func (c *Connection) explainAnswer(explained *cli.Failure, request any) {
 		explained.Hint = "set REMIT_KEY (or --key) to an API key, or sign in with remit login"
 	case code == codes.Unauthenticated:
 		explained.Hint = "check that REMIT_KEY (or --key) is a valid API key for this cluster"
-	}
-}
-
-// proposeName adds to the error about a name that does not exist one that looks like it.
-func (c *Connection) proposeName(ctx context.Context, conn grpc.ClientConnInterface, err error) {
-	var failure *cli.Failure
-	if !errors.As(err, &failure) {
-		return
-	}
-	kind, isName := strings.CutSuffix(reason.Of(failure.Cause), "_NOT_FOUND")
-	name := reason.Metadata(failure.Cause)[strings.ToLower(kind)]
-	if !isName || name == "" {
-		return
-	}
-	ctx, end := Aside(ctx)
-	defer end()
-	found, _ := accessv1.NewAccessServiceClient(conn).Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
-	known := map[string][]string{"ROLE": found.GetRoles(), "PERMISSION": found.GetPermissions(), "GROUP": found.GetGroups()}[kind]
-	for _, other := range known {
-		if slices.Contains(found.GetLookAlikes(), other) {
-			failure.Hint = fmt.Sprintf("did you mean %s? %s", cli.Apart(other, name), failure.Hint)
-			return
-		}
 	}
 }
 

@@ -24,12 +24,19 @@ func HintAtUndo(c *Connection, cmd *cobra.Command, tokens ...string) {
 	}
 	ctx, cancel := Aside(cmd.Context())
 	defer cancel()
-	answer, _ := historyv1.NewHistoryServiceClient(c.node).ListEvents(ctx, &historyv1.ListEventsRequest{
-		ProjectName: c.Project, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(mostLookedAt)},
-		Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: tokens[len(tokens)-1],
-	})
-	events, last := answer.GetEvents(), tokens[len(tokens)-1]
-	i := slices.IndexFunc(events, func(e *historyv1.Event) bool { return e.GetToken() == last })
+	last := tokens[len(tokens)-1]
+	var events []*historyv1.Event
+	i := -1
+	for _, limit := range []int32{1, mostLookedAt} { // it is usually the newest, and the others can be large
+		answer, _ := historyv1.NewHistoryServiceClient(c.node).ListEvents(ctx, &historyv1.ListEventsRequest{
+			ProjectName: c.Project, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(limit)},
+			Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: last,
+		})
+		events = answer.GetEvents()
+		if i = slices.IndexFunc(events, func(e *historyv1.Event) bool { return e.GetToken() == last }); i >= 0 {
+			break
+		}
+	}
 	if i < 0 || len(tokens) > 1 && events[i].GetOperation() == "" {
 		return // the key may not see it, others were quicker, or the cluster does not know yet what belongs together
 	}

@@ -2,7 +2,9 @@
 package group
 
 import (
+	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -27,10 +29,15 @@ func NewCommand(c *api.Connection) *cobra.Command {
 Groups can be nested.
 
 Group names start with the prefix "group:", which is optional in these commands. When you grant to a
-group, use the full name, such as group:engineering.`,
+group, use the full name, such as group:engineering.
+
+A scoped group belongs to a resource, such as one tenant, and can be granted access only on or below
+it. Its full name ends with its scope: group:eng@/ws/1. Use the full name, or the short one with
+--scope. Members are always specified by their full names.`,
 		Example: `  remit group create engineering anna ben
   remit group add engineering carl
-  remit group members engineering`,
+  remit group members engineering
+  remit group create eng --scope /ws/1`,
 	}
 	c.AddFlags(cmd)
 	return cli.CommandGroup(cmd,
@@ -41,46 +48,53 @@ func newCreateCommand(c *api.Connection) *cobra.Command {
 	var (
 		description string
 		replace     bool
+		scope       api.ScopeFlag
 		preview     api.Preview
 	)
 	cmd := &cobra.Command{
 		Use:   "create GROUP [MEMBER...]",
 		Short: "Create a group, optionally with members",
 		Long: `Creates a group. The command fails if the group already exists, unless you use --replace, which
-replaces its description and keeps its members and grants.`,
+replaces its description and keeps its members and grants.
+
+--scope creates a group that can be granted access and nested only on or below that resource. Its
+full name is group:GROUP@SCOPE, and its scope never changes.`,
 		Example: `  remit group create engineering --description "Everybody who builds the product"
-  remit group create support dora emil group:night-shift`,
+  remit group create support dora emil group:night-shift
+  remit group create eng anna ben --scope /ws/1`,
 		Args: cli.MinArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			name := access.GroupName(args[0])
 			add := c.Command("group add", []string{args[0], "MEMBER"})
 			if !replace {
-				_, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
+				present, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
 					ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 				})
 				if found, err := cli.Exists(err); err != nil {
 					return api.ExplainLook(err, "create first checks whether the group exists, which requires principal.assignment.list; --replace skips that check")
-				} else if found {
+				} else if found && (scope == "" || present.GetGroup().GetScope() != "") { // the node explains an unscoped one
 					return &cli.Failure{
 						Message: cli.Name(name) + " already exists",
 						Hint:    add + " adds members; --replace replaces its description",
 					}
 				}
 			}
-			access.WarnOfNames(c, cmd, "group", name)
+			access.WarnOfNewGroup(c, cmd, name)
 			request := &accessv1.CreateGroupRequest{ProjectName: c.Project, Name: name, Description: description}
 			preview.Deed = cli.CreateOrReplace(replace) + " " + cli.Name(name)
 			if len(args) > 1 {
 				preview.Deed += " with " + cli.Count(len(args)-1, "member")
 			}
-			changes := append([]*changesv1.Change{{Change: &changesv1.Change_CreateGroup{CreateGroup: request}}}, additions(name, args[1:], cli.End{})...)
+			change := creation(request, scope)
+			changes := append([]*changesv1.Change{change}, additions(name, args[1:], cli.End{})...)
 			if done, err := preview.Only(c, cmd, changes...); done || err != nil {
 				return err
 			}
-			created, err := client.CreateGroup(cmd.Context(), request)
+			created, err := create(cmd.Context(), client, change)
 			if err != nil {
 				return err
 			}
+			api.WarnIfUnscoped(c, cmd, "group", name, created.GetGroup().GetScope())
 			if len(args) > 1 {
 				added, err := addMembers(c, cmd, client, name, args[1:], cli.End{}, add+" adds the others")
 				if err != nil {
@@ -103,11 +117,34 @@ replaces its description and keeps its members and grants.`,
 	preview.AddFlag(cmd)
 	cmd.Flags().StringVar(&description, "description", "", "`text` that describes the group")
 	cmd.Flags().BoolVar(&replace, "replace", false, "if the group exists, replace its description")
+	scope.AddForArgument(c, cmd, "group")
 	return cmd
+}
+
+// creation is the change that creates a group. With a scope, it is one that older nodes reject: they would create an unscoped group.
+func creation(r *accessv1.CreateGroupRequest, scope api.ScopeFlag) *changesv1.Change {
+	if scope == "" {
+		return &changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: r}}
+	}
+	return &changesv1.Change{Change: &changesv1.Change_CreateScopedGroup{CreateScopedGroup: &accessv1.CreateScopedGroupRequest{
+		ProjectName: r.ProjectName, Scope: string(scope), Name: api.LocalName(r.Name), Description: r.Description,
+	}}}
+}
+
+// create makes such a change with its own call.
+func create(ctx context.Context, client accessv1.AccessServiceClient, change *changesv1.Change) (*accessv1.CreateGroupResponse, error) {
+	if request := change.GetCreateGroup(); request != nil {
+		return client.CreateGroup(ctx, request)
+	}
+	created, err := client.CreateScopedGroup(ctx, change.GetCreateScopedGroup())
+	return &accessv1.CreateGroupResponse{Group: created.GetGroup(), Token: created.GetToken()}, err
 }
 
 func printGroup(cmd *cobra.Command, g *accessv1.Group, more ...cli.Field) error {
 	fields := []cli.Field{cli.Named("Name", g.GetName()), cli.Line("Description", g.GetDescription())}
+	if g.GetScope() != "" {
+		fields = slices.Insert(fields, 1, cli.Named("Scope", g.GetScope()))
+	}
 	return cli.WriteFields(cmd.OutOrStdout(), append(fields, more...)...)
 }
 
@@ -135,6 +172,7 @@ remit grants to list the group's grants.`,
 		}),
 	}
 	fresh.AddFlags(cmd)
+	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	return cmd
 }
 
@@ -194,6 +232,7 @@ The command asks for confirmation; use --yes in scripts.`,
 			done := "deleted " + cli.Name(name)
 			if found, err := cli.Exists(err); err == nil && !found {
 				done = cli.Name(name) + " did not exist; any grants to that name were removed"
+				defer api.HintAtFullName(c, cmd, "GROUP", name)
 			}
 			deleted, err := client.DeleteGroup(cmd.Context(), &accessv1.DeleteGroupRequest{ProjectName: c.Project, Name: name})
 			if err != nil {
@@ -205,5 +244,6 @@ The command asks for confirmation; use --yes in scripts.`,
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
 	confirmation.AddFlag(cmd)
+	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	return cmd
 }

@@ -29,14 +29,15 @@ admin permissions to grant all of that access directly.
 an existing membership. To bring an expiry forward, use remit group remove --at.`,
 		Example: `  remit group add engineering anna ben
   remit group add support dora --until 8h
-  remit group add staff group:engineering`,
+  remit group add staff group:engineering
+  remit group add eng carl --scope /ws/1`,
 		Args: cli.MinArgs("GROUP", "MEMBER"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			if done, err := preview.Only(c, cmd, additions(access.GroupName(args[0]), args[1:], until)...); done || err != nil {
 				return err
 			}
 			if len(args) == 2 && c.Output != cli.AsJSON {
-				access.WarnOfGroup(c, cmd, args[1])
+				access.WarnOfGroup(c, cmd, args[1], api.ScopeInName(args[0]))
 			}
 			added, err := addMembers(c, cmd, client, access.GroupName(args[0]), args[1:], until, "")
 			if err != nil {
@@ -56,6 +57,7 @@ an existing membership. To bring an expiry forward, use remit group remove --at.
 	}
 	c.AddReasonFlags(cmd)
 	until.AddFlag(cmd, "until", "when the membership expires")
+	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	preview.AddFlag(cmd)
 	return cmd
 }
@@ -77,7 +79,7 @@ func additions(group string, members []string, until cli.End) (changes []*change
 func addMembers(
 	c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, group string, members []string, until cli.End, again string,
 ) (*accessv1.AddGroupMembersResponse, error) {
-	access.WarnOfNames(c, cmd, "principal", members...)
+	access.WarnOfMembers(c, cmd, group, members)
 	all := &accessv1.AddGroupMembersResponse{Added: new(int32)}
 	how := api.Parts{Done: "added", Things: "members", Most: maxCallMembers, Again: again}
 	_, err := api.InParts(cmd, how, members, func(part []string) error {
@@ -158,7 +160,7 @@ extend a membership, add the member again with a later --until.`,
 			defer preview.HintAtUndo(c, cmd, tokens...)
 			return c.Print(cmd, all, func() error {
 				if all.Removed != nil && *all.Removed == 0 {
-					defer access.HintAtAlike(c, cmd, args[1:]...)
+					defer access.HintAtMembers(c, cmd, group, args[1:])
 				}
 				defer access.NoteRemaining(c, cmd, group, args[1:])
 				if !at.IsZero() {
@@ -173,6 +175,7 @@ extend a membership, add the member again with a later --until.`,
 	confirm.AddFlag(cmd)
 	c.AddEverywhereFlag(cmd)
 	at.AddFlag(cmd, "at", "remove the members at this time instead of now")
+	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	return cmd
 }
 
@@ -232,44 +235,7 @@ principal once.`,
 		}),
 	}
 	cmd.Flags().BoolVar(&nested, "nested", false, "include members of nested groups")
-	list.AddFlags(cmd)
-	return cmd
-}
-
-func newListCommand(c *api.Connection) *cobra.Command {
-	var (
-		list   api.Listing
-		member string
-	)
-	cmd := &cobra.Command{
-		Use:   "list",
-		Short: "List groups",
-		Long:  "Lists all groups, or the groups that a principal belongs to.",
-		Example: `  remit group list
-  remit group list --member anna`,
-		Args: cli.ExactArgs(),
-		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListGroups, &accessv1.ListGroupsRequest{
-				ProjectName: c.Project, Member: member,
-			})
-			if err != nil {
-				return err
-			}
-			l := api.List{
-				Header:  []string{"GROUP", "DESCRIPTION"},
-				Nothing: "No groups yet. Create one: " + c.Command("group create", []string{"engineering"}),
-			}
-			if member != "" {
-				l.Nothing = cli.Name(member) + " is not in any group."
-			}
-			for _, g := range all.GetGroups() {
-				l.Until = append(l.Until, cli.Until(g.GetUntil()))
-				l.Rows = append(l.Rows, []string{cli.Cell(g.GetName()), g.GetDescription()})
-			}
-			return list.Show(c, cmd, all, l)
-		}),
-	}
-	cmd.Flags().StringVar(&member, "member", "", "list only groups that this `principal` belongs to")
+	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	list.AddFlags(cmd)
 	return cmd
 }

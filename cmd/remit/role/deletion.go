@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -40,7 +41,7 @@ const (
 	present
 )
 
-// maxLooked bounds how far a deletion looks for what has a role or permission.
+// maxLooked bounds how far a deletion looks for roles that have a permission.
 const maxLooked = 1000
 
 // sampleSize is how many names a sample shows.
@@ -102,48 +103,63 @@ func (d *deletion) look(ask func(count bool) (answer grantCount, counted bool, e
 	return nil
 }
 
-// rolesWith names the roles that have a permission.
+// A rolePage is a response that lists roles.
+type rolePage interface {
+	GetRoles() []*permissionsv1.Role
+	GetPagination() *paginationv1.PaginationResponse
+}
+
+// rolesWith names the roles that have a permission, among the first unscoped and the first scoped ones.
 func rolesWith(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, permission string) (found sample) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	next, err := (&api.Paging{Limit: maxLooked}).Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
-		answer, err := client.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Pagination: page})
-		for _, role := range answer.GetRoles() {
-			if slices.Contains(cli.Names(role.GetPermissions()), permission) && !found.add(role.GetName()) {
-				return 0, nil, nil // enough
+	search := func(list func(*paginationv1.PaginationRequest) (rolePage, error)) {
+		next, err := (&api.Paging{Limit: maxLooked}).Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+			answer, err := list(page)
+			for _, role := range answer.GetRoles() {
+				if slices.Contains(cli.Names(role.GetPermissions()), permission) && !found.add(role.GetName()) {
+					return 0, nil, nil // enough
+				}
 			}
-		}
-		return len(answer.GetRoles()), answer.GetPagination(), err
+			return len(answer.GetRoles()), answer.GetPagination(), err
+		})
+		found.more = found.more || err != nil && !api.IsTooOld(err) || next.GetNextCursor() != ""
+	}
+	search(func(page *paginationv1.PaginationRequest) (rolePage, error) {
+		return client.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Pagination: page})
 	})
-	found.more = found.more || err != nil || next.GetNextCursor() != ""
+	if !found.more {
+		search(func(page *paginationv1.PaginationRequest) (rolePage, error) {
+			request := &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: "/", Pagination: page}
+			return accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles(ctx, request)
+		})
+	}
 	return found
 }
 
-// principalsWith names principals that have a role. It asks for the grants of one principal
-// after the other, so in a large project it does not find all.
-func principalsWith(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, role string) (found sample) {
+// principalsWith names principals that have a role, from the first page of its grants. A scoped role has none outside its scope.
+func principalsWith(c *api.Connection, cmd *cobra.Command, role *permissionsv1.GetRoleResponse) (found sample) {
+	if role.Grants != nil && role.GetGrants() == 0 && !role.GetMoreGrants() {
+		return found
+	}
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	isRole := func(r *permissionsv1.Role) bool { return r.GetName() == role || r.GetId() == role }
-	cut := false // whether not all grants of a principal were seen
-	next, err := (&api.Paging{Limit: maxLooked}).Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
-		answer, err := client.ListPrincipals(ctx, &permissionsv1.ListPrincipalsRequest{ProjectName: c.Project, Pagination: page})
-		for _, principal := range answer.GetPrincipals() {
-			held, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-				ProjectName: c.Project, PrincipalId: principal, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
-			})
-			if err != nil {
-				return 0, nil, err
-			}
-			cut = cut || held.GetPagination().GetNextCursor() != ""
-			has := slices.ContainsFunc(held.GetAssignments(), func(a *permissionsv1.Assignment) bool { return slices.ContainsFunc(a.GetRoles(), isRole) })
-			if has && !found.add(principal) {
-				return 0, nil, nil // enough
-			}
-		}
-		return len(answer.GetPrincipals()), answer.GetPagination(), err
+	answer, _ := accessv1.NewAccessServiceClient(c.Node()).ListHolders(ctx, &accessv1.ListHoldersRequest{
+		ProjectName: c.Project, Role: role.GetId(), ResourceUri: cmp.Or(role.GetScope(), "/"), IncludeBelow: true, Stored: true,
+		AcceptClosedResources: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
 	})
-	found.more = found.more || cut || err != nil || next.GetNextCursor() != ""
+	var principals []string
+	for _, h := range answer.GetHolders() {
+		hasRole := func(s *accessv1.Source) bool { return slices.Contains(cli.Names(s.GetRoles()), role.GetName()) }
+		if !h.GetEveryone() && slices.ContainsFunc(h.GetSources(), hasRole) { // an older node ignores the filter
+			principals = append(principals, h.GetPrincipalId())
+		}
+	}
+	slices.Sort(principals)
+	for _, principal := range slices.Compact(principals) {
+		found.add(principal)
+	}
+	found.more = found.more || answer.GetPagination().GetNextCursor() != ""
 	return found
 }
 

@@ -1,6 +1,8 @@
 package role
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
@@ -8,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -16,38 +19,62 @@ const shownPermissions = 5
 
 // NewListCommand returns the command that lists roles.
 func NewListCommand(c *api.Connection) *cobra.Command {
-	list := api.Listing{Searched: "role name"}
+	var (
+		list  = api.Listing{Searched: "role name"}
+		scope api.ScopeFlag
+	)
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List the roles in a project",
-		Long: `Lists the roles in a project, sorted by name, with some of each role's permissions. To see all
-permissions, use -o json or remit role get.`,
+		Long: `Lists the unscoped roles in a project, sorted by name, with some of each role's permissions. To see
+all permissions, use -o json or remit role get.
+
+--scope lists the scoped roles on and below a resource instead, sorted by scope. --scope / lists all
+scoped roles.`,
 		Example: `  remit role list
   remit role list --search editor
+  remit role list --scope /ws/1
   remit role list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
+			listScoped := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles
+			if scope != "" {
+				all, err := api.Collect(cmd.Context(), &list, listScoped, &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: string(scope)})
+				if err != nil {
+					return err
+				}
+				return list.Show(c, cmd, all, roleTable(all.GetRoles(), fmt.Sprintf("No roles are scoped on %s or below it. Create one: %s",
+					cli.Name(string(scope)), c.Command("role create", []string{"reviewer"}, "--scope", scope.Example()))))
+			}
+			c.TenantFlag = "--scope"
 			all, err := api.Collect(cmd.Context(), &list, client.ListRoles, &permissionsv1.ListRolesRequest{ProjectName: c.Project})
 			if err != nil {
 				return err
 			}
-			l := api.List{
-				Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"},
-				Nothing: "No roles yet. Create one: " +
-					c.Command("role create", []string{"document_editor"}, "--permission", "document.read"),
-			}
-			for _, r := range all.GetRoles() {
-				permissions := firstNames(r.GetPermissions())
-				if conditions := r.GetConditions(); len(conditions) > 0 {
-					permissions += " if " + strings.Join(conditions, " and ")
-				}
-				l.Rows = append(l.Rows, []string{cli.Cell(r.GetName()), permissions, r.GetDescription()})
-			}
-			return list.Show(c, cmd, all, l)
+			nothing, note := list.NoteScoped(c, cmd, "role", func(ctx context.Context, scope string) (bool, error) {
+				first, err := api.Collect(ctx, api.First(1), listScoped, &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: scope})
+				return len(first.GetRoles()) > 0, err
+			})
+			defer note()
+			return list.Show(c, cmd, all, roleTable(all.GetRoles(), cmp.Or(nothing,
+				"No roles yet. Create one: "+c.Command("role create", []string{"document_editor"}, "--permission", "document.read"))))
 		}),
 	}
 	list.AddFlags(cmd)
+	scope.Add(c, cmd, "list the scoped roles on and below this resource; / lists all of them")
 	return cmd
+}
+
+func roleTable(roles []*permissionsv1.Role, nothing string) api.List {
+	l := api.List{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"}, Nothing: nothing}
+	for _, r := range roles {
+		permissions := firstNames(r.GetPermissions())
+		if conditions := r.GetConditions(); len(conditions) > 0 {
+			permissions += " if " + strings.Join(conditions, " and ")
+		}
+		l.Rows = append(l.Rows, []string{cli.Cell(r.GetName()), permissions, r.GetDescription()})
+	}
+	return l
 }
 
 // firstNames names the first permissions and says how many more there are.

@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 
 	"github.com/remit-io/remit/cmd/remit/access"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -28,9 +29,13 @@ func NewCommand(c *api.Connection) *cobra.Command {
 		Long: `A role is a set of permissions that you grant together. A change to a role immediately applies to
 everyone who has it.
 
-You can refer to a role by name or ID.`,
+You can refer to a role by name or ID.
+
+A scoped role belongs to a resource, such as one tenant, and can be granted only on or below it. Its
+full name ends with its scope: reviewer@/ws/1. Use the full name, or the short one with --scope.`,
 		Example: `  remit role create document_editor --permission document.read --permission document.write
   remit role update document_editor --add-permission document.share
+  remit role create reviewer --scope /ws/1 --role document_editor
   remit role list`,
 	}
 	c.AddFlags(cmd)
@@ -51,6 +56,7 @@ type roleAnswer interface {
 	GetPermissions() []*permissionsv1.Permission
 	GetIncludedRoles() *permissionsv1.IncludedRoles
 	GetConditions() []string
+	GetScope() string
 	GetProjectName() string
 	GetToken() string
 }
@@ -61,6 +67,9 @@ func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 			cli.Named("Name", r.GetName()),
 			cli.Line("Description", r.GetDescription()),
 			cli.Line("Permissions", cli.Names(r.GetPermissions())...),
+		}
+		if r.GetScope() != "" {
+			fields = slices.Insert(fields, 1, cli.Named("Scope", r.GetScope()))
 		}
 		if roles := r.GetIncludedRoles().GetRoles(); len(roles) > 0 {
 			fields = append(fields, cli.Named("Includes", roles...))
@@ -84,6 +93,7 @@ func newCreateCommand(c *api.Connection) *cobra.Command {
 		roles       []string
 		conditions  []string
 		replace     bool
+		scope       api.ScopeFlag
 		preview     api.Preview
 		confirm     = cli.Confirmation{Verb: "replace"}
 	)
@@ -100,10 +110,15 @@ A role that includes other roles has all their permissions, including any that a
 --if adds a condition: the role then applies only to checks whose values satisfy all of its
 conditions. The operators are =, in, <= and >=. A check that omits a value does not satisfy the
 conditions on it. Combine conditions with "and", or repeat --if. There is no "or"; create one role
-for each alternative instead.`,
+for each alternative instead.
+
+--scope creates a role that can be granted and included only on or below that resource. Its full
+name is NAME@SCOPE, and its scope never changes. --role always takes full names, so a scoped role
+can include unscoped ones.`,
 		Example: `  remit role create document_editor --permission document.read --permission document.write
   remit role create document_owner --role document_editor --permission document.delete
   remit role create refunder --permission refund.create --if 'amount >= 0' --if 'amount <= 500'
+  remit role create reviewer --scope /ws/1 --role document_editor --permission document.share
   remit role create auditor --description "Reads everything" --permission document.read -o json`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
@@ -112,11 +127,11 @@ for each alternative instead.`,
 				return err
 			}
 			if !replace {
-				if err := refuseExistingRole(c, cmd, client, args[0]); err != nil {
+				if err := refuseExistingRole(c, cmd, client, args[0], scope != ""); err != nil {
 					return err
 				}
 			}
-			access.WarnOfLookAlikes(c, cmd, "role", args[0], "", rolesNamed(c, client))
+			access.WarnOfLookAlikes(c, cmd, "role", args[0], "", rolesNamed(c, client, args[0]))
 			request := &permissionsv1.CreateRoleRequest{
 				ProjectName: c.Project,
 				Name:        args[0],
@@ -127,7 +142,7 @@ for each alternative instead.`,
 				request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: roles}
 			}
 			preview.Deed = cli.CreateOrReplace(replace) + " role " + cli.Name(args[0])
-			changes := []*changesv1.Change{{Change: &changesv1.Change_CreateRole{CreateRole: request}}}
+			changes := []*changesv1.Change{creation(request, scope)}
 			if len(conditions) > 0 || replace && hasConditions(c, cmd, client, args[0]) {
 				changes = append(changes, setConditions(args[0], conditions))
 			}
@@ -143,14 +158,21 @@ for each alternative instead.`,
 			} else if done, err := preview.Only(c, cmd, changes...); done || err != nil {
 				return explainConditions(err)
 			}
-			if len(changes) > 1 {
+			report := func(created roleAnswer) error {
+				api.WarnIfUnscoped(c, cmd, "role", created.GetName(), created.GetScope())
+				sayLost(created)
+				if replace && len(changes) == 1 && len(created.GetConditions()) > 0 { // the key could not look, or somebody just added them
+					cmd.PrintErrf("warning: role %s still has conditions: remove them with remit role update --remove-if\n", cli.Name(args[0]))
+				}
+				defer preview.HintAtUndo(c, cmd, created.GetToken())
+				return printRole(c, cmd, created)
+			}
+			if len(changes) > 1 || scope != "" {
 				created, err := makeTogether(c, cmd, client, args[0], changes)
 				if err != nil {
 					return err
 				}
-				sayLost(created)
-				defer preview.HintAtUndo(c, cmd, created.GetToken())
-				return printRole(c, cmd, created)
+				return report(created)
 			}
 			created, err := client.CreateRole(cmd.Context(), request)
 			if len(roles) == 0 && reason.Of(err) == "LEVEL_TOO_LOW" { // so no role includes others yet
@@ -160,14 +182,10 @@ for each alternative instead.`,
 			if err != nil {
 				return err
 			}
-			sayLost(created)
-			if replace && len(created.GetConditions()) > 0 { // the key could not look, or somebody just added them
-				cmd.PrintErrf("warning: role %s still has conditions: remove them with remit role update --remove-if\n", cli.Name(args[0]))
-			}
-			defer preview.HintAtUndo(c, cmd, created.GetToken())
-			return printRole(c, cmd, created)
+			return report(created)
 		}),
 	}
+	scope.AddForArgument(c, cmd, "role")
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
 	confirm.AddFlag(cmd)
@@ -179,16 +197,26 @@ for each alternative instead.`,
 	return cmd
 }
 
-// refuseExistingRole fails if there is a role of the name.
+// creation is the change that creates a role. With a scope, it is one that older nodes reject: they would create an unscoped role.
+func creation(r *permissionsv1.CreateRoleRequest, scope api.ScopeFlag) *changesv1.Change {
+	if scope == "" {
+		return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: r}}
+	}
+	return &changesv1.Change{Change: &changesv1.Change_CreateScopedRole{CreateScopedRole: &accessv1.CreateScopedRoleRequest{
+		Scope: string(scope), Name: api.LocalName(r.Name), Description: r.Description, Permissions: r.Permissions, IncludedRoles: r.IncludedRoles,
+	}}}
+}
+
+// refuseExistingRole fails if there is a role of the name. If an unscoped one has the name of a scoped one, the node explains that.
 func refuseExistingRole(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string,
+	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string, scoped bool,
 ) error {
 	present, err := currentRole(cmd.Context(), c, client, name)
 	found, err := cli.Exists(err)
 	switch {
 	case err != nil:
 		return api.ExplainLook(err, "create first checks whether the role exists, which requires role.get; --replace skips that check")
-	case found && present.GetName() == name:
+	case found && present.GetName() == name && (!scoped || present.GetScope() != ""):
 		return &cli.Failure{
 			Message: fmt.Sprintf("role %q already exists", name),
 			Hint:    c.Command("role update", []string{name}, "--add-permission", "X") + " adds to it; --replace replaces it, dropping any permissions and conditions that you omit",
@@ -240,6 +268,7 @@ func NewGetCommand(c *api.Connection) *cobra.Command {
 		Short:      "Show a role and its permissions",
 		Long:       "Shows a role with all of its permissions.",
 		Example: `  remit role get document_editor
+  remit role get reviewer --scope /ws/1
   remit role get 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 -o json`,
 		Args: cli.ExactArgs("ROLE"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
@@ -255,6 +284,7 @@ func NewGetCommand(c *api.Connection) *cobra.Command {
 			return printRole(c, cmd, got)
 		}),
 	}
+	new(api.ScopeFlag).AddForArgument(c, cmd, "role")
 	fresh.AddFlags(cmd)
 	return cmd
 }
@@ -278,8 +308,9 @@ and asks for confirmation.`,
 			}
 			// JSON is the answer alone.
 			if c.Output != cli.AsJSON || !deletion.Yes {
-				err := deletion.look(func(count bool) (grantCount, bool, error) {
-					found, err := client.GetRole(cmd.Context(), &permissionsv1.GetRoleRequest{
+				var found *permissionsv1.GetRoleResponse
+				err := deletion.look(func(count bool) (_ grantCount, _ bool, err error) {
+					found, err = client.GetRole(cmd.Context(), &permissionsv1.GetRoleRequest{
 						ProjectName: c.Project,
 						Id:          args[0],
 						CountGrants: count,
@@ -291,7 +322,7 @@ and asks for confirmation.`,
 					return err
 				}
 				if deletion.sight == present && deletion.asks(cmd) {
-					deletion.holders = principalsWith(c, cmd, client, args[0])
+					deletion.holders = principalsWith(c, cmd, found)
 				}
 			}
 			if err := deletion.confirm(cmd, args[0]); err != nil {
@@ -304,6 +335,9 @@ and asks for confirmation.`,
 			if err != nil {
 				return err
 			}
+			if deletion.sight == absent {
+				defer api.HintAtFullName(c, cmd, "ROLE", args[0])
+			}
 			defer deletion.preview.HintAtUndo(c, cmd, deleted.GetToken())
 			return deletion.print(c, cmd, deleted, args[0])
 		}),
@@ -311,11 +345,19 @@ and asks for confirmation.`,
 	c.AddReasonFlags(cmd)
 	deletion.preview.AddFlag(cmd)
 	deletion.AddFlag(cmd)
+	new(api.ScopeFlag).AddForArgument(c, cmd, "role")
 	return cmd
 }
 
-func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient) access.NameSearch {
+// rolesNamed searches the roles that could be taken for this one: those of its scope, or else the unscoped ones.
+func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient, name string) access.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
+		if scope := api.ScopeInName(name); scope != "" {
+			answer, err := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles(ctx, &accessv1.ListScopedRolesRequest{
+				ProjectName: c.Project, Scope: scope, Search: &text, Pagination: page,
+			})
+			return cli.Names(answer.GetRoles()), answer.GetPagination(), err
+		}
 		answer, err := client.ListRoles(ctx, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Search: &text, Pagination: page})
 		return cli.Names(answer.GetRoles()), answer.GetPagination(), err
 	}

@@ -1,6 +1,7 @@
 package role
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,6 +32,7 @@ type roleChange struct {
 func newUpdateCommand(c *api.Connection) *cobra.Command {
 	var (
 		change  roleChange
+		scope   api.ScopeFlag
 		preview api.Preview
 		confirm = cli.Confirmation{Verb: "change"}
 	)
@@ -40,7 +42,7 @@ func newUpdateCommand(c *api.Connection) *cobra.Command {
 		Long: `Updates a role. Anything that you omit is unchanged. --add-permission and --remove-permission change
 individual permissions, while --permission replaces all of them. --add-role and --remove-role change
 the included roles, and --add-if and --remove-if change the conditions. A renamed role stays in its
-grants.
+grants and keeps its scope.
 
 In a terminal, if any principals would lose access, the command shows how many and asks for
 confirmation.
@@ -50,6 +52,7 @@ If a role is updated concurrently, the last write wins.`,
   remit role update document_editor --rename editor --description "Works on documents"
   remit role update document_owner --add-role document_editor
   remit role update editor --permission document.read
+  remit role update reviewer --scope /ws/1 --rename approver
   remit role update refunder --remove-if 'amount <= 500' --add-if 'amount <= 800'`,
 		Args: cli.ExactArgs("ROLE"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) (err error) {
@@ -57,6 +60,11 @@ If a role is updated concurrently, the last write wins.`,
 			change.replacing = cmd.Flags().Changed("permission")
 			if err := change.check(); err != nil {
 				return err
+			}
+			if change.rename != "" {
+				if change.rename, err = newName(c, cmd, client, args[0], change.rename, scope); err != nil {
+					return err
+				}
 			}
 			request := &permissionsv1.UpdateRoleRequest{
 				ProjectName: c.Project,
@@ -72,10 +80,9 @@ If a role is updated concurrently, the last write wins.`,
 				if err != nil {
 					return api.ExplainLook(err, "update first reads the role to preserve its other fields, which requires role.get; specify both --description and --permission to skip that read")
 				}
+				c.UsedOn = cmp.Or(present.GetScope(), "/") // an ID does not tell
 				for _, role := range change.removeRoles {
-					if !slices.Contains(present.GetIncludedRoles().GetRoles(), role) {
-						cmd.PrintErrf("warning: role %s does not include role %s\n", cli.Name(present.GetName()), cli.Name(role))
-					}
+					warnIfNotIncluded(cmd, present, role)
 				}
 				if err := change.keep(request, present); err != nil {
 					return err
@@ -90,7 +97,7 @@ If a role is updated concurrently, the last write wins.`,
 				}
 			}
 			if change.rename != "" {
-				access.WarnOfLookAlikes(c, cmd, "role", change.rename, args[0], rolesNamed(c, client))
+				access.WarnOfLookAlikes(c, cmd, "role", change.rename, args[0], rolesNamed(c, client, change.rename))
 			}
 			preview.Deed = changeOrRename("role", args[0], change.rename)
 			changes := conditions
@@ -116,6 +123,9 @@ If a role is updated concurrently, the last write wins.`,
 			if err != nil {
 				return err
 			}
+			if change.rename != "" {
+				api.WarnIfUnscoped(c, cmd, "role", updated.GetName(), updated.GetScope())
+			}
 			sayLost(updated)
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)
@@ -124,6 +134,7 @@ If a role is updated concurrently, the last write wins.`,
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
 	confirm.AddFlag(cmd)
+	scope.AddForArgument(c, cmd, "role")
 	cmd.Flags().StringVar(&change.rename, "rename", "", "new `name`")
 	cmd.Flags().StringVar(&change.description, "description", "", "new description `text`")
 	cmd.Flags().Var(&change.permissions, "permission", "`permission` for a list that replaces all current permissions; can be repeated")
@@ -134,6 +145,35 @@ If a role is updated concurrently, the last write wins.`,
 	cmd.Flags().StringArrayVar(&change.addConditions, "add-if", nil, "`condition` to add, such as 'amount <= 500'; can be repeated")
 	cmd.Flags().StringArrayVar(&change.removeConditions, "remove-if", nil, "`condition` to remove; can be repeated")
 	return cmd
+}
+
+// newName returns the full name after a rename. A role keeps its scope, so the user can leave that out.
+func newName(
+	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, role, name string, scope api.ScopeFlag,
+) (string, error) {
+	if strings.Contains(name, "/") {
+		return name, nil // the node validates it
+	}
+	if scope == "" { // only the node knows whether the role's name contains a scope or just looks so
+		present, err := currentRole(cmd.Context(), c, client, role)
+		if _, err := cli.Exists(err); err != nil && !api.IsDenied(err) {
+			return "", err
+		}
+		scope = api.ScopeFlag(present.GetScope())
+	}
+	return scope.Qualify(name)
+}
+
+func warnIfNotIncluded(cmd *cobra.Command, present *permissionsv1.GetRoleResponse, role string) {
+	included := present.GetIncludedRoles().GetRoles()
+	if slices.Contains(included, role) {
+		return
+	}
+	warning := fmt.Sprintf("warning: role %s does not include role %s", cli.Name(present.GetName()), cli.Name(role))
+	if meant := slices.DeleteFunc(slices.Clone(included), func(other string) bool { return api.LocalName(other) != role }); len(meant) > 0 {
+		warning += "; " + api.DidYouMean(meant)
+	}
+	cmd.PrintErrln(warning)
 }
 
 func (r *roleChange) changesRoles() bool { return len(r.addRoles)+len(r.removeRoles) > 0 }

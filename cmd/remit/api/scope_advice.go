@@ -1,0 +1,154 @@
+package api
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
+)
+
+// maxScopesTried is in how many scopes a hint looks for a name. Each takes a request.
+const maxScopesTried = 8
+
+// FullNames returns the roles or groups that have the same local name as this one and can be used on a resource, the innermost first.
+// A name that starts with "group:" is taken for a group.
+func (c *Connection) FullNames(ctx context.Context, name, on string) []string {
+	return c.existing(ctx, c.node, fsm.IsGroup(name), name, scopesAround(on))
+}
+
+// scopesAround returns the scopes that contain a resource, the innermost first, and then "" for the unscoped names.
+func scopesAround(resource string) []string {
+	scopes, path := []string{""}, ""
+	for segment := range strings.SplitSeq(strings.Trim(resource, "/"), "/") {
+		if segment == "" || segment == index.Wildcard || len(scopes) > maxScopesTried {
+			break
+		}
+		path += "/" + segment
+		scopes = append(scopes, path)
+	}
+	slices.Reverse(scopes)
+	return scopes
+}
+
+// existing returns the other roles or groups with the local name of this one in some scopes, as far as the key may see them.
+func (c *Connection) existing(ctx context.Context, node grpc.ClientConnInterface, isGroup bool, name string, scopes []string) (found []string) {
+	for _, scope := range scopes {
+		other := LocalName(name)
+		if scope != "" {
+			other = index.ScopedName(other, scope)
+		}
+		var err error
+		switch {
+		case other == name:
+			continue
+		case isGroup:
+			_, err = accessv1.NewAccessServiceClient(node).GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: other})
+		default:
+			_, err = permissionsv1.NewPermissionsServiceClient(node).GetRole(ctx, &permissionsv1.GetRoleRequest{ProjectName: c.Project, Id: other})
+		}
+		if err == nil {
+			found = append(found, other)
+		}
+	}
+	return found
+}
+
+// keyScopes returns the first resources of the project on which the caller has admin permissions of its own: its tenants.
+func (c *Connection) keyScopes(ctx context.Context, node grpc.ClientConnInterface) (scopes []string) {
+	me, _ := organisationv1.NewOrganisationServiceClient(node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
+	for _, a := range me.GetAssignments() {
+		path, isResource := strings.CutPrefix(BelowOrganisation(a.GetResourceUri()), "/project/"+c.Project+"/resource/")
+		if scope, err := index.ParseURI("/" + path); isResource && err == nil && len(scopes) < maxScopesTried {
+			scopes = append(scopes, scope)
+		}
+	}
+	return scopes
+}
+
+// adviseTenant tells a tenant's key, which was denied a command about the whole project, how to limit it to its tenant.
+func (c *Connection) adviseTenant(ctx context.Context, node grpc.ClientConnInterface, failure *cli.Failure) {
+	if scopes := c.keyScopes(ctx, node); len(scopes) > 0 {
+		failure.Hint = strings.TrimSuffix(fmt.Sprintf("your admin permissions cover %s: to work there, add %s %s\n%s",
+			cli.NameList(scopes), c.TenantFlag, cli.ShellWord(scopes[0]), failure.Hint), "\n")
+	}
+}
+
+// DidYouMean asks whether one of these roles or groups was meant.
+func DidYouMean(names []string) string {
+	const shown = 3
+	var words []string
+	for _, name := range names[:min(len(names), shown)] {
+		words = append(words, cli.ShellWord(name))
+	}
+	if len(names) > shown {
+		words = append(words, "the one in another scope")
+	}
+	return "did you mean " + strings.Join(words, " or ") + "?"
+}
+
+// needsScopes reports whether a request is one that only nodes with scopes know.
+func needsScopes(request any) bool {
+	switch r := request.(type) {
+	case *accessv1.CreateScopedRoleRequest, *accessv1.CreateScopedGroupRequest, *accessv1.ListScopedRolesRequest, *accessv1.ListScopedGroupsRequest:
+		return true
+	case *changesv1.ApplyRequest:
+		return slices.ContainsFunc(r.GetChanges(), func(change *changesv1.Change) bool {
+			return change.GetCreateScopedRole() != nil || change.GetCreateScopedGroup() != nil || change.GetRemovePrincipalFromResource() != nil
+		})
+	}
+	return false
+}
+
+// explainScopes explains that a node or cluster is too old for scopes, and reports whether that is the error.
+func (c *Connection) explainScopes(explained *cli.Failure, request any) bool {
+	if !needsScopes(request) {
+		return false
+	}
+	_, isChange := request.(*changesv1.ApplyRequest)
+	switch why, about := reason.Of(explained.Cause), reason.Metadata(explained.Cause); {
+	case status.Code(explained.Cause) == codes.Unimplemented,
+		why == "INCOMPLETE_REQUEST" && isChange && c.Project != "": // a change that a node does not know looks empty to it
+		explained.Message = "the node does not support scopes"
+		explained.Hint = fmt.Sprintf("the node at %s, or its leader, runs an older version: upgrade every node", c.Addr)
+	case why == "LEVEL_TOO_LOW":
+		explained.Message = fmt.Sprintf("scopes require level %s, but the cluster is at level %s", about["required"], about["level"])
+		explained.Hint = "the level rises once every node is upgraded: remit members shows their versions"
+	default:
+		return false
+	}
+	if isChange {
+		explained.Message = "nothing changed: " + explained.Message
+	}
+	return true
+}
+
+// scopeFlags are the flags with which a list has the role or group of this name.
+func scopeFlags(name string) []string {
+	if scope := ScopeInName(name); scope != "" {
+		return []string{"--scope", scope}
+	}
+	return nil
+}
+
+// usedOn returns the resource on which the command uses a role or group, or "" if any scope would do.
+func (c *Connection) usedOn(name string) string {
+	if name == c.argument || name == fsm.GroupPrefix+c.argument {
+		return ScopeInName(name)
+	}
+	return cmp.Or(c.UsedOn, ScopeInName(name))
+}
