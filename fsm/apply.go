@@ -73,8 +73,8 @@ type projectDraft struct {
 	before      Usage          // of the project, as it is counted in the organisation's usage
 	estimate    index.Estimate // of the organisation
 	firstExpiry int64          // its earliest expiry before this batch
-	// These say that the expiries and the closed resources are the draft's own copies.
-	ownsExpiries, ownsClosed bool
+	// These say that the expiries, the closed resources and the deletions are the draft's own copies.
+	ownsExpiries, ownsClosed, ownsDeletions bool
 }
 
 func newBatch(s *State) *batch {
@@ -241,7 +241,7 @@ func (b *batch) projectDraft(o *organisationDraft, p *Project) *projectDraft {
 	if !ok {
 		d = &projectDraft{Project: *p, builder: p.grants.Build(), before: p.usage(o.estimate), estimate: o.estimate, firstExpiry: p.expiries.first()}
 		if d.providers = nil; !p.IsBuiltIn() {
-			d.permissions, d.roles = p.permissions.copy(), p.roles.copy()
+			d.permissions, d.roles, d.roleIndexes = p.permissions.copy(), p.roles.copy(), p.roleIndexes.copy()
 		}
 		o.projectDrafts[p.ID] = d
 	}

@@ -207,17 +207,21 @@ func (b *batch) mayAddToRole(scope Scope, p *projectDraft, role *Role, permissio
 	if !b.checksLifting() || b.require("permission.get", ManagementURI(scope.Organisation, "permission")) == nil {
 		return nil
 	}
+	had, _ := p.flatten(role) // if that is incomplete, the caller needs more
 	return b.requireNamed("permission.get", scope, p, slices.DeleteFunc(slices.Clone(permissions), func(id ID) bool {
 		permission, ok := p.permissions.byID(id)
-		return ok && role.has(permission.number)
+		return ok && eval.Role{Permissions: had}.Has(permission.number)
 	}))
 }
 
 // maySetConditions fails if a role's new conditions allow a request that the old ones deny, and the caller could not put into a role
 // what this one has: its permissions, or its own ones and the roles that it includes.
 func (b *batch) maySetConditions(o *organisationDraft, p *projectDraft, old, role *Role) *Error {
-	if !b.checksLifting() || b.mayNameAny(o) == nil || eval.Implies(role.conditions, old.conditions) || b.mayName(o, p, role.permissions) == nil {
+	if !b.checksLifting() || b.mayNameAny(o) == nil || eval.Implies(role.conditions, old.conditions) {
 		return nil
 	}
-	return b.mayName(o, p, slices.Concat(role.ownPermissions(), role.includes))
+	if all, isComplete := p.flatten(role); isComplete && b.mayName(o, p, all) == nil {
+		return nil
+	}
+	return b.mayName(o, p, slices.Concat(role.own, role.includes))
 }

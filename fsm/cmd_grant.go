@@ -87,7 +87,7 @@ func (b *batch) give(o *organisationDraft, d *projectDraft, principal, pattern s
 // are new to it, and by how much the organisation would grow.
 func (d *projectDraft) union(principal, pattern string, more []number) (all packed.Set, added []number, growth Usage) {
 	value, exists := d.builder.Get(principal, pattern)
-	held := d.withoutDeletedForGood(packed.Set(value))
+	held := d.withNewestDeleted(d.withoutDeletedForGood(packed.Set(value)))
 	slices.Sort(more)
 	added = packed.Without(more, held)
 	all = packed.Make(append(held, added...))

@@ -48,7 +48,7 @@ func (m *machine) deletedNumbers() (n int) {
 			}
 		}
 	}
-	d.roles.numbers.Scan(func(_ number, r *Role) bool { count(r.permissions); return true })
+	d.roles.numbers.Scan(func(_ number, r *Role) bool { count(r.own); count(r.includes); return true })
 	for principal := range d.grants.Principals("") {
 		for _, value := range d.grants.Held(principal, "") {
 			count(packed.Set(value).Numbers())

@@ -29,9 +29,7 @@ type groups struct {
 	bytes   int64              // of the records
 	// memberships have a member as the principal, and a group as the pattern: a check goes from the member to its groups.
 	memberships index.Index
-	// deleted names groups that were deleted, and still have members or grants. A sweep removes them. Until then reads
-	// leave them out, and no group of the name can begin.
-	deleted []string
+	deleted     deletedGroups
 }
 
 // PutGroup creates a group, or describes it anew.
@@ -103,7 +101,7 @@ func (d *projectDraft) editGroups() *groups {
 	next := newGroups()
 	if d.groups != nil {
 		*next = *d.groups
-		next.records = next.records.copy()
+		next.records, next.deleted.names = next.records.copy(), next.deleted.names.copy()
 	}
 	d.groups = next
 	return next
@@ -178,7 +176,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	if old, ok := next.records.tree.Delete(p.groupKey(c.Name)); ok {
 		next.bytes -= old.bytes()
 	}
-	next.deleted = append([]string{c.Name}, next.deleted...) // first, so that only large groups stay in the list
+	next.deleted.push(c.Name)
 	p.sweepGroups(maxRemovedAtOnce)
 	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: c.Scope, Content: group.content(), kept: kept})
 	return Result{}
@@ -212,19 +210,12 @@ func (b *batch) deleteEmptyGroup(scope Scope, p *projectDraft, group *Group) {
 	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group.content(), kept: kept})
 }
 
-func (p *Project) hasDeletedGroups() bool { return p.groups != nil && len(p.groups.deleted) > 0 }
-
-// isDeletedGroup reports whether a principal is a deleted group that still has members or grants.
-func (p *Project) isDeletedGroup(principal string) bool {
-	return p.hasDeletedGroups() && slices.Contains(p.groups.deleted, principal)
-}
-
 // sweepGroups removes up to limit memberships and grants of deleted groups.
 func (d *projectDraft) sweepGroups(limit int) {
 	next := d.editGroups()
 	memberships := next.memberships.Build()
-	for len(next.deleted) > 0 && limit > 0 {
-		name := next.deleted[0]
+	for next.deleted.newest != nil && limit > 0 {
+		name := next.deleted.newest.name
 		var members, groups, patterns []string
 		members, limit = take(memberships.On(name, ""), limit)
 		groups, limit = take(keysOf(memberships.Held(name)), limit)
@@ -241,7 +232,7 @@ func (d *projectDraft) sweepGroups(limit int) {
 			d.setItems(name, pattern, nil)
 		}
 		if limit > 0 { // otherwise there may be more
-			next.deleted = slices.Clone(next.deleted[1:])
+			next.deleted.pop()
 		}
 	}
 	next.memberships = memberships.Index()

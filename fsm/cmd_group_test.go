@@ -87,7 +87,7 @@ func TestLastGroupDeleted(t *testing.T) {
 		}
 		m.group("group:c", "u")
 		m.must(&Sweep{m.scope, 1000, false})
-		if deleted := m.project().groups.deleted; len(deleted) != 1 {
+		if deleted := slices.Collect(m.project().deletedGroups()); len(deleted) != 1 {
 			t.Errorf("%q are still being deleted", deleted)
 		}
 	}
@@ -207,9 +207,9 @@ func TestMembershipEscalates(t *testing.T) {
 	}
 }
 
-// TestRolesInRoles: what a role gets, those that include it get too, until it is deleted.
+// TestRolesInRoles: what a role gets, those that include it get too, until it is deleted. The limits are those of level 17.
 func TestRolesInRoles(t *testing.T) {
-	m := newFixture(t)
+	m := newFixtureAt(t, levelOfScopes-1)
 	in := func(roles ...ID) *IncludedRoles { return &IncludedRoles{roles} }
 	owner, boss := ID{30}, ID{31}
 	m.must(&PutRole{m.scope, owner, "owner", "", []ID{shareID}, in(editorID)})

@@ -285,9 +285,9 @@ func (o *organisationDraft) firstUsing(provider *Provider) (*Project, string) {
 			}
 			break
 		}
-		for i := 0; p.hasDeletedGroups() && i < len(p.groups.deleted); i++ {
-			if strings.HasPrefix(p.groups.deleted[i], prefix) {
-				return p, p.groups.deleted[i]
+		for name := range p.deletedGroups() {
+			if strings.HasPrefix(name, prefix) {
+				return p, name
 			}
 		}
 	}

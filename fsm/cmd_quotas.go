@@ -168,7 +168,7 @@ func (p *Permission) bytes() int64 {
 }
 
 func (r *Role) bytes() int64 {
-	numbers := len(r.permissions)
+	numbers := len(r.own)
 	if len(r.includes) > 0 {
 		// What comes from other roles counts as the most that it can be: how much of it is deleted depends on the node.
 		numbers = MaxRolePermissions + len(r.own) + len(r.includes)

@@ -48,9 +48,9 @@ func recount(o *Organisation) Usage {
 				u.Bytes += g.bytes()
 			}
 			if p.deletions != nil {
-				for _, d := range p.deletions.All {
+				for _, d := range p.deletions.all() {
 					if u.Bytes += 32; d.Role != nil {
-						u.Bytes += 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes))
+						u.Bytes += 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + textBytes(d.Role.Scope)
 						for _, condition := range d.Role.Conditions {
 							u.Bytes += 16 + int64(len(condition)+len(condition)/8)
 						}

@@ -241,7 +241,9 @@ func (b *batch) mayMove(o *organisationDraft, p *projectDraft, found []share, fr
 // move grants on another resource, or to another principal, what is taken of a grant, with the same expiries.
 func (b *batch) move(o *organisationDraft, p *projectDraft, g share, principal, to string) {
 	if !p.isDeletedGroup(g.Principal) {
-		for expiry, numbers := range p.groupByExpiry(g.Principal, g.Pattern, slices.DeleteFunc(slices.Clone(g.numbers), p.isDeletedForGood())) {
+		moved := slices.DeleteFunc(slices.Clone(g.numbers), p.isDeletedForGood())
+		moved = slices.DeleteFunc(moved, func(n number) bool { return p.isDeletedOutside(n, to) })
+		for expiry, numbers := range p.groupByExpiry(g.Principal, g.Pattern, moved) {
 			all, added, _ := p.union(principal, to, numbers)
 			b.until = expiry
 			b.give(o, p, principal, to, all, added, numbers)

@@ -125,8 +125,7 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 		}
 		role.ID, role.number = old.ID, old.number
 	}
-	others, err := b.compose(o, p, role, old, c.Permissions, c.Includes)
-	if err != nil {
+	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
 	if !exists {
@@ -137,14 +136,12 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	if optIn {
 		p.useScopes()
 	}
-	return b.putRole(c.Scope, p, old, role, others)
+	return b.putRole(c.Scope, p, old, role)
 }
 
-// putRole stores a role, with others that include it.
-func (b *batch) putRole(scope Scope, p *projectDraft, old, role *Role, others []*Role) Result {
-	for _, r := range append(others, role) {
-		p.storeRole(r)
-	}
+// putRole stores a role in place of the old one, which may be nil.
+func (b *batch) putRole(scope Scope, p *projectDraft, old, role *Role) Result {
+	p.storeRole(role)
 	b.roleChanged(scope, p, old, role)
 	return Result{Role: role, Granted: p.RolePermissions(role)}
 }
@@ -174,11 +171,10 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if err := b.mayAddToRole(c.Scope, p, old, c.Permissions); err != nil {
 		return failed(err)
 	}
-	others, err := b.compose(o, p, role, old, c.Permissions, c.Includes)
-	if err != nil {
+	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
-	return b.putRole(c.Scope, p, old, role, others)
+	return b.putRole(c.Scope, p, old, role)
 }
 
 func (r *Role) validate(level uint32) *Error {
@@ -197,23 +193,16 @@ func (c *DeleteRole) apply(b *batch) Result {
 }
 
 func (b *batch) deleteRole(scope Scope, p *projectDraft, role *Role) *Error {
-	removed := p.permissions.existing(role.ownPermissions())
-	others, err := p.recompose(&Role{number: role.number})
-	if err != nil {
+	if err := b.requireIncludersFit(p, &Role{ID: role.ID, Name: role.Name, number: role.number}); err != nil {
 		return err
 	}
-	p.roles.remove(role)
-	p.composed = packed.Without(p.composed, []number{role.number})
-	p.conditional = packed.Without(p.conditional, []number{role.number})
-	for _, other := range others {
-		p.storeRole(other)
-	}
+	p.removeRole(role)
 	var kept *deletedRole
 	if b.state.Level >= levelOfTransactions { // for whoever undoes it
-		kept = &deletedRole{role.ownPermissions(), role.includes, role.conditionTexts()}
+		kept = &deletedRole{role.own, role.includes, role.conditionTexts(), p.ScopeOf(role.Name)}
 	}
 	b.deleted(p, role.ID, role.number, kept)
-	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content(), Removed: removed})
+	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content(), Removed: p.permissions.existing(role.own)})
 	return nil
 }
 

@@ -136,12 +136,10 @@ func (c *SetConditions) apply(b *batch) Result {
 			return failed(b.hideRole(o, p, conditionIncluded.with(role.Name, including.Name), "including_role", role.Name))
 		}
 	}
-	if err := firstOf(b.maySetConditions(o, p, old, &role), b.checkQuotas(o, Usage{Bytes: p.roles.growth(&role)})); err != nil {
+	if err := firstOf(p.requireNesting(old), b.maySetConditions(o, p, old, &role), b.checkQuotas(o, Usage{Bytes: p.roles.growth(&role)})); err != nil {
 		return failed(err)
 	}
-	p.storeRole(&role)
-	b.roleChanged(c.Scope, p, old, &role)
-	return Result{Role: &role, Granted: p.RolePermissions(&role)}
+	return b.putRole(c.Scope, p, old, &role)
 }
 
 // parseConditions reads the conditions of one role.
@@ -168,16 +166,6 @@ func (r *Role) conditionTexts() (all []string) {
 		all = append(all, c.String())
 	}
 	return all
-}
-
-// including returns a role that includes the one with this number, or nil.
-func (p *Project) including(n number) *Role {
-	for _, other := range p.composed {
-		if role := must(p.roles.byNumber(other)); slices.Contains(role.includes, n) {
-			return role
-		}
-	}
-	return nil
 }
 
 // Meets reports whether the subject's values meet all conditions, given as text. They do not meet one that is invalid.

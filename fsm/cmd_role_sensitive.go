@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
 
 // markSensitive marks a permission as sensitive or not, unless that should stay as it is.
 func (b *batch) markSensitive(d *projectDraft, p *Permission, sensitive *bool) *Error {
@@ -35,6 +40,34 @@ func (p *Project) escalates(numbers []number) bool {
 			return found
 		}
 		role, ok := p.roles.byNumber(n)
-		return ok && slices.ContainsFunc(p.sensitive, role.has)
+		if !ok {
+			return false
+		}
+		found, isComplete := p.anyRole(role, func(r eval.Role) bool { return intersect(p.sensitive, r.Permissions) })
+		return found || !isComplete // one that was not looked at may have it
 	})
+}
+
+// intersect reports whether two sets that are in ascending order have a number in common.
+func intersect(a, b []number) bool {
+	if len(a) > len(b) {
+		a, b = b, a
+	}
+	return slices.ContainsFunc(a, func(n number) bool {
+		_, found := slices.BinarySearch(b, n)
+		return found
+	})
+}
+
+// widens reports whether the new version of a role gives a sensitive permission that the old one did not, or on fewer conditions.
+func (p *Project) widens(old, role *Role) bool {
+	if len(p.sensitive) == 0 {
+		return false
+	}
+	given, _ := p.flatten(role) // which was validated
+	if !dropsCondition(old.content().Conditions, role.content().Conditions) {
+		had, _ := p.flatten(old) // if that is incomplete, too much counts as new
+		given = packed.Without(given, had)
+	}
+	return p.escalates(given)
 }

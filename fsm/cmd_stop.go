@@ -14,7 +14,8 @@ type stops struct {
 	bytes int64
 }
 
-// MaxStopped limits the stopped principals of a project. It is a part of level 15, so it never changes.
+// MaxStopped is how many principals of a project can be stopped whatever its quotas are. Below levelOfScopes, no more can be. It is a part of
+// level 15, so it never changes.
 const MaxStopped = 10_000
 
 // stopBytes is what a stopped principal takes, beside its name. It is a part of level 15.
@@ -44,7 +45,7 @@ func (c *Stop) apply(b *batch) Result {
 		isKey, err = b.mayStop(o, p, id, c.Started)
 	}
 	if err == nil && !c.Started {
-		err = firstOf(o.requireSpelling(c.Principal), p.mayStopMore())
+		err = firstOf(o.requireSpelling(c.Principal), b.mayStopMore(o, p, c.Principal))
 	}
 	if p.IsBuiltIn() && o.IsOfProvider(c.Principal) { // who may be an owner, through a group that only a token names
 		err = firstOf(err, b.requireAll(ManagementURI(o.ID), ownership))
@@ -69,12 +70,15 @@ func (c *Stop) apply(b *batch) Result {
 	return Result{}
 }
 
-// mayStopMore fails if nobody else can be stopped. Quotas do not matter: who is to be stopped may have used them up.
-func (d *projectDraft) mayStopMore() *Error {
-	if d.stopped.len() >= MaxStopped {
+// mayStopMore fails if nobody else can be stopped. Up to MaxStopped, quotas do not matter: who is to be stopped may have used them up.
+func (b *batch) mayStopMore(o *organisationDraft, d *projectDraft, principal string) *Error {
+	switch {
+	case d.stopped.len() < MaxStopped:
+		return nil
+	case b.state.Level < levelOfScopes:
 		return tooManyStopped.with(d.Name, MaxStopped)
 	}
-	return nil
+	return b.checkQuotas(o, Usage{Bytes: stopBytes + textBytes(principal)})
 }
 
 // mayStop fails if a key is one that has to go on, and reports whether the project has it.
@@ -104,8 +108,7 @@ func (b *batch) requireOtherKey(o *organisationDraft, key *Key) *Error {
 func (s stops) with(principal string, isStopped bool) stops {
 	next := stops{s.copy(), s.bytes}
 	if isStopped {
-		next.tree.Set(principal, principal)
-		next.bytes += stopBytes + textBytes(principal)
+		next.add(principal)
 		return next
 	}
 	next.tree.Delete(principal)
@@ -114,6 +117,15 @@ func (s stops) with(principal string, isStopped bool) stops {
 		return stops{}
 	}
 	return next
+}
+
+// add adds a principal to stops that are not shared.
+func (s *stops) add(principal string) {
+	if s.tree == nil {
+		s.orderedMap = s.copy()
+	}
+	s.tree.Set(principal, principal)
+	s.bytes += stopBytes + textBytes(principal)
 }
 
 // IsStopped reports whether a principal is stopped, or deactivated by its provider.

@@ -1,6 +1,9 @@
 package fsm
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 func TestStop(t *testing.T) {
 	m := newFixtureWithKeys(t)
@@ -20,5 +23,20 @@ func TestStop(t *testing.T) {
 	m.must(bound)
 	if k := m.mustBy(by(bound.ID, newKey(m.scope, ID{98}, ID{}))).Key; k.Actor != bound.Actor {
 		t.Errorf("a key that is bound has made one that is bound to %q", k.Actor)
+	}
+}
+
+func TestStopsBeyondTheFreeOnes(t *testing.T) {
+	m := newMachineAt(t, levelOfScopes-1)
+	m.must(&SetQuotas{Organisation: m.scope.Organisation, Quotas: Quotas{Bytes: 1}})
+	m.mustAll(MaxStopped, func(i int) Body { return &Stop{m.scope, fmt.Sprint("u", i), false} })
+	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(tooManyStopped, MaxStopped))
+	m.must(&RaiseLevel{levelOfScopes})
+	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(bytesQuotaExceeded))
+	m.must(&SetQuotas{Organisation: m.scope.Organisation})
+	m.must(&Stop{m.scope, "anna", false})
+	usage := m.organisation().Usage()
+	if m.restart(); !m.project().IsStopped("anna") || m.organisation().Usage() != usage {
+		t.Errorf("after a restart, anna is not stopped, or the usage is not %+v", usage)
 	}
 }

@@ -2,9 +2,7 @@ package fsm
 
 import (
 	"iter"
-	"slices"
 
-	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
 
@@ -19,7 +17,14 @@ type sweep struct {
 	// The last grant that is done.
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
+	// Scoped runs beside the sweep of the whole project. From level 18 on.
+	Scoped *scopeSweep `msgpack:"scoped,omitempty"`
 }
+
+func (s *sweep) isRunning() bool { return s.Active || s.Scoped != nil }
+
+// isStarting reports whether the sweep of the whole project is active, but has not looked at anything yet.
+func (s *sweep) isStarting() bool { return s.Active && !s.Roles && s.Role == 0 }
 
 func (s *sweep) start() {
 	if s.Active {
@@ -38,11 +43,13 @@ func (c *Sweep) apply(b *batch) Result {
 		b.sweepDeletedProjects(o, budget)
 		return Result{}
 	}
-	if c.All {
-		p.release(p.deletions.len())
-	} else {
-		p.release(b.state.dropped(&p.Project))
+	b.releaseOtherEpoch(p)
+	if c.All || b.state.isReleaseDue(&p.Project) {
+		if b.release(p, maxDeletions, c.All) == maxDeletions && b.state.Level >= levelOfScopes {
+			return Result{} // one sweep is to serve the rest too
+		}
 	}
+	b.sweepScopes(p, budget, c.All)
 	if p.hasDeletedGroups() {
 		p.sweepGroups(budget)
 	}
@@ -66,17 +73,14 @@ func (d *projectDraft) sweepRoles(budget int) int {
 	var found []*Role
 	d.roles.numbers.Ascend(d.sweep.Role, func(n number, r *Role) bool {
 		found = append(found, r)
-		budget -= 1 + len(r.ownPermissions())
+		budget -= 1 + len(r.own)
 		return budget > 0
 	})
 	isDeletedForGood := d.isDeletedForGood()
 	for _, role := range found {
 		d.sweep.Role = role.number + 1
 		if swept := role.swept(isDeletedForGood); swept != role {
-			others, _ := d.recompose(swept) // they only shrink, so none is too large
-			for _, r := range append(others, swept) {
-				d.storeRole(r)
-			}
+			d.storeRole(swept)
 		}
 	}
 	d.sweep.Roles = budget > 0
@@ -84,27 +88,10 @@ func (d *projectDraft) sweepRoles(budget int) int {
 }
 
 func (d *projectDraft) sweepGrants(budget int) {
-	type change struct {
-		principal, pattern string
-		left               []number
-	}
-	var changes []change
-	x, isDeletedForGood := d.builder.Index(), d.isDeletedForGood()
-	for a := range x.Grants(index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}) {
-		all := packed.Set(a.Value).Numbers()
-		if slices.ContainsFunc(all, isDeletedForGood) {
-			changes = append(changes, change{a.Principal, a.Pattern, slices.DeleteFunc(slices.Clone(all), isDeletedForGood)})
-		}
-		d.sweep.Principal, d.sweep.URI = a.Principal, a.Pattern
-		if budget -= 1 + len(all); budget <= 0 {
-			break
-		}
-	}
-	for _, c := range changes {
-		d.setItems(c.principal, c.pattern, c.left)
-	}
-	if budget > 0 {
-		d.sweep = sweep{Active: d.sweep.Again}
+	x, last := d.builder.Index(), index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}
+	last, budget = d.removeDeleted(x.Grants(last), last, budget)
+	if d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern; budget > 0 {
+		d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
 	}
 }
 
@@ -128,7 +115,7 @@ func (s *State) IsSweeping(scope Scope) bool {
 		return false
 	}
 	p := s.projectIn(scope)
-	return p.sweep.Active || p.hasDeletedGroups() || p.IsBuiltIn() || s.dropped(p) > 0
+	return p.sweep.isRunning() || p.hasDeletedGroups() || p.IsBuiltIn() || s.hasDeletionsToRelease(p)
 }
 
 func (s Scope) mapKey() string { return s.Organisation.mapKey() + s.Project.mapKey() }

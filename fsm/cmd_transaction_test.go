@@ -236,8 +236,8 @@ func TestNothingOfLevel10BeforeIt(t *testing.T) {
 	}
 	// One revision has one deletion there.
 	for level, wrong := range map[uint32]bool{9: true, 10: false} {
-		twice := &deletions{ID{1}, []deletion{{5, 2, ID{2}, nil}, {5, 4, ID{3}, nil}}}
-		if err := twice.validate(level, 9); (err != nil) != wrong {
+		twice := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: 2, ID: ID{2}}, {Revision: 5, Number: 4, ID: ID{3}}}}
+		if err := (&snapshotLoader{state: State{Level: level}}).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
 			t.Errorf("level %d: two deletions of one revision: %v", level, err)
 		}
 	}

@@ -22,42 +22,35 @@ type UndeleteRole struct {
 
 // Deletion returns the revision at which a permission or role was deleted, if the project keeps what it was in.
 func (s *State) Deletion(p *Project, id ID) (revision uint64, kept bool) {
-	if p.deletions == nil || p.deletions.Epoch != s.Epoch {
+	all := p.deletions.withID(id)
+	if len(all) == 0 || p.deletions.epoch != s.Epoch {
 		return 0, false
 	}
-	i := slices.IndexFunc(p.deletions.All, func(d deletion) bool { return d.ID == id })
-	if i < 0 {
-		return 0, false
-	}
-	return p.deletions.All[i].Revision, true
+	return all[0].Revision, true
 }
 
 // Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
 func (p *Project) Keeps(id ID, epoch Epoch, revision uint64) bool {
-	return p.deletions != nil && p.deletions.Epoch == epoch && slices.ContainsFunc(p.deletions.All, func(d deletion) bool {
-		return d.ID == id && d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
+	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *deletion) bool {
+		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
 	})
 }
 
 // undelete takes the deletion of a permission or role back, and returns it.
-func (b *batch) undelete(p *projectDraft, id ID, isRole bool) (d deletion, err *Error) {
+func (b *batch) undelete(p *projectDraft, id ID, isRole bool) (*deletion, *Error) {
 	if err := b.requireLevel(levelOfTransactions); err != nil {
-		return d, err
+		return nil, err
 	}
 	if _, kept := b.state.Deletion(&p.Project, id); !kept {
-		return d, deletionNotKept.with(id)
+		return nil, deletionNotKept.with(id)
 	}
-	i := slices.IndexFunc(p.deletions.All, func(d deletion) bool { return d.ID == id })
-	d = p.deletions.All[i]
+	d := p.deletions.withID(id)[0]
 	_, isPermissionNow := p.permissions.byID(id) // the id was given out again, to a request that came again very late
 	_, isRoleNow := p.roles.byID(id)
 	if isPermissionNow || isRoleNow || d.Number.IsRole() != isRole || isRole && d.Role == nil { // or a role was deleted at a lower level
-		return d, deletionNotKept.with(id)
+		return nil, deletionNotKept.with(id)
 	}
-	left := slices.Delete(slices.Clone(p.deletions.All), i, i+1)
-	if p.deletions = nil; len(left) > 0 {
-		p.deletions = &deletions{b.state.Epoch, left}
-	}
+	p.forgetDeletion(d)
 	return d, nil
 }
 
@@ -97,17 +90,17 @@ func (c *UndeleteRole) apply(b *batch) Result {
 		return failed(roleExists.with(c.Name))
 	}
 	kept := p.deletions
+	p.ownsDeletions = false // so that kept stays as it is
 	deleted, err := b.undelete(p, c.ID, true)
 	if err != nil {
 		return failed(err)
 	}
-	others, err := b.recreate(o, p, role, deleted)
-	if err != nil {
-		p.deletions = kept
+	if err := b.recreate(o, p, role, deleted); err != nil {
+		p.deletions, p.ownsDeletions = kept, false
 		return failed(err)
 	}
-	result := b.putRole(c.Scope, p, nil, role, others)
-	b.givesAgain(p.escalates(role.permissions))
+	result := b.putRole(c.Scope, p, nil, role)
+	b.givesAgain(p.escalates([]number{role.number}))
 	return result
 }
 
@@ -115,40 +108,34 @@ func (c *UndeleteRole) apply(b *batch) Result {
 // may have been granted before it was deleted.
 func (b *batch) givesAgain(sensitive bool) { b.changes[len(b.changes)-1].Escalation = sensitive }
 
-// recreate gives a role what it had when it was deleted, and returns the new versions of the roles that include it.
-func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, deleted deletion) ([]*Role, *Error) {
+// recreate gives a role what it had when it was deleted.
+func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, deleted *deletion) (err *Error) {
+	if p.ScopeOf(role.Name) != deleted.scope() { // as for a name that was plain text before the project used scopes
+		return scopeOfDeleted.with(role.Name)
+	}
 	isGone := p.isDeletedForGood()
 	role.number = deleted.Number
-	conditions, err := parseConditions(deleted.Role.Conditions)
-	if err != nil {
-		return nil, err
+	if role.conditions, err = parseConditions(deleted.Role.Conditions); err != nil {
+		return err
 	}
-	role.conditions = conditions
 	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
-	role.own = slices.DeleteFunc(slices.Clone(deleted.Role.Own), isGone)
+	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
 	for _, n := range role.includes { // one of them may have got conditions since
 		if included, ok := p.roles.byNumber(n); ok && len(included.conditions) > 0 {
-			return nil, conditionNotIncluded.with(included.Name)
+			return conditionNotIncluded.with(included.Name)
 		}
 	}
-	if including := p.including(role.number); including != nil && len(conditions) > 0 {
-		return nil, conditionIncluded.with(role.Name, including.Name)
+	if including := p.including(role.number); including != nil && len(role.conditions) > 0 {
+		return conditionIncluded.with(role.Name, including.Name)
 	}
 	switch {
-	case len(role.includes) == 0:
-		role.permissions = role.own
-	case len(p.composed) >= MaxComposedRoles:
-		return nil, tooManyComposed.with(p.Name, MaxComposedRoles)
+	case len(role.includes) > 0 && !b.mayComposeMore(p):
+		return tooManyComposed.with(p.Name, MaxComposedRoles)
 	case p.includes(role.includes, role.number): // by way of a role that was changed since
-		return nil, roleInItself.with(role.Name)
+		return roleInItself.with(role.Name)
 	}
-	others, err := p.recompose(role)
-	if err != nil {
-		return nil, err
+	if err = firstOf(p.requireNesting(role), b.requireIncludersFit(p, role)); err == nil && b.state.Level < levelOfScopes {
+		err = p.requireFits(role)
 	}
-	growth := int64(0)
-	for _, r := range append(others, role) {
-		growth += p.roles.growth(r)
-	}
-	return others, b.checkQuotas(o, Usage{Bytes: growth})
+	return firstOf(err, b.checkQuotas(o, Usage{Bytes: p.roles.growth(role)}))
 }

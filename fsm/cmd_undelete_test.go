@@ -110,16 +110,17 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 		role  *deletedRole
 		want  bool
 	}{
-		{levelOfTransactions, 3, &deletedRole{[]number{0, 4}, []number{5}, nil}, true},
-		{levelOfTransactions - 1, 3, &deletedRole{[]number{0, 4}, nil, nil}, false},
-		{levelOfTransactions, 2, &deletedRole{[]number{0, 4}, nil, nil}, false},
-		{levelOfTransactions, 3, &deletedRole{[]number{4, 0}, nil, nil}, false},
-		{levelOfTransactions, 3, &deletedRole{[]number{0, 20}, nil, nil}, false}, // somebody could get that number later
-		{levelOfTransactions, 3, &deletedRole{[]number{5}, nil, nil}, false},
-		{levelOfTransactions, 3, &deletedRole{nil, []number{4}, nil}, false},
+		{levelOfTransactions, 3, &deletedRole{[]number{0, 4}, []number{5}, nil, ""}, true},
+		{levelOfTransactions - 1, 3, &deletedRole{[]number{0, 4}, nil, nil, ""}, false},
+		{levelOfTransactions, 2, &deletedRole{[]number{0, 4}, nil, nil, ""}, false},
+		{levelOfTransactions, 3, &deletedRole{[]number{4, 0}, nil, nil, ""}, false},
+		{levelOfTransactions, 3, &deletedRole{[]number{0, 20}, nil, nil, ""}, false}, // somebody could get that number later
+		{levelOfTransactions, 3, &deletedRole{[]number{5}, nil, nil, ""}, false},
+		{levelOfTransactions, 3, &deletedRole{nil, []number{4}, nil, ""}, false},
+		{levelOfScopes, 3, &deletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
 	} {
-		d := &deletions{ID{1}, []deletion{{5, c.of, ID{2}, c.role}}}
-		if err := d.validate(c.level, 10); (err == nil) != c.want {
+		d := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
+		if err := (&snapshotLoader{state: State{Level: c.level}}).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
 			t.Errorf("at level %d, number %d with %v: %v", c.level, c.of, *c.role, err)
 		}
 	}

@@ -26,8 +26,10 @@ var (
 
 // newFixture returns a machine with some permissions, roles and grants. usr_1 is an editor on
 // /project/456 and may share there. usr_2 views the documents of every project.
-func newFixture(t testing.TB) *machine {
-	m := newMachine(t)
+func newFixture(t testing.TB) *machine { return newFixtureAt(t, MaxLevel) }
+
+func newFixtureAt(t testing.TB, level uint32) *machine {
+	m := newMachineAt(t, level)
 	m.must(&PutPermission{m.scope, readID, "doc.read", "Read", nil})
 	m.must(&PutPermission{m.scope, writeID, "doc.write", "", nil})
 	m.must(&PutPermission{m.scope, shareID, "doc.share", "", nil})

@@ -102,7 +102,7 @@ func goldenStateOfLevel10(t testing.TB) *State {
 		}
 	}
 	m.store.publish(b.finish(m.index))
-	if d := m.project().deletions.All; len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
+	if d := m.project().deletions.all(); len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
 		t.Fatalf("the deletions are %+v", d)
 	}
 	return m.store.State()

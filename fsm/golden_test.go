@@ -399,8 +399,8 @@ func goldenStateOfLevel7(t testing.TB) *State {
 		}
 	}
 	s := m.store.State()
-	if p := m.project(); len(p.groups.deleted) != 1 || !s.IsSweeping(goldenScope) {
-		t.Fatalf("the groups %q are being deleted", p.groups.deleted)
+	if p := m.project(); p.groups.deleted.names.len() != 1 || !s.IsSweeping(goldenScope) {
+		t.Fatalf("the groups %q are being deleted", slices.Collect(p.deletedGroups()))
 	}
 	return s
 }
@@ -731,7 +731,9 @@ func everyField(s *State) (all []string) {
 			own := *p
 			own.keys, own.permissions, own.roles = keyList{}, catalogue[*Permission]{}, catalogue[*Role]{}
 			own.grants, own.groups, own.deletions, own.expiries, own.closed, own.stopped = index.Index{}, nil, nil, nil, nil, stops{}
-			own.providers = nil
+			own.providers, own.roleIndexes, own.sweep.Scoped = nil, roleIndexes{}, nil
+			add("sweep %+v", p.sweep.Scoped)
+			add("deletions %v", p.deletions.len())
 			add("project %+v", own)
 			if p.HasEnds() {
 				add("ends %v", slices.Collect(p.expiries.due(maxExpiry)))

@@ -205,14 +205,10 @@ func (b *batch) roleChanged(scope Scope, d *projectDraft, old, role *Role) {
 	if old == nil {
 		old = &Role{}
 	} else {
-		given := packed.Without(role.permissions, old.permissions)
-		if dropsCondition(old.content().Conditions, c.Conditions) {
-			given = role.permissions
-		}
-		c.Action, c.Before, c.Escalation = Updated, old.content(), d.escalates(given)
+		c.Action, c.Before, c.Escalation = Updated, old.content(), d.widens(old, role)
 	}
-	c.Added = d.permissions.existing(packed.Without(role.ownPermissions(), old.ownPermissions()))
-	c.Removed = d.permissions.existing(packed.Without(old.ownPermissions(), role.ownPermissions()))
+	c.Added = d.permissions.existing(packed.Without(role.own, old.own))
+	c.Removed = d.permissions.existing(packed.Without(old.own, role.own))
 	c.Included = d.roles.existing(packed.Without(role.includes, old.includes))
 	c.Excluded = d.roles.existing(packed.Without(old.includes, role.includes))
 	if c.Content != c.Before || len(c.Added)+len(c.Removed)+len(c.Included)+len(c.Excluded) > 0 {

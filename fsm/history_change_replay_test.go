@@ -212,7 +212,7 @@ func replayOf(s *State) *replay {
 				}
 				for x := range known.Roles("") {
 					granted := map[ID]bool{}
-					for _, permission := range known.permissions.existing(x.ownPermissions()) {
+					for _, permission := range known.permissions.existing(x.own) {
 						granted[permission.ID] = true
 					}
 					for _, included := range known.IncludedRoles(x) {

@@ -14,9 +14,10 @@ const (
 	MaxSensitivePermissions = 256    // of a project: it is decided for each role whether a grant gives one of them
 	MaxProjectKeys          = 10_000 // of one project, invalid ones included
 
-	// Whenever a role changes, those that include it change with it.
-	MaxComposedRoles = 256 // roles that include others, in a project
-	MaxIncludedRoles = 20  // in one role, directly
+	// MaxComposedRoles limits the roles that include others: those in a project below level 18, and from then on those that a role includes
+	// at any depth when it is written.
+	MaxComposedRoles = 256
+	MaxIncludedRoles = 20 // in one role, directly
 
 	MaxGroups      = 10_000 // in a project
 	MaxGroupDepth  = 10     // a group in a group in a group …
@@ -37,7 +38,8 @@ const (
 	maxExpiredAtOnce = 500
 	// maxEntryBytes limits what several changes together say in the history: a snapshot has no larger records than 4 MiB.
 	maxEntryBytes = 3 << 20
-	// maxDeletions limits the deletions that a project keeps.
+	// maxDeletions limits the deletions that a project keeps below level 18, that one command releases, and that stay in a role or grant
+	// when it grows.
 	maxDeletions = 1000
 	// generationSize is how many of the newest requests the state remembers at least. It remembers twice as many at most.
 	generationSize = 131_072

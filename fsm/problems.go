@@ -256,6 +256,8 @@ var (
 		"role %q can be included only by roles whose scope is '%s' or below it, not by %q", "name", "scope", "role_name")
 	memberOutsideScope = newProblem("OUTSIDE_SCOPE.MEMBER", CodeInvalidArgument,
 		"%q can be a member only of groups whose scope is '%s' or below it, not of %q", "name", "scope", "group")
+	scopeOfDeleted = newProblem("SCOPE_IMMUTABLE.DELETED", CodeInvalidArgument,
+		"cannot restore the role as %q because it had a different scope, or none, when it was deleted: create a new role", "role_name")
 	scopeImmutable = newProblem("SCOPE_IMMUTABLE", CodeInvalidArgument,
 		"cannot rename %q to %q, because a scope never changes: keep the same scope in the new name, or create a new role", "role_name", "new_name")
 	scopeMoved = newProblem("MOVE_OF_SCOPE", CodeFailedPrecondition,
@@ -295,6 +297,8 @@ var (
 		"the role includes %s roles, which exceeds the limit of %s", "roles", "limit")
 	tooManyComposed = newProblem("LIMIT_REACHED.COMPOSED_ROLES", CodeResourceExhausted,
 		"project %q has reached the limit of %s roles that include other roles: add the permissions to the role directly", "project_name", "roles")
+	tooManyNestedRoles = newProblem("LIMIT_REACHED.NESTED_ROLES", CodeResourceExhausted,
+		"role %q includes, at any depth, more than %s roles that include other roles: include fewer roles, or nest them less deeply", "role_name", "limit")
 	tooManyGroups = newProblem("LIMIT_REACHED.GROUPS", CodeResourceExhausted,
 		"project %q has reached the limit of %s groups: delete unused ones", "project_name", "groups")
 	tooManyMemberships = newProblem("LIMIT_REACHED.MEMBERSHIPS", CodeResourceExhausted,

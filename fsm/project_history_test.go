@@ -66,6 +66,9 @@ func runProjectHistory(t testing.TB, seed uint64, check checker, total *checkCou
 		if h.r.IntN(25) == 0 {
 			m.restart()
 		}
+		if seed%3 == 0 {
+			m.project().flattened = nil // reads follow includes, as in a project with many roles
+		}
 		for range 3 {
 			who, uri, permission := h.question(model)
 			want := model.answer(who, uri, permission)
@@ -117,7 +120,7 @@ func rows(p *Project) []string {
 	}
 	if !p.IsBuiltIn() {
 		for r := range p.Roles("") {
-			rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", r.Name, namesOf(p.RolePermissions(r)), namesOf(p.permissions.existing(r.ownPermissions()))))
+			rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", r.Name, namesOf(p.RolePermissions(r)), namesOf(p.permissions.existing(r.own))))
 		}
 	}
 	for g := range p.Groups("") {

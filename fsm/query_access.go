@@ -154,7 +154,7 @@ func (p *Project) GranteesNear(uri string, below, members bool, wanted *Permissi
 
 // RolesWith yields the roles that have a permission, in order of name.
 func (p *Project) RolesWith(wanted *Permission) iter.Seq[*Role] {
-	return where(metered(p, 1, p.Roles("")), func(r *Role) bool { return r.has(wanted.number) })
+	return where(metered(p, 1, p.Roles("")), func(r *Role) bool { return p.roleHas(r, wanted.number) })
 }
 
 // AsPermission returns what stands for the role where Holdings and GranteesNear are to find its grants, and not those of what
@@ -163,5 +163,5 @@ func (r *Role) AsPermission() *Permission {
 	return &Permission{ID: r.ID, Name: r.Name, number: r.number}
 }
 
-// Size is about how many permissions the role has: deleted ones may be among them for a while.
-func (r *Role) Size() int { return len(r.permissions) }
+// Size is about how many permissions the role has itself: deleted ones may be among them for a while. See also Project.RoleSize.
+func (r *Role) Size() int { return len(r.own) }

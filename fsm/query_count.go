@@ -51,7 +51,7 @@ func (p *Project) RoleGrants(r *Role) (grants int) {
 }
 
 // HasConditions reports whether any role has conditions.
-func (p *Project) HasConditions() bool { return len(p.conditional) > 0 }
+func (p *Project) HasConditions() bool { return p.conditional.len() > 0 }
 
 // PermissionGrants counts the grants that have the permission, directly or through a role.
 func (p *Project) PermissionGrants(permission *Permission) int {

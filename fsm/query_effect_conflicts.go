@@ -338,8 +338,8 @@ func (d *dependencies) widensRole(c *Change) bool {
 		return false
 	}
 	d.complete()
-	for _, r := range d.roles {
-		if d.budget.Spend(1) && r.has(permission.number) {
+	for _, r := range d.roles { // included ones too
+		if d.budget.Spend(1) && r.HasOwn(permission) {
 			return true
 		}
 	}

@@ -89,10 +89,16 @@ func (p *Project) lookup(n number) (eval.Role, bool) {
 		_, ok := p.permissions.byNumber(n)
 		return eval.Role{}, ok
 	}
-	if role, ok := p.roles.byNumber(n); ok {
-		return eval.Role{Permissions: role.permissions, Conditions: role.conditions}, true
+	role, ok := p.roles.byNumber(n)
+	if !ok {
+		return eval.Role{}, false
 	}
-	return eval.Role{}, false
+	if len(role.includes) > 0 {
+		if all := p.flattened[n]; all != nil {
+			return eval.Role{Permissions: all, Conditions: role.conditions}, true
+		}
+	}
+	return role.rule(), true
 }
 
 // isDeleted reports whether a permission or role no longer exists.
@@ -100,9 +106,6 @@ func (p *Project) isDeleted(n number) bool {
 	_, exists := p.lookup(n)
 	return !exists
 }
-
-// has reports whether the role has the permission with this number.
-func (r *Role) has(n number) bool { return eval.Role{Permissions: r.permissions}.Has(n) }
 
 // target returns what grants are tested for to find the permission. nil stands for any.
 func (p *Permission) target() eval.Target {

@@ -68,7 +68,7 @@ func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdi
 		l.asserted[group] = i
 	}
 	l.subject.Principal = ""
-	l.isMixed = of.OnConditions && len(p.conditional) > 0
+	l.isMixed = of.OnConditions && p.conditional.len() > 0
 	l.keep(0)
 	return l
 }

@@ -124,7 +124,7 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 			l.add(Restriction{RestrictionClosedResource, o.ID, p.Name, uri, ""})
 		}
 	}
-	for _, n := range old.conditional {
+	for n := range old.conditional.all() {
 		was := must(old.roles.byNumber(n))
 		if role, ok := sameRecord(p.roles, was); ok && !eval.Implies(role.conditions, was.conditions) {
 			l.add(Restriction{RestrictionRoleConditions, o.ID, p.Name, role.Name, ""})

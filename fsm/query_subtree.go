@@ -204,7 +204,7 @@ func (s *surveyor) addItems(items []number) {
 			return
 		}
 		if role, ok := s.roles.byNumber(n); ok {
-			own := role.ownPermissions()
+			own := role.own
 			s.left -= len(own) / 8 // most are known already, which is quick to see
 			s.budget.Spend(len(own) / 2)
 			items = append(append(items, own...), role.includes...)

@@ -46,6 +46,8 @@ const (
 	recordProvider    // from level 16 on, like the next two; of the organisation before it
 	recordProvisioned // of the provider before it, like the next one
 	recordProvisionedMembership
+	recordDeletions // from level 18 on, like the next one; of the project before it
+	recordDeletedGroup
 	recordTrailer recordKind = 0xff
 )
 
@@ -88,13 +90,13 @@ type organisationRecord struct {
 // projectRecord is followed by its permissions and roles. Those of the built-in project are not
 // written, since every version has them.
 type projectRecord struct {
-	ID         ID         `msgpack:"id"`
-	Name       string     `msgpack:"name"`
-	Created    int64      `msgpack:"created"`
-	NextNumber number     `msgpack:"numbers"`
-	Sweep      sweep      `msgpack:"sweep"`
-	Deletions  *deletions `msgpack:"deletions,omitempty"` // from level 5 on
-	// DeletedGroups still have members or grants. From level 7 on.
+	ID         ID               `msgpack:"id"`
+	Name       string           `msgpack:"name"`
+	Created    int64            `msgpack:"created"`
+	NextNumber number           `msgpack:"numbers"`
+	Sweep      sweep            `msgpack:"sweep"`
+	Deletions  *deletionsRecord `msgpack:"deletions,omitempty"` // from level 5 to 17
+	// DeletedGroups still have members or grants. From level 7 to 17.
 	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
 	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
 }
@@ -188,7 +190,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 			out.provider(p)
 		}
 		for p := range o.Projects("") {
-			out.project(p)
+			out.project(p, s.Level)
 		}
 	}
 	out.requests(&s.requests)
@@ -211,15 +213,18 @@ func (w *snapshotWriter) header(s *State) {
 	_, w.err = w.w.Write(b)
 }
 
-func (w *snapshotWriter) project(p *Project) {
-	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, p.deletions, nil, p.UsesScopes()}
-	if p.hasDeletedGroups() {
-		r.DeletedGroups = p.groups.deleted
+func (w *snapshotWriter) project(p *Project, level uint32) {
+	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
+	if level < levelOfScopes {
+		r.Deletions, r.DeletedGroups = p.deletions.record(), slices.Collect(p.deletedGroups())
 	}
 	if p.IsBuiltIn() {
 		r.NextNumber = storedBuiltIns
 	}
 	w.record(recordProject, &r)
+	if level >= levelOfScopes {
+		w.deletions(p)
+	}
 	if !p.IsBuiltIn() {
 		w.catalogue(p)
 	}
@@ -256,7 +261,7 @@ func (w *snapshotWriter) catalogue(p *Project) {
 		w.record(recordPermission, &permissionRecord{x.ID, x.Name, x.Description, x.number, x.Sensitive})
 	}
 	for r := range p.Roles("") {
-		w.record(recordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.ownPermissions(), r.includes, r.conditionTexts()})
+		w.record(recordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, r.conditionTexts()})
 	}
 	for g := range p.Groups("") {
 		w.buffer.Reset()

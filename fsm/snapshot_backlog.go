@@ -23,7 +23,7 @@ const backlogBatch = 1024
 
 func (k recordKind) isOfCatalogue() bool {
 	switch k {
-	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped:
+	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup:
 		return true
 	}
 	return false

@@ -25,6 +25,7 @@ type snapshotLoader struct {
 	expiries     expiryLoader
 	grantIndex   chan index.Index // not nil once all grants of the project were read
 	backlog      backlog
+	lastDeletion *deletion // of the project
 	old, young   []request // that are remembered
 	history      *historyRecord
 	entries      []*history.Chunk
@@ -54,6 +55,8 @@ var recordLoaders = [...]struct {
 	recordProvider:              {decoding((*snapshotLoader).addProvider), false},
 	recordProvisioned:           {decoding((*snapshotLoader).addProvisioned), false},
 	recordProvisionedMembership: {decoding((*snapshotLoader).addProvisionedMembership), false},
+	recordDeletions:             {decoding((*snapshotLoader).addDeletions), true},
+	recordDeletedGroup:          {decoding((*snapshotLoader).addDeletedGroup), true},
 }
 
 func (b *snapshotLoader) add(kind recordKind, data []byte) error {
@@ -212,10 +215,7 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 		if err := ValidateProjectName(r.Name); err != nil {
 			return err
 		}
-		if err := r.Deletions.validate(b.state.Level, r.NextNumber); err != nil {
-			return fmt.Errorf("project %q: %w", r.Name, err)
-		}
-		p = Project{ID: r.ID, Name: r.Name, Created: r.Created, nextNumber: r.NextNumber, deletions: r.Deletions, sweep: r.Sweep}
+		p = Project{ID: r.ID, Name: r.Name, Created: r.Created, nextNumber: r.NextNumber, sweep: r.Sweep}
 		p.permissions, p.roles = p.permissions.copy(), p.roles.copy()
 		if r.Scopes {
 			if b.state.Level < levelOfScopes {
@@ -223,9 +223,8 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 			}
 			p.useScopes()
 		}
-		if len(r.DeletedGroups) > 0 {
-			p.groups = newGroups()
-			p.groups.deleted = r.DeletedGroups
+		if err := b.loadDeleted(&p, r); err != nil {
+			return fmt.Errorf("project %q: %w", r.Name, err)
 		}
 	}
 	if len(b.keys[p.ID]) > 0 {
@@ -292,12 +291,12 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 			return fmt.Errorf("role %q includes the invalid role number %d", r.Name, n)
 		}
 	}
-	role := &Role{ID: r.ID, Name: r.Name, Description: r.Description, number: r.Number, permissions: r.Permissions}
+	role := &Role{ID: r.ID, Name: r.Name, Description: r.Description, number: r.Number, own: r.Permissions}
 	if len(r.Includes) > 0 {
 		if b.state.Level < levelOfGroups {
 			return fmt.Errorf("level %d does not support included roles", b.state.Level)
 		}
-		role.permissions, role.own, role.includes = nil, r.Permissions, r.Includes // resolved with the last role
+		role.includes = r.Includes
 	}
 	if len(r.Conditions) > 0 && b.state.Level < levelOfActors {
 		return fmt.Errorf("level %d does not support roles with conditions", b.state.Level)
@@ -310,7 +309,8 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 	if err := unique(b.project.roles, role); err != nil {
 		return err
 	}
-	b.project.storeRole(role)
+	b.project.roles.put(role)
+	b.project.indexRole(role.number, &Role{}, role) // finishRoles flattens it
 	return nil
 }
 
@@ -456,7 +456,7 @@ func (b *snapshotLoader) addStopped(r *stoppedRecord) error {
 	if b.state.Level < levelOfActors || IsGroup(r.Principal) || b.project.IsStopped(r.Principal) {
 		return fmt.Errorf("invalid or misplaced stopped principal %q", excerpt(r.Principal))
 	}
-	b.project.stopped = b.project.stopped.with(r.Principal, true)
+	b.project.stopped.add(r.Principal)
 	return nil
 }
 
@@ -465,12 +465,9 @@ func (b *snapshotLoader) finishProject() error {
 		return nil
 	}
 	p := b.project
-	for _, n := range p.composed {
-		if role := must(p.roles.byNumber(n)); p.includes(role.includes, n) {
-			return fmt.Errorf("role %q includes itself", role.Name)
-		}
+	if err := p.finishRoles(); err != nil {
+		return err
 	}
-	p.composeRoles()
 	if err := b.finishIndexes(); err != nil {
 		return err
 	}

@@ -72,8 +72,6 @@ type Project struct {
 	permissions catalogue[*Permission]
 	roles       catalogue[*Role]
 	sensitive   []number // its sensitive permissions, ascending
-	composed    []number // its roles that include others, ascending
-	conditional []number // its roles with conditions, ascending
 	grants      index.Index
 	groups      *groups      // nil if there never were any
 	deletions   *deletions   // nil if there are none
@@ -86,6 +84,7 @@ type Project struct {
 	providers   *providers // of its organisation; nil if it has none
 	sweep       sweep
 	budget      *eval.Budget // limits one read; nil in a published state
+	roleIndexes
 }
 
 // A Permission allows one kind of action, such as document.read.
@@ -103,9 +102,8 @@ type Role struct {
 	Name        string
 	Description string
 	number      number
-	permissions []number // ascending; some may be deleted. Those of the included roles are among them
+	own         []number // its permissions without those of included roles, ascending; some may be deleted
 	includes    []number // roles, ascending; some may be deleted
-	own         []number // the permissions without those of the included roles, if there are any
 	conditions  []eval.Condition
 }
 
@@ -160,7 +158,7 @@ func (s *State) projectIn(scope Scope) *Project {
 
 // needsSweep reports whether a project needs Sweep commands now or later.
 func (o *Organisation) needsSweep(p *Project) bool {
-	return p.sweep.Active || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
+	return p.sweep.isRunning() || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
 }
 
 // Organisations yields the organisations in order of id, starting after the given one.
@@ -196,10 +194,11 @@ func (p *Project) Roles(after string) iter.Seq[*Role] { return p.roles.after(aft
 
 // RolePermissions returns the permissions of a role, sorted by name.
 func (p *Project) RolePermissions(r *Role) []*Permission {
-	if !p.budget.Spend(resolveSteps * len(r.permissions)) {
+	all := p.roleNumbers(r)
+	if !p.budget.Spend(resolveSteps * len(all)) {
 		return nil
 	}
-	return p.permissions.existing(r.permissions)
+	return p.permissions.existing(all)
 }
 
 // Grant returns what the principal was granted on exactly this canonical URI. It is empty if
@@ -301,7 +300,7 @@ func (p *Project) AllPrincipals(after string) iter.Seq[string] {
 
 // HoldsAnything reports whether one of AllPrincipals has any permission or role that still exists.
 func (p *Project) HoldsAnything(principal string) bool {
-	if !p.sweep.Active && p.deletions == nil && !p.hasDeletedGroups() {
+	if !p.sweep.isRunning() && p.deletions == nil && !p.hasDeletedGroups() {
 		return true
 	}
 	for _, value := range p.grantsOf(principal).Held(principal, "") {

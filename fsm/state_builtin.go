@@ -161,11 +161,11 @@ func newManagementCatalogue() *managementCatalogue {
 		role := &Role{ID: builtInID("role", b.name), Name: b.name, Description: b.description, number: number(2*place + 1)}
 		for p := range c.permissions.after("") {
 			if b.includes(p.Name) {
-				role.permissions = append(role.permissions, p.number)
+				role.own = append(role.own, p.number)
 				c.granted[role.number] |= c.granted[p.number]
 			}
 		}
-		role.permissions = packed.Make(role.permissions).Numbers() // sorted
+		role.own = packed.Make(role.own).Numbers() // sorted
 		c.roles.put(role)
 	}
 	c.owner, _ = c.roles.byName(RoleOwner)
@@ -256,5 +256,5 @@ func BuiltInRole(name string) (permissions []*Permission, ok bool) {
 	if !ok {
 		return nil, false
 	}
-	return management.permissions.existing(role.permissions), true
+	return management.permissions.existing(role.own), true
 }

@@ -2,11 +2,12 @@ package fsm
 
 import (
 	"cmp"
-	"fmt"
+	"encoding/binary"
 	"iter"
 	"maps"
 	"slices"
-	"sync"
+
+	"github.com/tidwall/btree"
 
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
@@ -15,8 +16,13 @@ import (
 // who had them. Reads ignore their numbers. So whoever undoes a deletion only has to bring back the
 // record. A sweep removes the numbers once the history has dropped the deletion.
 type deletions struct {
-	Epoch ID         `msgpack:"epoch"`
-	All   []deletion `msgpack:"all"` // by revision
+	epoch ID
+	// These two are by place. They are separate because a scoped role is much cheaper to sweep.
+	unscoped, scoped *btree.Map[uint64, *deletion]
+	numbers          *btree.Map[number, *deletion]
+	ids              orderedMap[*deletion] // by idKey
+	places           uint64                // how many were given out
+	size             int64
 }
 
 type deletion struct {
@@ -25,6 +31,8 @@ type deletion struct {
 	ID       ID     `msgpack:"id"`
 	// Role is what a role had. From level 10 on.
 	Role *deletedRole `msgpack:"role,omitempty"`
+	// place orders the deletions of a project. Nodes agree on the order, but not on the values.
+	place uint64
 }
 
 // deletedRole has the numbers of what a deleted role had, itself and by including others. Some of it can be deleted, too.
@@ -33,6 +41,130 @@ type deletedRole struct {
 	Includes []number `msgpack:"includes"`
 	// Conditions are the role's. From level 15 on.
 	Conditions []string `msgpack:"conditions,omitempty"`
+	// Scope is the role's. From level 18 on.
+	Scope string `msgpack:"scope,omitempty"`
+}
+
+func (d *deletion) scope() string {
+	if d.Role == nil {
+		return ""
+	}
+	return d.Role.Scope
+}
+
+// idKey has the place, because a request that is repeated very late can give an id out again.
+func (d *deletion) idKey() string {
+	return string(binary.BigEndian.AppendUint64(append(make([]byte, 0, len(d.ID)+8), d.ID[:]...), d.place))
+}
+
+func (d *deletion) bytes() int64 {
+	if d.Role == nil {
+		return 32
+	}
+	bytes := 32 + 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + textBytes(d.Role.Scope)
+	for _, condition := range d.Role.Conditions {
+		bytes += 16 + textBytes(condition)
+	}
+	return bytes
+}
+
+// copy returns deletions that can be changed. Without any so far, they are of this epoch.
+func (d *deletions) copy(epoch ID) *deletions {
+	next := deletions{epoch: epoch}
+	if d != nil {
+		next = *d
+	}
+	next.unscoped, next.scoped, next.numbers, next.ids = copyTree(next.unscoped), copyTree(next.scoped), copyTree(next.numbers), next.ids.copy()
+	return &next
+}
+
+func (d *deletions) queueOf(one *deletion) *btree.Map[uint64, *deletion] {
+	if one.scope() != "" {
+		return d.scoped
+	}
+	return d.unscoped
+}
+
+// add adds the newest deletion.
+func (d *deletions) add(one *deletion) {
+	one.place, d.places = d.places, d.places+1
+	d.queueOf(one).Set(one.place, one)
+	d.numbers.Set(one.Number, one)
+	d.ids.tree.Set(one.idKey(), one)
+	d.size += one.bytes()
+}
+
+func (d *deletions) remove(one *deletion) {
+	d.queueOf(one).Delete(one.place)
+	d.numbers.Delete(one.Number)
+	d.ids.tree.Delete(one.idKey())
+	d.size -= one.bytes()
+}
+
+// bytes returns the memory that the deletions take.
+func (d *deletions) bytes() int64 {
+	if d == nil {
+		return 0
+	}
+	return d.size
+}
+
+func (d *deletions) len() int {
+	if d == nil {
+		return 0
+	}
+	return d.numbers.Len()
+}
+
+// of returns the deletion of a permission or role, or nil.
+func (d *deletions) of(n number) (one *deletion) {
+	if d != nil {
+		one, _ = d.numbers.Get(n)
+	}
+	return one
+}
+
+// withID returns the deletions of an id, the oldest first.
+func (d *deletions) withID(id ID) (all []*deletion) {
+	if d == nil {
+		return nil
+	}
+	for one := range d.ids.from(string(id[:])) {
+		if one.ID != id {
+			break
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// all returns the deletions, the oldest first.
+func (d *deletions) all() []*deletion {
+	if d == nil {
+		return nil
+	}
+	all := d.numbers.Values()
+	slices.SortFunc(all, byPlace)
+	return all
+}
+
+func byPlace(a, b *deletion) int { return cmp.Compare(a.place, b.place) }
+
+// editDeletions returns the draft's own copy of the deletions.
+func (d *projectDraft) editDeletions(epoch ID) *deletions {
+	if !d.ownsDeletions || d.deletions == nil {
+		d.deletions, d.ownsDeletions = d.deletions.copy(epoch), true
+	}
+	return d.deletions
+}
+
+// forgetDeletion stops keeping a deletion.
+func (d *projectDraft) forgetDeletion(one *deletion) {
+	if d.deletions.len() == 1 {
+		d.deletions = nil
+		return
+	}
+	d.editDeletions(d.deletions.epoch).remove(one)
 }
 
 // deleted keeps the number of a permission or role that the current command deleted.
@@ -41,87 +173,46 @@ func (b *batch) deleted(d *projectDraft, id ID, n number, role *deletedRole) {
 		d.sweep.start()
 		return
 	}
-	if d.deletions != nil && d.deletions.Epoch != b.state.Epoch || d.deletions.len() == maxDeletions {
-		d.release(max(1, b.state.dropped(&d.Project)))
-	}
-	d.deletions = &deletions{b.state.Epoch, append(slices.Clip(d.deletions.all()), deletion{b.revision, n, id, role})}
-}
-
-// release lets a sweep remove the numbers of the oldest deletions.
-func (d *projectDraft) release(count int) {
-	if count == 0 {
-		return
-	}
-	rest := d.deletions.All[count:]
-	d.deletions = &deletions{d.deletions.Epoch, rest}
-	if len(rest) == 0 {
-		d.deletions = nil
-	}
-	d.sweep.start()
-}
-
-// dropped returns how many of a project's deletions the history does not have any more. Those of
-// before a restore are among them.
-func (s *State) dropped(p *Project) int {
-	start := s.history.Start()
-	switch {
-	case p.deletions == nil:
-		return 0
-	case p.deletions.Epoch != s.Epoch:
-		return len(p.deletions.All)
-	case start.Epoch != s.Epoch:
-		return 0 // the history begins before this epoch
-	}
-	n, _ := slices.BinarySearchFunc(p.deletions.All, start.Revision+1, func(d deletion, revision uint64) int {
-		return cmp.Compare(d.Revision, revision)
-	})
-	return n
-}
-
-// bytes returns the memory that the deletions take.
-func (d *deletions) bytes() (bytes int64) {
-	for _, deletion := range d.all() {
-		if bytes += 32; deletion.Role != nil {
-			bytes += 64 + 5*int64(len(deletion.Role.Own)+len(deletion.Role.Includes))
-			for _, condition := range deletion.Role.Conditions {
-				bytes += 16 + textBytes(condition)
-			}
+	if b.releaseOtherEpoch(d); b.state.Level < levelOfScopes && d.deletions.len() == maxDeletions {
+		if b.release(d, maxDeletions, false) == 0 {
+			b.release(d, 1, true)
 		}
 	}
-	return bytes
-}
-
-func (d *deletions) all() []deletion {
-	if d == nil {
-		return nil
-	}
-	return d.All
-}
-
-func (d *deletions) len() int { return len(d.all()) }
-
-// byNumber returns the ids of the deleted permissions and roles.
-func (d *deletions) byNumber() map[number]ID {
-	ids := make(map[number]ID, d.len())
-	for _, deletion := range d.all() {
-		ids[deletion.Number] = deletion.ID
-	}
-	return ids
+	d.editDeletions(b.state.Epoch).add(&deletion{Revision: b.revision, Number: n, ID: id, Role: role})
 }
 
 // isDeletedForGood returns a function that reports whether a permission or role was deleted and is not kept.
 func (p *Project) isDeletedForGood() func(number) bool {
-	var kept map[number]ID // made when it is needed, which is rare
-	return func(n number) bool {
-		if !p.isDeleted(n) {
-			return false
-		}
-		if kept == nil {
-			kept = p.deletions.byNumber()
-		}
-		_, isKept := kept[n]
-		return !isKept
+	return func(n number) bool { return p.isDeleted(n) && p.deletions.of(n) == nil }
+}
+
+// isDeletedOutside reports whether a role was deleted, and could not be granted on a pattern if it came back.
+func (p *Project) isDeletedOutside(n number, pattern string) bool {
+	one := p.deletions.of(n)
+	return one != nil && !isWithinScope(one.scope(), pattern)
+}
+
+// withNewestDeleted removes all but the newest maxDeletions kept deletions from the numbers of a role or grant that is being added to.
+// Otherwise, adding and deleting in turn would grow it without bound.
+func (p *Project) withNewestDeleted(numbers []number) []number {
+	if len(numbers) <= maxDeletions || p.deletions.len() <= maxDeletions {
+		return numbers
 	}
+	var kept []*deletion
+	for _, n := range numbers {
+		if one := p.deletions.of(n); one != nil {
+			kept = append(kept, one)
+		}
+	}
+	if len(kept) <= maxDeletions {
+		return numbers
+	}
+	slices.SortFunc(kept, byPlace)
+	first := kept[len(kept)-maxDeletions].place
+	return slices.DeleteFunc(numbers, func(n number) bool {
+		one := p.deletions.of(n)
+		return one != nil && one.place < first
+	})
 }
 
 // HeldBy returns the ids of the permissions and roles that a principal has anywhere in the project, and of
@@ -147,72 +238,40 @@ func (p *Project) HeldBy(principal string) map[ID]bool {
 // OwnOf returns the ids of what a role has itself, with what was deleted and is kept. The role can be deleted, too.
 func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
 	if role, ok := p.roles.byID(id); ok {
-		return p.idsOf(role.ownPermissions()), p.idsOf(role.includes)
+		return p.idsOf(role.own), p.idsOf(role.includes)
 	}
-	for _, d := range slices.Backward(p.deletions.all()) {
-		if d.ID == id && d.Role != nil {
+	for _, d := range slices.Backward(p.deletions.withID(id)) {
+		if d.Role != nil {
 			return p.idsOf(d.Role.Own), p.idsOf(d.Role.Includes)
 		}
 	}
 	return nil, nil
 }
 
+// ScopeOfDeleted returns the scope of a deleted role, or "" for an unscoped role or a permission, if the project keeps the deletion.
+func (p *Project) ScopeOfDeleted(id ID) (scope string, kept bool) {
+	if all := p.deletions.withID(id); len(all) > 0 {
+		return all[0].scope(), true
+	}
+	return "", false
+}
+
 // idsOf returns the ids of permissions and roles. Of deleted ones, it has those that the project keeps.
 func (p *Project) idsOf(numbers []number) (ids []ID) {
-	kept := sync.OnceValue(p.deletions.byNumber)
 	for _, n := range numbers {
 		if permission, ok := p.permissions.byNumber(n); ok {
 			ids = append(ids, permission.ID)
 		} else if role, ok := p.roles.byNumber(n); ok {
 			ids = append(ids, role.ID)
-		} else if id, ok := kept()[n]; ok {
-			ids = append(ids, id)
+		} else if one := p.deletions.of(n); one != nil {
+			ids = append(ids, one.ID)
 		}
 	}
 	return ids
 }
 
-// validate checks deletions that come from a snapshot.
-func (d *deletions) validate(level uint32, next number) error {
-	switch {
-	case d == nil:
-		return nil
-	case level < levelOfHistory:
-		return fmt.Errorf("level %d does not support deletion records", level)
-	case len(d.All) == 0 || len(d.All) > maxDeletions:
-		return fmt.Errorf("invalid number of deletion records: %d", len(d.All))
-	}
-	after := uint64(1) // from one deletion to the next
-	if level >= levelOfTransactions {
-		after = 0 // one transaction can delete several
-	}
-	for i, deletion := range d.All {
-		if deletion.Number/2 >= next || i > 0 && deletion.Revision < d.All[i-1].Revision+after {
-			return fmt.Errorf("number %d has the invalid deletion revision %d", deletion.Number, deletion.Revision)
-		}
-		if r := deletion.Role; r != nil && (level < levelOfTransactions || len(r.Conditions) > 0 && level < levelOfActors || !deletion.Number.IsRole() || !r.isPossible(next)) {
-			return fmt.Errorf("deleted number %d has the invalid content %v", deletion.Number, *r)
-		}
-	}
-	return nil
-}
-
-// isPossible reports whether a role can have had this, with numbers below the next. Whoever undoes the deletion relies on it.
-func (r *deletedRole) isPossible(next number) bool {
-	if _, err := parseConditions(r.Conditions); err != nil {
-		return false
-	}
-	for _, list := range [][]number{r.Own, r.Includes} {
-		for i, n := range list {
-			if n/2 >= next || i > 0 && n <= list[i-1] {
-				return false
-			}
-		}
-	}
-	return !slices.ContainsFunc(r.Own, number.IsRole) && !slices.ContainsFunc(r.Includes, func(n number) bool { return !n.IsRole() })
-}
-
 // Keeping yields the projects that keep deleted permissions and roles.
-func (s *State) Keeping() iter.Seq[Scope] {
-	return where(s.sweeps.from(""), func(scope Scope) bool { return s.projectIn(scope).deletions != nil })
-}
+func (s *State) Keeping() iter.Seq[Scope] { return where(s.sweeps.from(""), s.IsKeeping) }
+
+// IsKeeping reports whether the project keeps deleted permissions and roles.
+func (s *State) IsKeeping(scope Scope) bool { return s.projectIn(scope).deletions != nil }

@@ -9,7 +9,7 @@ import (
 // deletionAt returns the number of what was deleted at a revision.
 func (m *machine) deletionAt(revision uint64) number {
 	m.t.Helper()
-	for _, d := range m.project().deletions.All {
+	for _, d := range m.project().deletions.all() {
 		if d.Revision == revision {
 			return d.Number
 		}
@@ -22,12 +22,17 @@ func (m *machine) deletionAt(revision uint64) number {
 func (m *machine) fillHistory() {
 	m.t.Helper()
 	m.must(&SetHistoryLimits{HistoryLimits{Bytes: minHistoryBytes}})
-	_, start := m.store.State().HistoryStart()
-	until := m.store.State().Revision
-	for i := 0; start < until; i++ {
-		m.must(&UpdatePermission{m.scope, shareID, "", fmt.Sprintf("%0*d", MaxDescriptionBytes, i), nil})
-		_, start = m.store.State().HistoryStart()
+	for until := m.store.State().Revision; m.store.State().history.Start().Revision < until; {
+		m.growHistory(1)
 	}
+}
+
+// growHistory adds so many entries of about 2 KiB.
+func (m *machine) growHistory(entries int) {
+	m.t.Helper()
+	m.mustAll(entries, func(i int) Body {
+		return &UpdatePermission{m.scope, shareID, "", fmt.Sprintf("%0*d", MaxDescriptionBytes, m.index+uint64(i)), nil}
+	})
 }
 
 // TestDeletionsAreKept: whoever had a deleted role or permission has it again once the record is back,
@@ -79,10 +84,10 @@ func TestDeletionsAreKept(t *testing.T) {
 	}
 }
 
-// TestKeptDeletionsAreBounded_Long: a project keeps its newest deletions. So nobody can fill grants with
+// TestKeptDeletionsAreBounded_Long: below level 18, a project keeps its newest deletions. So nobody can fill grants with
 // deleted permissions.
 func TestKeptDeletionsAreBounded_Long(t *testing.T) {
-	m := newMachine(t)
+	m := newMachineAt(t, levelOfScopes-1)
 	for i := range maxDeletions + 10 {
 		id := ID{7, byte(i >> 8), byte(i)}
 		m.must(&PutPermission{m.scope, id, fmt.Sprint("p", i), "", nil})

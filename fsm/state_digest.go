@@ -74,7 +74,9 @@ func (d digest) rest(s *State) {
 				d.add("until", number64(k.Until))
 			}
 			for r := range p.Roles("") {
-				if included := p.IncludedRoles(r); len(included) > 0 {
+				if included := p.IncludedRoles(r); len(included) > 0 && s.Level >= levelOfScopes {
+					d.add("includes", append([][]byte{r.ID[:]}, ids(included)...)...)
+				} else if len(included) > 0 {
 					d.add("includes", slices.Concat([][]byte{r.ID[:]}, ids(included), ids(p.InheritedPermissions(r)))...)
 				}
 			}
@@ -121,7 +123,11 @@ func (d digest) project(p *Project, level uint32) {
 			continue
 		}
 		parts := [][]byte{r.ID[:], []byte(r.Name), p.digestedDescription(r.Name, r.Description)}
-		known := slices.DeleteFunc(p.RolePermissions(r), func(x *Permission) bool { return !isKnown(x.number) })
+		numbers := r.own // flattening each role of a long chain would take quadratic time
+		if level < levelOfScopes {
+			numbers = p.roleNumbers(r)
+		}
+		known := slices.DeleteFunc(p.permissions.existing(numbers), func(x *Permission) bool { return !isKnown(x.number) })
 		d.add("role", append(parts, ids(known)...)...)
 	}
 	for principal := range p.Principals("") {
@@ -138,7 +144,7 @@ func (d digest) project(p *Project, level uint32) {
 			return true
 		})
 	}
-	for _, n := range p.conditional {
+	for n := range p.conditional.all() {
 		role := must(p.roles.byNumber(n))
 		d.add("conditions", role.ID[:], []byte(role.content().Conditions))
 	}

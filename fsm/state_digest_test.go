@@ -23,6 +23,7 @@ var snapshotRecords = map[recordKind]any{
 	recordUpload: uploadRecord{}, recordChunk: chunkRecord{}, recordHistory: historyRecord{}, recordEntries: entriesRecord{},
 	recordGroup: groupRecord{}, recordMembership: membershipRecord{}, recordClosed: closedRecord{}, recordStopped: stoppedRecord{},
 	recordProvider: ProviderSettings{}, recordProvisioned: Pushed{}, recordProvisionedMembership: membershipRecord{},
+	recordDeletions: deletionsRecord{}, recordDeletedGroup: deletedGroupRecord{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
@@ -33,6 +34,9 @@ var notInDigest = map[string]string{
 	"projectRecord.Sweep":                "the same",
 	"projectRecord.DeletedGroups":        "the same",
 	"projectRecord.Deletions":            "the same",
+	"deletionsRecord.Epoch":              "the same",
+	"deletionsRecord.All":                "the same",
+	"deletedGroupRecord.Name":            "the same",
 	"projectRecord.NextNumber":           "numbers are internal: the digest has ids",
 	"chunkRecord.Data":                   "an upload has a SHA-256 of its own",
 	"entriesRecord.First":                "the entries have their times",
@@ -172,7 +176,7 @@ func TestDigestHasWhatRolesInclude(t *testing.T) {
 		_, p, _ := b.project(Scope{ID{1}, ID{2}})
 		viewer, changed := must(p.roles.byID(viewerID)), *must(p.roles.byID(editorID))
 		if c.includes {
-			changed.includes, changed.own = []number{viewer.number}, changed.permissions[c.inherited:]
+			changed.includes, changed.own = []number{viewer.number}, changed.own[c.inherited:]
 		}
 		p.storeRole(&changed)
 		digests[b.finish(state.Revision).Digest()] = true

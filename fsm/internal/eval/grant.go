@@ -1,6 +1,6 @@
 // Package eval has the rules of an access decision: which grants apply to a resource (closed.go), whether a grant gives a permission
-// (grant.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go). Checks, explanations, lists and
-// previews all call it. It knows nothing of commands, snapshots or history.
+// (grant.go, includes.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go). Checks,
+// explanations, lists and previews all call it. It knows nothing of commands, snapshots or history.
 //
 // A check that passes must not allocate. So the types are concrete, and nothing here keeps an argument.
 package eval
@@ -16,11 +16,12 @@ import (
 
 // A Role is what a decision needs to know of a role.
 type Role struct {
-	Permissions []packed.Number // ascending, with those of included roles; some may be deleted
+	Permissions []packed.Number // ascending; some may be deleted
+	Includes    []packed.Number // roles whose permissions it has too; some may be deleted
 	Conditions  []Condition
 }
 
-// Has reports whether the role has a permission, whatever its conditions are.
+// Has reports whether a permission is among the role's Permissions, whatever its conditions are.
 func (r Role) Has(permission packed.Number) bool {
 	_, ok := slices.BinarySearch(r.Permissions, permission)
 	return ok
@@ -64,9 +65,11 @@ func (e *Evaluator) ItemGives(item packed.Number, target Target) bool {
 	case !exists || !e.meets(role.Conditions):
 		return false
 	case target == Any:
-		return slices.ContainsFunc(role.Permissions, e.exists)
+		return e.AnyRole(role, func(r Role) bool { return slices.ContainsFunc(r.Permissions, e.exists) })
+	case packed.Number(target).IsRole():
+		return Target(item) == target
 	default:
-		return Target(item) == target || role.Has(packed.Number(target))
+		return e.Has(role, packed.Number(target))
 	}
 }
 
@@ -91,7 +94,7 @@ func (e Evaluator) MayGive(wanted packed.Number) index.Wanted {
 				return true
 			}
 			if known := &lacking[int(item/2)%len(lacking)]; item.IsRole() && *known != item {
-				if !e.Budget.Spend(1) || e.ItemGives(item, Target(wanted)) {
+				if !e.Budget.Spend(1) || e.ItemGives(item, Target(wanted)) || e.Budget.Err() != nil {
 					return true
 				}
 				*known = item
@@ -101,7 +104,8 @@ func (e Evaluator) MayGive(wanted packed.Number) index.Wanted {
 	}
 }
 
-// Expand yields what each item of a grant gives, for previews: a permission is a role with just that. Some permissions may be deleted.
+// Expand yields what each item of a grant gives, for previews, as a role that includes no others: a permission is a role with just that.
+// Some permissions may be deleted.
 func (e *Evaluator) Expand(grant packed.Set) iter.Seq[Role] {
 	return func(yield func(Role) bool) {
 		for _, item := range grant.Numbers() {
@@ -109,7 +113,7 @@ func (e *Evaluator) Expand(grant packed.Set) iter.Seq[Role] {
 			if !item.IsRole() {
 				role.Permissions = []packed.Number{item}
 			}
-			if exists && e.meets(role.Conditions) && !yield(role) {
+			if exists && e.meets(role.Conditions) && !yield(Role{Permissions: e.Flatten(role), Conditions: role.Conditions}) {
 				return
 			}
 		}
@@ -137,18 +141,32 @@ func (e *Evaluator) Mark(grant packed.Set, want []Wanted, held []bool) (count in
 		if !exists || role.Conditions != nil && !e.meets(role.Conditions) {
 			continue
 		}
-		e.Budget.Spend(min(len(role.Permissions), len(want)))
-		if len(role.Permissions) < len(want) {
-			for _, permission := range role.Permissions {
-				count += mark(want, held, permission)
-			}
+		if count += e.markAll(role.Permissions, want, held); len(role.Includes) > 0 && count < len(want) {
+			e.anyIncluded(role.Includes, func(r Role) bool {
+				count += e.markAll(r.Permissions, want, held)
+				return count == len(want)
+			})
+		}
+	}
+	return count
+}
+
+// markAll is mark for the permissions of a role.
+func (e *Evaluator) markAll(permissions []packed.Number, want []Wanted, held []bool) (count int) {
+	e.Budget.Spend(min(len(permissions), len(want)))
+	if len(permissions) < len(want) {
+		for _, permission := range permissions {
+			count += mark(want, held, permission)
+		}
+		return count
+	}
+	for _, w := range want {
+		if held[w.Place] {
 			continue
 		}
-		for _, w := range want {
-			if !held[w.Place] && role.Has(w.Number) {
-				held[w.Place] = true
-				count++
-			}
+		if _, ok := slices.BinarySearch(permissions, w.Number); ok {
+			held[w.Place] = true
+			count++
 		}
 	}
 	return count

@@ -71,7 +71,8 @@ func TestOptimisedForms(t *testing.T) {
 			existing[n] = Role{}
 		}
 		for _, n := range some(roles, 4) {
-			existing[n] = Role{some(permissions, 2), [][]Condition{nil, inEU}[r.IntN(2)]}
+			includes := slices.DeleteFunc(some(roles, 2), func(other packed.Number) bool { return other >= n })
+			existing[n] = Role{some(permissions, 1), includes, [][]Condition{nil, inEU}[r.IntN(2)]}
 		}
 		e := evaluatorOf(existing, map[string]string{"region": []string{"eu", "us"}[r.IntN(2)]}, r.IntN(4) == 0)
 		unconditional, filters := evaluatorOf(existing, nil, true), map[packed.Number]func(string) bool{}

@@ -180,5 +180,13 @@ func (v View) WeighRoles(all []*fsm.Role) (weight int) {
 func (v View) WrittenRole(result *fsm.Result) *permissionsv1.Role {
 	r := v.RoleMessage(result.Role)
 	r.Permissions = v.PermissionMessages(result.Granted)
+	if r.IncludedRoles != nil { // the view may have other versions of them
+		r.IncludedRoles.Permissions = nil
+		for _, p := range result.Granted {
+			if !result.Role.HasOwn(p) {
+				r.IncludedRoles.Permissions = append(r.IncludedRoles.Permissions, p.Name)
+			}
+		}
+	}
 	return r
 }

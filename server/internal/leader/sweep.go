@@ -37,11 +37,12 @@ func (s Sweeper) run(ctx context.Context) {
 // otherwise have the sweeper to himself.
 func (s Sweeper) SweepAll(ctx context.Context) (more bool) {
 	for scope := range s.States.Store.State().Keeping() {
-		if s.Memory.NeedsRoom(scope.Organisation) {
-			if err := s.Propose(ctx, &fsm.Sweep{Scope: scope, Limit: SweepLimit, All: true}); err != nil {
-				return false
-			}
+		hasRoom := func(state *fsm.State) bool { return !s.Memory.NeedsRoom(state, scope) }
+		unfinished, err := s.sweepSteps(ctx, &fsm.Sweep{Scope: scope, Limit: SweepLimit, All: true}, hasRoom)
+		if err != nil {
+			return false
 		}
+		more = more || unfinished
 	}
 	state := s.States.Store.State()
 	for scope := range state.Sweeping() {

@@ -124,16 +124,19 @@ func (w *memoryWatch) mayGrow(c *Call, command fsm.Body, growth int64) error {
 	return problem.ClusterFull.With(size>>20, mark>>20)
 }
 
-// NeedsRoom reports whether an organisation, or the cluster, has used half of what it may. Then deleted
-// permissions and roles are not kept for an undo any more.
-func (w *memoryWatch) NeedsRoom(organisation fsm.ID) bool {
-	state, mark := w.states.Store.State(), w.Mark()
-	o, ok := state.Organisation(organisation)
-	if !ok {
+// NeedsRoom reports whether a project is to give up the deleted permissions and roles that it keeps for an undo. It is once its organisation,
+// or the cluster, has used nine tenths of what it may, or half if that is worth a sweep.
+func (w *memoryWatch) NeedsRoom(state *fsm.State, scope fsm.Scope) bool {
+	o, ok := state.Organisation(scope.Organisation)
+	if !ok || !state.IsKeeping(scope) {
 		return false
 	}
-	used, quotas := o.Usage(), o.Quotas()
-	return used.Grants > quotas.Grants/2 || used.Bytes > quotas.Bytes/2 || mark > 0 && state.Bytes() > mark/2
+	used, quotas, mark := o.Usage(), o.Quotas(), w.Mark()
+	leavesLess := func(parts int64) bool { // than one of so many
+		isAbove := func(used, limit int64) bool { return limit > 0 && used > limit-limit/parts }
+		return isAbove(used.Grants, quotas.Grants) || isAbove(used.Bytes, quotas.Bytes) || isAbove(state.Bytes(), mark)
+	}
+	return leavesLess(10) || leavesLess(2) && state.IsWorthSweeping(scope)
 }
 
 // RoomForVersions is how much memory the old versions may take that lists come from: what two states leave of three
