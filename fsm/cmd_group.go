@@ -125,13 +125,17 @@ func (c *PutGroup) put(b *batch, optIn bool) Result {
 	if !exists && b.state.Level < levelOfScopes && p.groups != nil && p.groups.records.tree.Len() >= MaxGroups {
 		return failed(tooManyGroups.with(p.Name, MaxGroups))
 	}
-	if err := b.checkQuotas(o, Usage{Bytes: group.bytes() - old.bytes()}); err != nil {
+	growth := group.bytes() - old.bytes()
+	if !exists && (optIn || p.UsesScopes()) {
+		growth += byScope.keyBytes(c.Name)
+	}
+	if err := b.checkQuotas(o, Usage{Bytes: growth}); err != nil {
 		return failed(err)
 	}
 	if optIn {
 		p.useScopes()
 	}
-	p.editGroups().put(p.groupKey(c.Name), group)
+	p.editGroups().put(p.roles.order, group)
 	change := Change{Action: Created, Type: TypeGroup, Scope: c.Scope, Content: group.content()}
 	if exists {
 		change.Action, change.Before = Updated, old.content()
@@ -148,9 +152,18 @@ func (g *Group) content() Content { return Content{Name: g.Name, Description: g.
 func (p *Project) groupKey(name string) string { return p.roles.order.key(name) }
 
 // put adds a group, or replaces the one of the name.
-func (g *groups) put(key string, group *Group) {
-	old, _ := g.records.tree.Set(key, group)
-	g.bytes += group.bytes() - old.bytes()
+func (g *groups) put(order nameOrder, group *Group) {
+	old, replaced := g.records.tree.Set(order.key(group.Name), group)
+	if g.bytes += group.bytes() - old.bytes(); !replaced {
+		g.bytes += order.keyBytes(group.Name)
+	}
+}
+
+// remove removes the record of a group, if there is one.
+func (g *groups) remove(order nameOrder, name string) {
+	if old, ok := g.records.tree.Delete(order.key(name)); ok {
+		g.bytes -= old.bytes() + order.keyBytes(name)
+	}
 }
 
 func (c *DeleteGroup) apply(b *batch) Result {
@@ -173,9 +186,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	}
 	kept := b.keep(p, c.Name)
 	next := p.editGroups()
-	if old, ok := next.records.tree.Delete(p.groupKey(c.Name)); ok {
-		next.bytes -= old.bytes()
-	}
+	next.remove(p.roles.order, c.Name)
 	next.deleted.push(c.Name)
 	p.sweepGroups(maxRemovedAtOnce)
 	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: c.Scope, Content: group.content(), kept: kept})
@@ -202,9 +213,7 @@ func (b *batch) uncreateGroup(scope Scope, p *projectDraft, group *Group) Result
 
 // deleteEmptyGroup deletes the record of a group that is part of no membership.
 func (b *batch) deleteEmptyGroup(scope Scope, p *projectDraft, group *Group) {
-	next := p.editGroups()
-	next.records.tree.Delete(p.groupKey(group.Name))
-	next.bytes -= group.bytes()
+	p.editGroups().remove(p.roles.order, group.Name)
 	var kept fieldWriter
 	kept.end(true)
 	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group.content(), kept: kept})

@@ -142,7 +142,7 @@ func (p *Project) usage(e index.Estimate) Usage {
 func (p *Project) usageWith(e index.Estimate, grants int, bytes int64) Usage {
 	bytes += projectBytes + p.keys.bytes
 	if !p.IsBuiltIn() { // which all organisations share
-		bytes += p.permissions.bytes + p.roles.bytes + p.deletions.bytes()
+		bytes += p.permissions.bytes + p.roles.bytes + p.deletions.bytes() + inclusionBytes(p.composed.len(), p.inclusions.len())
 	}
 	if p.groups != nil {
 		grants += p.groups.memberships.Len()
@@ -168,16 +168,48 @@ func (p *Permission) bytes() int64 {
 }
 
 func (r *Role) bytes() int64 {
-	numbers := len(r.own)
-	if len(r.includes) > 0 {
-		// What comes from other roles counts as the most that it can be: how much of it is deleted depends on the node.
-		numbers = MaxRolePermissions + len(r.own) + len(r.includes)
-	}
-	bytes := roleBytes + textBytes(r.Name) + textBytes(r.Description) + 5*int64(numbers)
+	bytes := roleBytes + textBytes(r.Name) + textBytes(r.Description) + 5*int64(len(r.own)+len(r.includes))
 	for _, c := range r.conditions {
 		bytes += conditionBytes + textBytes(c.Name) + textBytes(strings.Join(c.Operands, "")) + operandBytes*int64(len(c.Operands))
 	}
 	return bytes
+}
+
+// inclusionBytes returns what a project takes for so many roles that include others, with so many includes in total. Up to
+// MaxComposedRoles, each has a flattened list. That counts as a full role, because how much of it is deleted depends on the node. Beyond
+// that limit, which holds below levelOfScopes, there are only the indexes.
+func inclusionBytes(composed, includes int) int64 {
+	const flattened, indexed = 5 * MaxRolePermissions, 30
+	if composed <= MaxComposedRoles {
+		return flattened * int64(composed)
+	}
+	return max(flattened*MaxComposedRoles, indexed*int64(composed+includes))
+}
+
+// roleGrowth returns how many bytes storeRole would add.
+func (p *Project) roleGrowth(r *Role) int64 {
+	composed, includes := p.composed.len(), p.inclusions.len()
+	before := inclusionBytes(composed, includes)
+	if old, ok := p.roles.byID(r.ID); ok {
+		composed, includes = composed-min(len(old.includes), 1), includes-len(old.includes)
+	}
+	return p.roles.growth(r) + inclusionBytes(composed+min(len(r.includes), 1), includes+len(r.includes)) - before
+}
+
+// keyBytes returns what the key of a role or group takes. Only a scoped name has a key that is not the name itself.
+func (o nameOrder) keyBytes(full string) int64 {
+	if o == byScope {
+		if _, scope := index.SplitScopedName(full); scope != "" {
+			return 32 + textBytes(full)
+		}
+	}
+	return 0
+}
+
+// sizeOf returns what a record takes in the catalogue.
+func (c *catalogue[T]) sizeOf(t T) int64 {
+	_, name, _ := t.identity()
+	return t.bytes() + c.order.keyBytes(name)
 }
 
 // textBytes returns the memory that a text takes, rounded up like the allocator does.

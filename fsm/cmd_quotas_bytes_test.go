@@ -53,6 +53,26 @@ func TestBytes_Long(t *testing.T) {
 		{"roles of 1,000 permissions", 2.1, 500, func(m *machine) { held = permissions(m, 1000) }, func(m *machine, i int) Body {
 			return &PutRole{m.scope, id(5000 + i), fmt.Sprint("editor", i), "", held, nil}
 		}},
+		{"roles that include 20 others", 2.1, 5000, func(m *machine) {
+			held = nil
+			for i := range MaxIncludedRoles {
+				held = append(held, m.must(&PutRole{m.scope, id(1e6 + i), fmt.Sprint("standard", i), "", nil, nil}).Role.ID)
+			}
+		}, func(m *machine, i int) Body {
+			return &PutRole{m.scope, id(i), fmt.Sprint("editor", i), "", nil, &IncludedRoles{held}}
+		}},
+		{"scoped roles", 2.1, 5000, nil, func(m *machine, i int) Body {
+			return &PutScopedRole{m.scope, id(i), "r@/" + long(i)[:MaxNameBytes-3], "", nil, nil}
+		}},
+		{"scoped groups", 2.1, 5000, nil, func(m *machine, i int) Body {
+			return &PutScopedGroup{m.scope, "group:g@/" + long(i)[:MaxNameBytes-9], ""}
+		}},
+		{"deleted roles", 2.1, 20_000, nil, func(m *machine, i int) Body {
+			if i%2 == 1 {
+				return &DeleteRole{m.scope, id(i - 1)}
+			}
+			return &PutScopedRole{m.scope, id(i), fmt.Sprint("r@/ws/", i), "", nil, nil}
+		}},
 		{"one permission in each project", 2.1, 3000, func(m *machine) {
 			for i := range 3000 {
 				m.must(&CreateProject{Scope{m.scope.Organisation, id(i)}, fmt.Sprint("p", i)})

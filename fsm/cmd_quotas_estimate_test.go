@@ -56,3 +56,37 @@ func TestEstimateFollowsLevel(t *testing.T) {
 		t.Errorf("the backup takes %d bytes, want %d", usage(restored), raised)
 	}
 }
+
+// TestRoleGrowth checks that the quota is tested with what a role then takes, on both sides of MaxComposedRoles.
+func TestRoleGrowth(t *testing.T) {
+	m := newMachine(t)
+	includes := &IncludedRoles{[]ID{m.must(&PutRole{m.scope, ID{3}, "viewer", "", nil, nil}).Role.ID}}
+	role := func(i int, includes *IncludedRoles) Body {
+		return &PutScopedRole{m.scope, ID{4, byte(i), byte(i >> 8)}, fmt.Sprintf("r@/ws/%03d", i), "", nil, includes}
+	}
+	growthOf := func(body Body) int64 {
+		t.Helper()
+		before := m.store.State()
+		m.must(body)
+		used := must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
+		for quota, fits := range map[int64]bool{used - 1: false, used: true} {
+			if _, err := withQuotas(before, m.scope.Organisation, Quotas{Bytes: quota}).Try(byCluster(body)); (err == nil) != fits {
+				t.Fatalf("%+v leads to %d bytes, and with a quota of %d to the error %v", body, used, quota, err)
+			}
+		}
+		return m.store.State().Bytes() - before.Bytes()
+	}
+	plain := growthOf(role(0, nil))
+	if got := growthOf(role(0, includes)); got != 5005 {
+		t.Errorf("the first include takes %d bytes", got)
+	}
+	for i := 1; i < MaxComposedRoles+2; i++ {
+		want := plain + 5
+		if i < MaxComposedRoles {
+			want += 5000
+		}
+		if got := growthOf(role(i, includes)); got != want {
+			t.Fatalf("role %d takes %d bytes, want %d", i, got, want)
+		}
+	}
+}

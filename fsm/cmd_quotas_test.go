@@ -41,11 +41,14 @@ func recount(o *Organisation) Usage {
 			for x := range p.Permissions("") {
 				u.Bytes += x.bytes()
 			}
+			composed, includes := 0, 0
 			for r := range p.Roles("") {
-				u.Bytes += r.bytes()
+				u.Bytes += r.bytes() + p.roles.order.keyBytes(r.Name)
+				composed, includes = composed+min(len(r.includes), 1), includes+len(r.includes)
 			}
+			u.Bytes += inclusionBytes(composed, includes) + deletionIndexBytes*int64(max(0, p.deletions.len()-maxDeletions))
 			for g := range p.Groups("") {
-				u.Bytes += g.bytes()
+				u.Bytes += g.bytes() + p.roles.order.keyBytes(g.Name)
 			}
 			if p.deletions != nil {
 				for _, d := range p.deletions.all() {

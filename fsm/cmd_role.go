@@ -128,6 +128,11 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
+	if optIn && !p.UsesScopes() { // compose did not count the key
+		if err := b.checkQuotas(o, Usage{Bytes: p.roleGrowth(role) + byScope.keyBytes(c.Name)}); err != nil {
+			return failed(err)
+		}
+	}
 	if !exists {
 		if role.number, err = newNumber(p, p.roles, c.ID, true); err != nil {
 			return failed(err)

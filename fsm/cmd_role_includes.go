@@ -106,7 +106,7 @@ func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, 
 			return roleTooLarge.with(role.Name, n, MaxRolePermissions)
 		}
 	}
-	return b.checkQuotas(o, Usage{Bytes: d.roles.growth(role)})
+	return b.checkQuotas(o, Usage{Bytes: d.roleGrowth(role)})
 }
 
 // included returns the numbers of the roles that a role is to include. The old role has no number if it is new.

@@ -137,5 +137,5 @@ func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, dele
 	if err = firstOf(p.requireNesting(role), b.requireIncludersFit(p, role)); err == nil && b.state.Level < levelOfScopes {
 		err = p.requireFits(role)
 	}
-	return firstOf(err, b.checkQuotas(o, Usage{Bytes: p.roles.growth(role)}))
+	return firstOf(err, b.checkQuotas(o, Usage{Bytes: p.roleGrowth(role)}))
 }

@@ -216,7 +216,6 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 			return err
 		}
 		p = Project{ID: r.ID, Name: r.Name, Created: r.Created, nextNumber: r.NextNumber, sweep: r.Sweep}
-		p.permissions, p.roles = p.permissions.copy(), p.roles.copy()
 		if r.Scopes {
 			if b.state.Level < levelOfScopes {
 				return fmt.Errorf("level %d does not support scopes", b.state.Level)
@@ -261,6 +260,9 @@ func (b *snapshotLoader) addPermission(r *permissionRecord) error {
 		return fmt.Errorf("level %d does not support sensitive permissions", b.state.Level)
 	}
 	permission := &Permission{r.ID, r.Name, r.Description, r.Sensitive, r.Number}
+	if b.project.permissions.numbers == nil { // a project without any needs no trees
+		b.project.permissions = b.project.permissions.copy()
+	}
 	if err := unique(b.project.permissions, permission); err != nil {
 		return err
 	}
@@ -306,6 +308,9 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 		return err
 	}
 	role.conditions = conditions
+	if b.project.roles.numbers == nil {
+		b.project.roles = b.project.roles.copy()
+	}
 	if err := unique(b.project.roles, role); err != nil {
 		return err
 	}
@@ -382,7 +387,7 @@ func (b *snapshotLoader) addGroup(r *groupRecord) error {
 		p.groups = newGroups()
 	}
 	before := p.groups.records.len()
-	if p.groups.put(p.groupKey(r.Name), &Group{r.Name, r.Description}); p.groups.records.len() == before || p.isDeletedGroup(r.Name) {
+	if p.groups.put(p.roles.order, &Group{r.Name, r.Description}); p.groups.records.len() == before || p.isDeletedGroup(r.Name) {
 		return fmt.Errorf("duplicate group %q", r.Name)
 	}
 	return nil

@@ -111,9 +111,9 @@ func (c catalogue[T]) existing(numbers []number) []T {
 func (c *catalogue[T]) growth(t T) int64 {
 	id, _, _ := t.identity()
 	if old, ok := c.byID(id); ok {
-		return t.bytes() - old.bytes()
+		return c.sizeOf(t) - c.sizeOf(old)
 	}
-	return t.bytes()
+	return c.sizeOf(t)
 }
 
 // put adds a record, or replaces the one with the same id.
@@ -126,7 +126,7 @@ func (c *catalogue[T]) put(t T) {
 	c.names.tree.Set(c.order.key(name), t)
 	c.ids.tree.Set(id.mapKey(), t)
 	c.numbers.Set(n, t)
-	c.bytes += t.bytes()
+	c.bytes += c.sizeOf(t)
 }
 
 func (c *catalogue[T]) remove(t T) {
@@ -135,5 +135,5 @@ func (c *catalogue[T]) remove(t T) {
 	c.names.tree.Delete(c.order.key(name))
 	c.ids.tree.Delete(id.mapKey())
 	c.numbers.Delete(n)
-	c.bytes -= t.bytes()
+	c.bytes -= c.sizeOf(t)
 }

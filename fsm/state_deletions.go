@@ -101,12 +101,16 @@ func (d *deletions) remove(one *deletion) {
 	d.size -= one.bytes()
 }
 
+// deletionIndexBytes is what a deletion takes in the trees.
+const deletionIndexBytes = 250
+
 // bytes returns the memory that the deletions take.
 func (d *deletions) bytes() int64 {
 	if d == nil {
 		return 0
 	}
-	return d.size
+	// The sizes of the first maxDeletions are frozen, and were set before deletions had their trees.
+	return d.size + deletionIndexBytes*int64(max(0, d.len()-maxDeletions))
 }
 
 func (d *deletions) len() int {
