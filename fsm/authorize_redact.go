@@ -28,7 +28,7 @@ func (e *Error) hiding(names ...string) *Error {
 func (b *batch) hideRole(o *organisationDraft, p *projectDraft, err *Error, value, sent string) *Error {
 	name := err.Metadata()[value]
 	role, ok := p.roles.byName(name)
-	if !ok || name == sent || b.mayRead("role.list", ManagementURI(o.ID)) || b.mayRead("role.get", ManagementURI(o.ID, "role", role.ID.String())) {
+	if !ok || name == sent || b.mayRead("role.list", ManagementURI(o.ID)) || b.mayRead("role.get", p.roleURI(o.ID, role)) {
 		return err
 	}
 	return err.hiding(value)
@@ -36,7 +36,7 @@ func (b *batch) hideRole(o *organisationDraft, p *projectDraft, err *Error, valu
 
 // hideMoved hides whose grant below a resource cannot move, and where it is, unless the caller may read the grants there.
 func (b *batch) hideMoved(o *organisationDraft, p *projectDraft, err *Error, from string) *Error {
-	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayRead("principal.list", ManagementURI(o.ID)) {
+	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayList(o.ID, p, from) {
 		return err
 	}
 	return err.hiding("principal", "resource", "name", "scope")
@@ -44,10 +44,13 @@ func (b *batch) hideMoved(o *organisationDraft, p *projectDraft, err *Error, fro
 
 // requireMembership fails unless the caller may change a group that it did not name. The denial names the group only to a caller who
 // may list groups.
-func (b *batch) requireMembership(o *organisationDraft, group string) *Error {
-	err := b.require("group.update", ManagementURI(o.ID, "group", group))
-	if err == nil || b.mayRead("principal.list", ManagementURI(o.ID)) {
+func (b *batch) requireMembership(o *organisationDraft, p *projectDraft, group string) *Error {
+	scope := p.ScopeOfPrincipal(group)
+	switch err := b.require("group.update", p.groupURI(o.ID, "group", group)); {
+	case err == nil || b.mayList(o.ID, p, scope):
 		return err
+	case scope != "":
+		return Denied("group.update", resourceURI(o, p, "/"))
 	}
 	return Denied("group.update", ManagementURI(o.ID, "group"))
 }

@@ -23,17 +23,23 @@ func (b *batch) checksLifting() bool {
 	return !b.byCluster && (b.isDryRun || b.state.Level >= levelOfLifting)
 }
 
-// mayNameAny fails unless the caller may grant every permission and role.
-func (b *batch) mayNameAny(o *organisationDraft) *Error {
-	return firstOf(b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role")))
+// mayNameAny fails unless the caller may grant every permission and unscoped role, and the scoped roles that can be granted on these
+// resources or below them.
+func (b *batch) mayNameAny(o *organisationDraft, p *projectDraft, uris ...string) *Error {
+	err := firstOf(b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role")))
+	for _, uri := range uris {
+		err = firstOf(err, b.mayNameScopedRoles(o, p, uri))
+	}
+	return err
 }
 
-// mayGiveBack fails unless the caller may grant the permissions and roles of the grants that a lifted restriction held back.
-func (b *batch) mayGiveBack(o *organisationDraft, p *projectDraft, heldBack func() grants) *Error {
+// mayGiveBack fails unless the caller may grant the permissions and roles of the grants that a lifted restriction held back from
+// some resources.
+func (b *batch) mayGiveBack(o *organisationDraft, p *projectDraft, uris []string, heldBack func() grants) *Error {
 	if !b.checksLifting() {
 		return nil
 	}
-	err := b.mayNameAny(o)
+	err := b.mayNameAny(o, p, uris...)
 	if err == nil {
 		return nil
 	}
@@ -49,7 +55,7 @@ func (b *batch) mayStart(o *organisationDraft, p *projectDraft, principal string
 		return nil
 	}
 	if !p.IsBuiltIn() {
-		if err := b.mayGiveBack(o, p, func() grants { return p.grantsReaching(o, principal) }); err != nil {
+		if err := b.mayGiveBack(o, p, []string{"/"}, func() grants { return p.grantsReaching(o, principal) }); err != nil {
 			return err
 		}
 	}
@@ -112,7 +118,7 @@ func (b *batch) mayOpen(o *organisationDraft, p *projectDraft, uri string) *Erro
 	if !p.IsClosed(uri) {
 		return nil
 	}
-	return b.mayGiveBack(o, p, func() grants {
+	return b.mayGiveBack(o, p, []string{uri}, func() grants {
 		found := inheritance{project: p}
 		found.add(uri, p.ClosedAbove(eval.Parent(uri)))
 		return found.result()
@@ -125,7 +131,7 @@ func (b *batch) mayMoveOut(o *organisationDraft, p *projectDraft, from, to strin
 	if p.closed == nil {
 		return nil
 	}
-	return b.mayGiveBack(o, p, func() grants {
+	return b.mayGiveBack(o, p, []string{from, to}, func() grants {
 		found, above := inheritance{project: p, except: from}, p.ClosedAbove(eval.Parent(from))
 		left, _ := take(p.ClosedBelow(from, ""), maxMovedClosed)
 		for _, uri := range left {
@@ -217,7 +223,7 @@ func (b *batch) mayAddToRole(scope Scope, p *projectDraft, role *Role, permissio
 // maySetConditions fails if a role's new conditions allow a request that the old ones deny, and the caller could not put into a role
 // what this one has: its permissions, or its own ones and the roles that it includes.
 func (b *batch) maySetConditions(o *organisationDraft, p *projectDraft, old, role *Role) *Error {
-	if !b.checksLifting() || b.mayNameAny(o) == nil || eval.Implies(role.conditions, old.conditions) {
+	if !b.checksLifting() || b.mayNameAny(o, p) == nil || eval.Implies(role.conditions, old.conditions) {
 		return nil
 	}
 	if all, isComplete := p.flatten(role); isComplete && b.mayName(o, p, all) == nil {

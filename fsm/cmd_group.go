@@ -91,7 +91,7 @@ func (b *batch) groupProject(scope Scope, group string) (*organisationDraft, *pr
 	if p.IsBuiltIn() {
 		return nil, nil, groupsInBuiltIn.with(BuiltInProject)
 	}
-	return o, p, nil
+	return o, p, b.mayChangeScopedGroup(o, p, group)
 }
 
 func newGroups() *groups { return &groups{records: orderedMap[*Group]{}.copy()} }
@@ -202,7 +202,7 @@ func (b *batch) uncreateGroup(scope Scope, p *projectDraft, group *Group) Result
 		return failed(groupHasMembers.with(group.Name))
 	}
 	for other := range p.GroupsOf(group.Name, "") {
-		if !b.mayRead("principal.list", ManagementURI(scope.Organisation)) {
+		if !b.mayList(scope.Organisation, p, p.ScopeOf(other)) {
 			other = hiddenValue
 		}
 		return failed(groupIsMember.with(group.Name, other))
@@ -271,6 +271,9 @@ func (p *Project) Groups(after string) iter.Seq[*Group] {
 
 // GroupsOf yields the names of the groups that a principal is in directly, in order, starting after the given one.
 func (p *Project) GroupsOf(member, after string) iter.Seq[string] {
+	if p.hidesMemberships() {
+		return where(p.withFilter(nil).GroupsOf(member, after), p.members.isShown)
+	}
 	if provisioned := p.directoryOf(member); provisioned != nil {
 		return merged(keysOf(provisioned.Held(member, after)), slices.Collect(p.ownGroupsOf(member, after)))
 	}
@@ -295,6 +298,9 @@ func (p *Project) IsMember(principal, group string) bool {
 	if group == Everyone {
 		return p.toEveryone && !IsGroup(principal)
 	}
+	if p.hidesMemberships() && p.HidesMembers(group) {
+		return false
+	}
 	if provisioned := p.directoryOf(group); provisioned != nil {
 		_, ok := provisioned.Get(principal, group)
 		return p.budget.Spend(membershipSteps) && ok
@@ -308,6 +314,9 @@ func (p *Project) IsMember(principal, group string) bool {
 
 // Members yields the direct members of a group in order, starting after the given one.
 func (p *Project) Members(group, after string) iter.Seq[string] {
+	if p.HidesMembers(group) {
+		return func(func(string) bool) {}
+	}
 	if provisioned := p.directoryOf(group); provisioned != nil {
 		return provisioned.On(group, after)
 	}

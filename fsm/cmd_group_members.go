@@ -3,7 +3,6 @@ package fsm
 import (
 	"iter"
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
@@ -57,7 +56,7 @@ func (c *AddMembers) apply(b *batch) Result {
 	}
 	growth.Bytes += p.expiries.growth(expiryBytes)
 	gained := p.combinedGrants(append(above, c.Group))
-	if err := firstOf(b.mayGive(o, p, slices.Concat(members, longer), gained), b.checkQuotas(o, growth)); err != nil {
+	if err := firstOf(b.mayGive(o, p, c.Group, slices.Concat(members, longer), gained), b.checkQuotas(o, growth)); err != nil {
 		return failed(err)
 	}
 	escalates := p.escalates(gained.numbers) || gained.more && len(p.sensitive) > 0
@@ -224,12 +223,12 @@ func (b *batch) mayRevoke(o *organisationDraft, p *projectDraft, group string) *
 	const revoke = "principal.assignment.delete"
 	what := p.combinedGrants([]string{group})
 	if what.more {
-		return b.requireOn(revoke, o, p, "/")
+		return b.requireOn(revoke, o, p, p.reachOf(group))
 	}
 	for _, pattern := range what.patterns {
 		if err := b.requireOn(revoke, o, p, pattern); err != nil {
-			if !b.mayRead("principal.assignment.list", ManagementURI(o.ID, "principal", group)) {
-				return Denied(revoke, resourceURI(o, p, "/"))
+			if !b.mayRead("principal.assignment.list", p.groupURI(o.ID, "principal", group)) {
+				return Denied(revoke, resourceURI(o, p, p.reachOf(group)))
 			}
 			return err
 		}
@@ -239,12 +238,15 @@ func (b *batch) mayRevoke(o *organisationDraft, p *projectDraft, group string) *
 
 // resourceURI is where the admin permissions on a resource of a project are granted.
 func resourceURI(o *organisationDraft, p *projectDraft, pattern string) string {
-	return ManagementURI(o.ID, "project", p.Name, "resource") + strings.TrimSuffix(pattern, "/")
+	return p.resourceURI(o.ID, pattern)
 }
 
 // mayGive fails unless the caller may grant all of this to the principals: to add a member to a group is to grant.
-func (b *batch) mayGive(o *organisationDraft, p *projectDraft, principals []string, what grants) *Error {
+func (b *batch) mayGive(o *organisationDraft, p *projectDraft, group string, principals []string, what grants) *Error {
 	const grant = "principal.assignment.create"
+	if scope := p.ScopeOfPrincipal(group); scope != "" && b.requireOn(grant, o, p, scope) == nil {
+		principals = nil // whatever the group has or will have is in its scope
+	}
 	for _, principal := range principals {
 		to := ManagementURI(o.ID, "principal", principal)
 		err := b.require(grant, to)
@@ -263,7 +265,7 @@ func (b *batch) mayGive(o *organisationDraft, p *projectDraft, principals []stri
 		break // the others need no more than this
 	}
 	if what.more {
-		return b.mayNameAny(o)
+		return b.mayNameAny(o, p, p.reachOf(group))
 	}
 	return b.mayName(o, p, what.numbers)
 }
@@ -276,7 +278,12 @@ func (b *batch) mayName(o *organisationDraft, p *projectDraft, numbers []number)
 		if permission, ok := p.permissions.byNumber(n); ok && all[0] != nil && b.require("permission.get", ManagementURI(o.ID, "permission", permission.Name)) != nil {
 			return all[0]
 		}
-		if role, ok := p.roles.byNumber(n); ok && all[1] != nil && b.require("role.get", ManagementURI(o.ID, "role", role.ID.String())) != nil {
+		role, ok := p.roles.byNumber(n)
+		switch isScoped := ok && p.ScopeOf(role.Name) != ""; {
+		case !ok || !isScoped && all[1] == nil || b.require("role.get", p.roleURI(o.ID, role)) == nil:
+		case isScoped:
+			return Denied("role.get", resourceURI(o, p, "/"))
+		default:
 			return all[1]
 		}
 	}

@@ -65,7 +65,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 		}
 	}
 	for _, group := range groups {
-		if err := b.requireMembership(o, group); err != nil {
+		if err := b.requireMembership(o, p, group); err != nil {
 			return failed(err)
 		}
 	}

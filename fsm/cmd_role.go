@@ -120,7 +120,7 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	old, exists := p.roles.named(c.Name)
 	if exists {
 		// The role may have been created or changed since the call was checked.
-		if err := b.require("role.update", ManagementURI(c.Organisation, "role", old.ID.String())); err != nil {
+		if err := b.require("role.update", p.roleURI(o.ID, old)); err != nil {
 			return failed(err)
 		}
 		role.ID, role.number = old.ID, old.number
@@ -162,7 +162,7 @@ func (c *UpdateRole) apply(b *batch) Result {
 	}
 	role := &Role{ID: old.ID, Name: old.Name, Description: c.Description, number: old.number}
 	if c.Name != "" && c.Name != old.Name {
-		if err := b.require("role.update", ManagementURI(c.Organisation, "role", c.Name)); err != nil {
+		if err := b.mayRenameRole(o, p, old, c.Name); err != nil {
 			return failed(err)
 		}
 		role.Name = c.Name

@@ -89,6 +89,9 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	if _, exists := p.roles.named(c.Name); exists {
 		return failed(roleExists.with(c.Name))
 	}
+	if err := b.mayRestoreRole(o, p, c.ID, c.Name); err != nil {
+		return failed(err)
+	}
 	kept := p.deletions
 	p.ownsDeletions = false // so that kept stays as it is
 	deleted, err := b.undelete(p, c.ID, true)

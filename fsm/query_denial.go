@@ -39,13 +39,18 @@ type UnmetCondition struct {
 // up to maxUnmet conditions, which must be at least 1, and maxHeldOn resources. With 0 of those, it does not search for them, and
 // reports DeniedNotHeld in place of DeniedHeldElsewhere.
 func (p *Project) WhyDenied(who Subject, uri string, wanted *Permission, maxUnmet, maxHeldOn int) (d Denial) {
+	return p.WhyDeniedWithin("/", who, uri, wanted, maxUnmet, maxHeldOn)
+}
+
+// WhyDeniedWithin is WhyDenied for the grants that apply to one subtree, which contains the URI.
+func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wanted *Permission, maxUnmet, maxHeldOn int) (d Denial) {
 	switch {
 	case wanted == nil:
 		return Denial{Reason: DeniedNoSuchPermission}
 	case p.isStopped(&who):
 		return Denial{Reason: DeniedStopped}
 	}
-	d.Unmet, d.HoldsNothing = p.unmet(who, uri, wanted, maxUnmet), p.holdsNothing(who)
+	d.Unmet, d.HoldsNothing = p.unmet(who, uri, wanted, maxUnmet), p.holdsNothing(who, subtree)
 	if p.ClosedAbove(uri) != "" {
 		for by, err := range p.AllOpen().Giving(who, uri, wanted) {
 			if err == nil {
@@ -55,7 +60,7 @@ func (p *Project) WhyDenied(who Subject, uri string, wanted *Permission, maxUnme
 		}
 	}
 	if maxHeldOn > 0 {
-		d.HeldOn = p.heldOn(who, uri, wanted, maxHeldOn)
+		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
 	}
 	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn) > 0)
 	return d
@@ -63,10 +68,10 @@ func (p *Project) WhyDenied(who Subject, uri string, wanted *Permission, maxUnme
 
 // heldOn returns some resources on which the subject has a permission. Within a scope, it leaves out what other tenants have granted to
 // everyone: that says nothing about the subject, and grows with the project.
-func (p *Project) heldOn(who Subject, uri string, wanted *Permission, most int) (all []string) {
-	holdings, grants := p.Holdings(who, "/", wanted), p.GrantsOf(who, "/", wanted, index.Grant{})
+func (p *Project) heldOn(who Subject, subtree, uri string, wanted *Permission, most int) (all []string) {
+	holdings, grants := p.Holdings(who, subtree, wanted), p.GrantsOf(who, subtree, wanted, index.Grant{})
 	if p.toEveryone && !who.WithoutEveryone && !who.WithoutGroups && (who.Principal == Everyone || !IsGroup(who.Principal)) {
-		if scope := p.ScopeAbove(uri); scope != "" {
+		if scope := p.ScopeAbove(uri); scope != "" && subtree == "/" {
 			own := who
 			own.WithoutEveryone = true
 			grants = p.GrantsOf(Subject{Principal: Everyone}, scope, wanted, index.Grant{})
@@ -102,13 +107,13 @@ func (p *Project) unmet(who Subject, uri string, wanted *Permission, most int) (
 	return all
 }
 
-func (p *Project) holdsNothing(who Subject) bool {
+func (p *Project) holdsNothing(who Subject, subtree string) bool {
 	who.WithoutEveryone = true
-	for g := range p.GrantsOf(who, "/", nil, index.Grant{}) {
+	for g := range p.GrantsOf(who, subtree, nil, index.Grant{}) {
 		if !p.budget.Spend(1) {
 			break
 		}
-		if p.Grant(g.Principal, g.Pattern).HoldsAnything() {
+		if eval.Overlaps(g.Pattern, subtree) && p.Grant(g.Principal, g.Pattern).HoldsAnything() {
 			return false
 		}
 	}

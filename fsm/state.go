@@ -83,7 +83,8 @@ type Project struct {
 	stopped     stops
 	providers   *providers // of its organisation; nil if it has none
 	sweep       sweep
-	budget      *eval.Budget // limits one read; nil in a published state
+	budget      *eval.Budget  // limits one read; nil in a published state
+	members     *memberFilter // of one read; nil in a published state
 	roleIndexes
 }
 

@@ -148,7 +148,7 @@ func TestCountOfTooManyGrants(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	grants, more, err := n.server.pipeline.Reader.CountGrants(t.Context(), c, n.view(), func(p *fsm.Project) (count int) {
+	grants, more, err := n.server.pipeline.Reader.CountGrants(t.Context(), c, n.view(), "", func(p *fsm.Project) (count int) {
 		first, _ := p.Permission("p0")
 		for range rpc.MaxSteps / 1000 {
 			count += p.PermissionGrants(first)

@@ -80,6 +80,9 @@ func methodTable() string {
 				if needed.On.When != "" {
 					line += " " + needed.On.When
 				}
+				if needed.On.WithScopes != "" {
+					line += " (with scopes: " + needed.On.WithScopes + ")"
+				}
 				lines = append(lines, line)
 			}
 			if len(lines) == 0 && r.Note == "" {

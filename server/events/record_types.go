@@ -46,14 +46,22 @@ func (v *Viewer) readsPermission(c *fsm.Change) bool {
 	return v.holds("permission.get", "permission", c.Name) && (c.Before.Name == "" || v.holds("permission.get", "permission", c.Before.Name))
 }
 
-func (v *Viewer) readsRole(c *fsm.Change) bool { return v.holds("role.get", "role", c.ID.String()) }
+func (v *Viewer) readsRole(c *fsm.Change) bool {
+	if scope := v.scopeOf(c); scope != "" {
+		return v.holdsOn("role.get", c, scope)
+	}
+	return v.holds("role.get", "role", c.ID.String())
+}
 
 func (v *Viewer) readsGroup(c *fsm.Change) bool {
+	if scope := v.scopeOf(c); scope != "" {
+		return v.holdsOn("principal.assignment.list", c, scope)
+	}
 	return v.holds("principal.assignment.list", "principal", c.Name)
 }
 
 func (v *Viewer) readsMembers(c *fsm.Change) bool {
-	return v.holds("principal.list") && v.readsGroup(c)
+	return v.holdsOn("principal.list", c, v.scopeOf(c)) && v.readsGroup(c)
 }
 
 func (v *Viewer) readsResource(c *fsm.Change) bool {
@@ -61,5 +69,5 @@ func (v *Viewer) readsResource(c *fsm.Change) bool {
 	if v.exists(c) {
 		resource += "/resource" + strings.TrimSuffix(c.Grant.URI, "/")
 	}
-	return v.holds("principal.list") && v.Holds("principal.assignment.get", resource)
+	return v.holdsOn("principal.list", c, c.Grant.URI) && v.Holds("principal.assignment.get", resource)
 }

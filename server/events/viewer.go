@@ -33,10 +33,11 @@ func (v *Viewer) Event(e *fsm.Entry, f *Filter) *historyv1.Event {
 		if !f.matches(e, c) {
 			continue
 		}
-		all := v.audits(c)
+		inProject := v.audits(c)
+		all := inProject || v.auditsWithin(e, c)
 		if all && seesCaller || (all || v.mayRead(c)) && !f.tellsCaller(c) {
 			change := v.change(e, c)
-			change.Cause = v.cause(e.CauseOf(i), c, all)
+			change.Cause = v.cause(e.CauseOf(i), c, inProject)
 			event.Changes = append(event.Changes, change)
 			audits = audits && all
 		}

@@ -27,6 +27,11 @@ func (d definition) weigh() int {
 	return proto.Size(d.permission) + proto.Size(role) + proto.Size(d.group) + len(d.scope) + len(d.closed)
 }
 
+// Defines returns the name of the permission, role or group that it is. The other results are empty.
+func (d definition) Defines() (permission, role, group string) {
+	return d.permission.GetName(), d.role.GetName(), d.group.GetName()
+}
+
 // AddTo adds it to the definitions of an answer, if it is one.
 func (d definition) AddTo(all *changesv1.Definitions) {
 	switch {

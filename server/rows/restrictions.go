@@ -177,6 +177,9 @@ func getsAccess(p *fsm.Project, below string, hasAllMembers func() bool) func(pr
 			}
 		}
 		for s := range p.StoredGrantsOf(principal, below, index.Grant{}) {
+			if s.Principal == fsm.Everyone && p.HidesMembers(fsm.Everyone) {
+				continue // a public grant would show a tenant who is stopped in all others
+			}
 			if s.HoldsAnything() && index.Covers(below, s.URI) {
 				return true
 			}

@@ -81,6 +81,7 @@ func newKeyCreateCommand(c *api.Connection) *cobra.Command {
 		cluster bool
 		until   cli.End
 		actor   access.Actor
+		scope   api.ScopeFlag
 		preview = api.Preview{Whole: true} // the grants of an id that the real key will not have say nothing
 	)
 	cmd := &cobra.Command{
@@ -91,9 +92,15 @@ func newKeyCreateCommand(c *api.Connection) *cobra.Command {
 --actor binds the key to an actor that works on behalf of others, such as an agent. A check made
 with the key is allowed only if the actor is also allowed. Such a key cannot have an admin role.
 
+--scope creates a tenant's key, which manages the grants, roles and groups on and below one
+resource, and cannot see those of other tenants. It gets the admin role there (editor by default),
+and can use all permissions and unscoped roles. This turns scopes on for the project, and requires
+an organisation key.
+
 To create a key that works in all projects, use remit admin key create.`,
 		Example: `  remit key create my-app
   CI_KEY=$(remit key create ci --admin-role editor --project staging)
+  remit key create acme --scope /ws/1
   remit key create migration --until 8h
   remit key create invoices --actor agent:invoices
   remit key create my-app --format perms --admin-role editor`,
@@ -107,11 +114,20 @@ To create a key that works in all projects, use remit admin key create.`,
 				return cli.Usagef("invalid --format %q: expected remit or perms", format)
 			case actor != "" && c.Admin:
 				return cli.Usagef("--actor applies only to project keys, because an actor's grants belong to one project: use remit key create")
+			case scope != "" && actor != "":
+				return cli.Usagef("--actor cannot be combined with --scope: a key that is bound to an actor has no admin role")
 			case actor != "" && role != "":
 				return cli.Usagef("--actor cannot be combined with --admin-role: a key that is bound to an actor has no admin role")
 			}
 			access.WarnOfLookAlikes(c, cmd, "key", args[0], "", keysNamed(c, client))
 			request := &organisationv1.CreateAPIKeyRequest{ProjectName: c.Project, Name: args[0], Role: role, Operator: cluster, Format: format}
+			tenant, err := newTenantAccess(c, cmd, client, string(scope), role)
+			if err != nil {
+				return err
+			}
+			if tenant != nil {
+				request.Role, role = "", tenant.describe()
+			}
 			preview.Deed = "create " + describeKey(kindOf(&organisationv1.APIKey{ProjectName: c.Project, Operator: cluster}), cli.Name(args[0]), c.Project, role, string(actor), until)
 			if done, err := preview.Only(c, cmd, keyCreation(request, string(actor), until)); done || err != nil {
 				return adviseRole(err)
@@ -122,6 +138,11 @@ To create a key that works in all projects, use remit admin key create.`,
 			}
 			if key := created.GetApiKey(); format == "perms" && !strings.HasPrefix(key.GetKey(), "perms_") {
 				return discard(cmd.Context(), client, key)
+			}
+			if tenant != nil {
+				if created.Token, err = tenant.give(c, cmd, client, created.GetApiKey()); err != nil {
+					return err
+				}
 			}
 			return c.Print(cmd, created, func() error {
 				key := created.GetApiKey()
@@ -143,6 +164,7 @@ To create a key that works in all projects, use remit admin key create.`,
 	flags.Lookup("cluster").Hidden = !c.Admin // a project key cannot be one
 	flags.Var(&actor, "actor", "bind the key to this `actor`, such as agent:invoices")
 	flags.Lookup("actor").Hidden = c.Admin // it says why there is none
+	scope.Add(c, cmd, "limit the key's admin role to one tenant, such as /ws/1")
 	until.AddFlag(cmd, "until", "when the key expires")
 	cli.Renamed(flags, map[string]string{"role": "admin-role", "operator": "cluster"})
 	return cmd

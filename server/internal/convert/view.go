@@ -12,6 +12,7 @@ type View struct {
 	State        *fsm.State
 	Organisation fsm.ID
 	Project      *fsm.Project
+	Caller       *fsm.Caller // from whom other tenants' roles are hidden; may be nil
 }
 
 func (v View) Scope() fsm.Scope {
@@ -27,8 +28,16 @@ func (v View) FindPermission(name string) (*fsm.Permission, error) {
 	return p, nil
 }
 
+// Role returns a role that a request names.
+func (v View) Role(idOrName string) (*fsm.Role, bool) {
+	if v.Caller == nil {
+		return v.Project.Role(idOrName)
+	}
+	return v.Caller.Role(v.Project, idOrName)
+}
+
 func (v View) FindRole(idOrName string) (*fsm.Role, error) {
-	r, ok := v.Project.Role(idOrName)
+	r, ok := v.Role(idOrName)
 	if !ok && v.Project.IsBuiltIn() {
 		return nil, problem.BuiltInRoleNotFound.With(idOrName, v.Project.Name)
 	}

@@ -22,7 +22,7 @@ func questionOf(request any) question {
 }
 
 // aboutOthers is what a person needs for a question that a key may just ask.
-var aboutOthers = Right{"principal.assignment.list", Target{expand: Call.others}}
+var aboutOthers = Right{"principal.assignment.list", Target{expand: Call.others}.or(askedResource)}
 
 // rightsOfPerson returns what somebody who has signed in needs for a question: nothing if it is about themselves.
 func (c Call) rightsOfPerson(r Rule) []Right {

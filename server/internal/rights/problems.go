@@ -9,6 +9,10 @@ import (
 // NotAllowed is the error of a method that has no rule.
 var NotAllowed = reason.New(codes.PermissionDenied, "METHOD_NOT_ALLOWED", "Permission denied: method '%s' is not available to any caller", "method")
 
+// Confined is fsm.Denied with an explanation for a caller whose admin permissions cover only a part of a project.
+var Confined = reason.New(codes.PermissionDenied, "PERMISSION_MISSING", "Permission denied: missing required permission '%s' on resource '%s'",
+	"permission", "resource")
+
 var (
 	operatorRequired = reason.New(codes.PermissionDenied, "OPERATOR_REQUIRED", "Permission denied: %s requires a cluster key", "method")
 	// The CLI of release 8546b87 looks for `the API key is of project "NAME"`.

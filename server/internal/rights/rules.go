@@ -41,9 +41,12 @@ type Right struct {
 // A Target is where a right is needed: the path as documentation writes it, when
 // that is not always, and the paths that a request asks for.
 type Target struct {
-	Path   string
-	When   string
-	expand func(c Call) []path
+	Path string
+	When string
+	// WithScopes says what differs in a project that uses scopes.
+	WithScopes string
+	expand     func(c Call) []path
+	subtrees   func(c Call, p *fsm.Project, permission string) []string // that can stand in for the paths; may be nil
 }
 
 // A path is a management URI, and how a denial names it: as the caller did, so
@@ -68,14 +71,14 @@ var Rules = map[string]Rule{
 	"PermissionsService/GetPermission":    {Reach: InProject, Rights: []Right{{"permission.get", permissionInPath}}},
 	"PermissionsService/UpdatePermission": {Reach: InProject, Rights: []Right{{"permission.update", permissionInPath}, {"permission.update", newPermissionName}}},
 	"PermissionsService/DeletePermission": {Reach: InProject, Rights: []Right{{"permission.delete", permissionInPath}}},
-	"PermissionsService/ListPermissions":  {Reach: InProject, Rights: []Right{{"permission.list", organisation}}},
+	"PermissionsService/ListPermissions":  {Reach: InProject, Rights: []Right{{"permission.list", organisation.or(anySubtree)}}},
 	"PermissionsService/CreateRole": {Reach: InProject, Rights: []Right{
-		{"role.create", organisation}, {"permission.get", permissionsInBody}, {"role.get", includedRoles}, {"role.update", existingRole},
+		{"role.create", newRole}, {"permission.get", permissionsInBody}, {"role.get", includedRoles}, {"role.update", existingRole},
 	}},
 	"PermissionsService/GetRole":    {Reach: InProject, Rights: []Right{{"role.get", roleInPath}}},
 	"PermissionsService/UpdateRole": {Reach: InProject, Rights: []Right{{"role.update", roleInPath}, {"role.update", newRoleName}, {"permission.get", addedPermissions}, {"role.get", includedRoles}}},
 	"PermissionsService/DeleteRole": {Reach: InProject, Rights: []Right{{"role.delete", roleInPath}}},
-	"PermissionsService/ListRoles":  {Reach: InProject, Rights: []Right{{"role.list", organisation}}},
+	"PermissionsService/ListRoles":  {Reach: InProject, Rights: []Right{{"role.list", organisation.or(anySubtree)}}},
 	"PermissionsService/GrantUserPermissionsAndRolesOnResource": {Reach: InProject, Rights: []Right{
 		{"permission.get", permissionsInBody}, {"role.get", rolesInBody}, {grant, userOrResource},
 	}, Note: "in the project `remit`, the caller must also hold every permission that it grants, on that resource or an ancestor"},
@@ -90,7 +93,7 @@ var Rules = map[string]Rule{
 	"PermissionsService/BatchCheck": {Reach: InProject, Question: true},
 	"PermissionsService/ListAccess": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
 	"PermissionsService/ListPrincipalsWithAccess": {Reach: InProject, Rights: []Right{
-		{"permission.get", permissionAsked}, {"principal.list", organisation}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers},
+		{"permission.get", permissionAsked}, {"principal.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
 	}},
 	"PermissionsService/CreateGroup": {Reach: InProject, Rights: []Right{{"group.update", group}}},
 	"PermissionsService/GetGroup":    {Reach: InProject, Rights: []Right{{"principal.assignment.list", groupAsPrincipal}}},
@@ -100,7 +103,7 @@ var Rules = map[string]Rule{
 	"PermissionsService/AddGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}},
 		Note: "also the admin permissions to grant each new member what the group has"},
 	"PermissionsService/RemoveGroupMembers":                         {Reach: InProject, Rights: []Right{{"group.update", group}}},
-	"PermissionsService/ListGroupMembers":                           {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", groupAsPrincipal}}},
+	"PermissionsService/ListGroupMembers":                           {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal}}},
 	"PermissionsService/ListGroupsForPrincipal":                     {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", principal}}},
 	"PermissionsService/WhoAmI":                                     {Provisioning: true},
 	"PermissionsService/GetTotalRolesAndPermissionsForOrganisation": totals,
@@ -149,11 +152,11 @@ var Rules = map[string]Rule{
 	"AccessService/BatchCheck":          {Reach: InProject, Question: true},
 	"AccessService/Filter":              {Reach: InProject, Question: true},
 	"AccessService/Explain":             {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
-	"AccessService/ListHolders":         {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", organisation}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers}}},
+	"AccessService/ListHolders":         {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)}}},
 	"AccessService/ListResources":       {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
-	"AccessService/ListHeldPermissions": {Reach: InProject, Question: true, Rights: []Right{{"permission.list", organisation}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
+	"AccessService/ListHeldPermissions": {Reach: InProject, Question: true, Rights: []Right{{"permission.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
 
-	"AccessService/DescribeGrants":     {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", organisation}}},
+	"AccessService/DescribeGrants":     {Reach: InProject, Rights: []Right{{"principal.list", allOrAsked}, {"principal.assignment.list", allOrAsked}}},
 	"AccessService/Search":             {Reach: InProject, Note: "returns only what the caller can list; group members require `principal.assignment.list` on `/organisation/{org}/principal`"},
 	"AccessService/ListChildResources": {Reach: InProject, Rights: []Right{{"principal.assignment.get", resource}}},
 
@@ -173,10 +176,11 @@ var Rules = map[string]Rule{
 	"AccessService/AddGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}},
 		Note: "also the admin permissions to grant each new member the access of the group and of the groups that contain it"},
 	"AccessService/RemoveGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}}},
-	"AccessService/ListGroupMembers":   {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", groupAsPrincipal}, {"principal.assignment.list", allMembers}}},
+	"AccessService/ListGroupMembers":   {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal}, {"principal.assignment.list", allMembers.or(groupScope)}}},
 
-	"AccessService/CreateScopedRole": {Reach: InProject, Rights: []Right{{"role.create", scope}, {"permission.get", permissionsInBody}, {"role.get", includedRoles}},
-		Note: "if the role exists, also `role.update` on its scope"},
+	"AccessService/CreateScopedRole": {Reach: InProject, Rights: []Right{
+		{"role.create", scope}, {"permission.get", permissionsInBody}, {"role.get", includedRoles},
+	}, Note: "if the role exists, also `role.update` on its scope"},
 	"AccessService/ListScopedRoles":   {Reach: InProject, Rights: []Right{{"role.list", scope}}},
 	"AccessService/CreateScopedGroup": {Reach: InProject, Rights: []Right{{"group.update", scope}}},
 	"AccessService/ListScopedGroups":  {Reach: InProject, Rights: []Right{{"principal.list", scope}, {"principal.assignment.list", scope}}},
@@ -195,10 +199,11 @@ var Rules = map[string]Rule{
 		Note: "also the admin permissions to grant [all access that the resource inherits](../concepts/admin-permissions.md#lift-a-restriction)"},
 	"ChangesService/Undo": {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{
-		{"permission.create", organisation}, {"permission.get", organisation}, {"role.create", organisation}, {"role.get", organisation}, {grant, allResources},
-	}},
+		{"permission.create", unlessScopedRole}, {"permission.get", unlessScopedRole},
+		{"role.create", organisation.or(deletedScope)}, {"role.get", organisation.or(deletedScope)}, {grant, allResources.or(deletedScope)},
+	}, Note: "for a scoped role, also `permission.get` and `role.get` on what it contains"},
 	"ChangesService/Export": {Reach: InProject, Rights: []Right{
-		{"principal.list", organisation}, {"principal.assignment.list", exported}, {"permission.list", exported}, {"role.list", exported},
+		{"principal.list", allOrAsked}, {"principal.assignment.list", exported}, {"permission.list", exported}, {"role.list", exported},
 	}, Note: "with `grants_only`, `principal.assignment.get` on the resource can replace the last three"},
 	"ChangesService/Import": {Reach: InProject, Note: "each row requires the admin permissions of the equivalent single call"},
 	"ChangesService/MoveResource": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}, {grant, newResource}},
@@ -285,13 +290,13 @@ func (c Call) Authorize() ([]fsm.Requirement, error) {
 	holders, own := c.Caller.Holders(), fsm.ManagementURI(c.Caller.Organisation.ID)
 	requires := make([]fsm.Requirement, 0, len(r.Rights))
 	for _, needed := range r.Rights {
-		paths := needed.On.expand(c)
+		paths := c.pathsOf(needed)
 		suffixes := make([]string, 0, len(paths))
 		for _, p := range paths {
 			if !slices.ContainsFunc(holders, func(holder string) bool {
 				return c.Caller.Organisation.Holds(holder, needed.Permission, p.uri[:min(len(p.uri), longestURI)])
 			}) {
-				return nil, fsm.Denied(needed.Permission, p.sent)
+				return nil, c.denial(needed, p)
 			}
 			if len(p.uri) > longestURI {
 				return nil, targetTooLong.With(p.sent)

@@ -1,6 +1,7 @@
 package rights
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -49,13 +50,13 @@ var (
 		return projectInPath.expand(c)
 	}}
 
-	roleInBody = Target{Path: "/organisation/{org}/role/{role}", expand: func(c Call) []path {
-		return c.each("/role", []string{c.Request.(interface{ GetRole() string }).GetRole()}, roleID)
+	roleInBody = Target{Path: "/organisation/{org}/role/{role}", WithScopes: onScope, expand: func(c Call) []path {
+		return c.roles(c.Request.(interface{ GetRole() string }).GetRole())
 	}}
 
-	roleAsked = Target{Path: "/organisation/{org}/role/{role}", When: "if specified", expand: func(c Call) []path {
+	roleAsked = Target{Path: "/organisation/{org}/role/{role}", When: "if specified", WithScopes: onScope, expand: func(c Call) []path {
 		if name := c.Request.(interface{ GetRole() string }).GetRole(); name != "" {
-			return c.each("/role", []string{name}, roleID)
+			return c.roles(name)
 		}
 		return nil
 	}}
@@ -82,35 +83,34 @@ var (
 	addedPermissions = Target{Path: "/organisation/{org}/permission/{permission_name}", When: "for each added permission", expand: func(c Call) []path {
 		r := c.Request.(*permissionsv1.UpdateRoleRequest)
 		added := r.GetPermissions()[:min(len(r.GetPermissions()), fsm.MaxCallRights)]
-		if p, ok := c.named(); ok {
-			if role, ok := p.Role(r.GetId()); ok {
-				has := map[fsm.ID]bool{}
-				for _, permission := range p.RolePermissions(role) {
-					has[permission.ID] = true
-				}
-				added = slices.DeleteFunc(slices.Clone(added), func(name string) bool {
-					permission, ok := p.Permission(name)
-					return ok && has[permission.ID]
-				})
+		if p, role, ok := c.role(r.GetId()); ok {
+			has := map[fsm.ID]bool{}
+			for _, permission := range p.RolePermissions(role) {
+				has[permission.ID] = true
 			}
+			added = slices.DeleteFunc(slices.Clone(added), func(name string) bool {
+				permission, ok := p.Permission(name)
+				return ok && has[permission.ID]
+			})
 		}
 		return c.each("/permission", added, permissionName)
 	}}
 
-	roleInPath = Target{Path: "/organisation/{org}/role/{id}", expand: func(c Call) []path {
-		return c.each("/role", []string{c.Request.(interface{ GetId() string }).GetId()}, roleID)
+	roleInPath = Target{Path: "/organisation/{org}/role/{id}", WithScopes: onScope, expand: func(c Call) []path {
+		return c.roles(c.Request.(interface{ GetId() string }).GetId())
 	}}
 
-	newRoleName = Target{Path: "/organisation/{org}/role/{name}", When: "when renaming", expand: func(c Call) []path {
+	newRoleName = Target{Path: "/organisation/{org}/role/{name}", When: "when renaming", WithScopes: "not for a scoped role", expand: func(c Call) []path {
 		r := c.Request.(interface {
 			GetId() string
 			GetName() string
 		})
 		current := ""
-		if p, ok := c.named(); ok {
-			if role, ok := p.Role(r.GetId()); ok {
-				current = role.Name
-			}
+		if _, role, ok := c.role(r.GetId()); ok {
+			current = role.Name
+		}
+		if p, ok := c.usingScopes(); ok && p.ScopeOf(cmp.Or(current, r.GetId())) != "" { // it stays in its scope
+			return nil
 		}
 		if name := r.GetName(); name != "" && name != current {
 			return at(c.root() + "/role/" + segment(name))
@@ -118,7 +118,7 @@ var (
 		return nil
 	}}
 
-	existingRole = Target{Path: "/organisation/{org}/role/{id}", When: "if a role with that name exists", expand: func(c Call) []path {
+	existingRole = Target{Path: "/organisation/{org}/role/{id}", When: "if a role with that name exists", WithScopes: onScope, expand: func(c Call) []path {
 		r := c.Request.(interface {
 			GetName() string
 			GetDescription() string
@@ -129,6 +129,9 @@ var (
 		}
 		if p, ok := c.named(); ok {
 			if role, ok := p.RoleNamed(r.GetName()); ok {
+				if scope := p.ScopeOf(role.Name); scope != "" {
+					return c.onResource(p, scope)
+				}
 				root := c.root() + "/role/"
 				return []path{{root + role.ID.String(), root + segment(r.GetName())}}
 			}
@@ -136,8 +139,8 @@ var (
 		return nil
 	}}
 
-	rolesInBody = Target{Path: "/organisation/{org}/role/{role_id}", When: "for each role", expand: func(c Call) []path {
-		return c.each("/role", c.Request.(interface{ GetRoles() []string }).GetRoles(), roleID)
+	rolesInBody = Target{Path: "/organisation/{org}/role/{role_id}", When: "for each role", WithScopes: onScope, expand: func(c Call) []path {
+		return c.roles(c.Request.(interface{ GetRoles() []string }).GetRoles()...)
 	}}
 
 	user = Target{Path: "/organisation/{org}/principal/{user_id}", expand: func(c Call) []path {
@@ -163,19 +166,19 @@ var (
 		},
 	}
 
-	includedRoles = Target{Path: "/organisation/{org}/role/{role_id}", When: "for each included role", expand: func(c Call) []path {
+	includedRoles = Target{Path: "/organisation/{org}/role/{role_id}", When: "for each included role", WithScopes: onScope, expand: func(c Call) []path {
 		included := c.Request.(interface {
 			GetIncludedRoles() *permissionsv1.IncludedRoles
 		}).GetIncludedRoles()
-		return c.each("/role", included.GetRoles(), roleID)
+		return c.roles(included.GetRoles()...)
 	}}
 
-	group = Target{Path: "/organisation/{org}/group/{name}", expand: func(c Call) []path {
-		return at(c.root() + "/group/" + segment(c.Request.(interface{ GetName() string }).GetName()))
+	group = Target{Path: "/organisation/{org}/group/{name}", WithScopes: onScope, expand: func(c Call) []path {
+		return c.groupPath("/group")
 	}}
 
-	groupAsPrincipal = Target{Path: "/organisation/{org}/principal/{name}", expand: func(c Call) []path {
-		return at(c.root() + "/principal/" + segment(c.Request.(interface{ GetName() string }).GetName()))
+	groupAsPrincipal = Target{Path: "/organisation/{org}/principal/{name}", WithScopes: onScope, expand: func(c Call) []path {
+		return c.groupPath("/principal")
 	}}
 
 	memberAsked = Target{Path: "/organisation/{org}/principal/{member}", When: "if specified", expand: func(c Call) []path {
@@ -191,7 +194,7 @@ var (
 
 	principalOrEveryone = Target{
 		Path: "/organisation/{org}/principal/{principal_id}", When: "or, for everyone, `/organisation/{org}/principal`", expand: principal.expand,
-	}
+	}.or(askedResource)
 
 	principalAndGroups = Target{Path: "/organisation/{org}/principal/{principal_id}", When: "and likewise for its groups and actor, or, for everyone, " +
 		"`/organisation/{org}/principal`", expand: func(c Call) []path {
@@ -210,7 +213,7 @@ var (
 			paths = append(paths, at(c.principal(group))...)
 		}
 		return paths
-	}}
+	}}.or(askedResource)
 
 	allMembers = Target{Path: "/organisation/{org}/principal", When: "to see the members of all groups", expand: func(c Call) []path {
 		expanded, ok := c.Request.(interface{ GetExpandGroups() bool })
@@ -235,7 +238,7 @@ var (
 			return nil
 		}
 		return at(c.root())
-	}}
+	}}.or(askedResource)
 
 	allResources = Target{Path: "/organisation/{org}/project/{project}/resource", expand: func(c Call) []path {
 		return at(c.root() + belowProject(c.Request.(interface{ GetProjectName() string }).GetProjectName(), "/"))
@@ -350,20 +353,11 @@ func (c Call) each(kind string, names []string, resolve func(*fsm.Project, strin
 	return paths
 }
 
-// permissionName and roleID return how a management URI names what a request
-// names in either way. A permission's is its name, whether it exists or not.
+// permissionName returns how a management URI names a permission that a request names in either way: by its name, whether it exists or not.
 func permissionName(p *fsm.Project, s string) (string, bool) {
 	if permission, ok := p.Permission(s); ok {
 		return permission.Name, true
 	}
 	_, isID := fsm.ParseID(s)
 	return s, !isID
-}
-
-func roleID(p *fsm.Project, s string) (string, bool) {
-	if role, ok := p.Role(s); ok {
-		return role.ID.String(), true
-	}
-	_, isID := fsm.ParseID(s)
-	return s, isID
 }

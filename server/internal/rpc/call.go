@@ -264,7 +264,7 @@ func (c *Call) CallerAt(state *fsm.State) (fsm.Caller, error) {
 // Authorize decides whether the caller may make the call, and returns the admin permissions that it needs.
 func (c *Call) Authorize() ([]fsm.Requirement, error) {
 	requires, err := c.authorization().Authorize()
-	if denied, ok := err.(*fsm.Error); ok && denied.Code == fsm.CodePermissionDenied {
+	if denied, ok := err.(*fsm.Error); ok && denied.Code == fsm.CodePermissionDenied || err != nil && rights.Confined.Is(err) {
 		err = cmp.Or(c.RequireGroups(c.Caller.Principal()), err)
 	}
 	return requires, err
@@ -337,5 +337,5 @@ func (c *Call) Project(name string) (convert.View, error) {
 
 // View is a project of the caller's organisation at the call's state.
 func (c *Call) View(p *fsm.Project) convert.View {
-	return convert.View{State: c.State, Organisation: c.Caller.Organisation.ID, Project: p}
+	return convert.View{State: c.State, Organisation: c.Caller.Organisation.ID, Project: p, Caller: &c.Caller}
 }

@@ -61,6 +61,9 @@ func take[T any](w *Work, from Source[T], behind string, limit int) (taken []T, 
 		if from.Keep == nil || from.Keep(t) {
 			weight += from.Weigh(t)
 			if len(taken) == limit || len(taken) > 0 && weight > convert.MaxPageBytes {
+				if w.Call.IsConfined() { // even the length of a cursor must not tell of what was skipped
+					last = taken[len(taken)-1]
+				}
 				return taken, last, true
 			}
 			taken = append(taken, t)

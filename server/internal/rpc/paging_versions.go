@@ -137,7 +137,7 @@ func (r versionReader[T]) resume(v convert.View, cursor string) (taken []T, at v
 func (r versionReader[T]) read(version kept.Version, behind string, keep func()) (taken []T, next string, err error) {
 	w := r.Work(r.ctx, r.call)
 	defer w.Done()
-	from, err := r.from(convert.View{Organisation: version.Organisation, Project: version.WithBudget(w.Budget)})
+	from, err := r.from(convert.View{Organisation: version.Organisation, Project: version.WithBudget(w.Budget), Caller: &r.call.Caller})
 	if err = cmp.Or(err, r.ctx.Err()); err != nil {
 		return nil, "", err
 	}

@@ -68,9 +68,11 @@ func (w *Work) more() (steps int, err error) {
 }
 
 // CountGrants counts with a budget. If a read may not look at them all, there may be more
-// than it found. Who may not list grants is told nothing.
-func (r *Reader) CountGrants(ctx context.Context, c *Call, v convert.View, count func(*fsm.Project) int) (grants *int64, more *bool, err error) {
-	if !c.Caller.Holds("principal.assignment.list", fsm.ManagementURI(c.Caller.Organisation.ID)) {
+// than it found. Who may not list grants, or those in the scope of what is counted, is told nothing.
+func (r *Reader) CountGrants(
+	ctx context.Context, c *Call, v convert.View, scope string, count func(*fsm.Project) int,
+) (grants *int64, more *bool, err error) {
+	if !c.MaySee("principal.assignment.list") && (scope == "" || !c.Caller.HoldsWithin(v.Project, "principal.assignment.list", scope)) {
 		return nil, nil, nil
 	}
 	w := r.Work(ctx, c)

@@ -61,11 +61,11 @@ func (c *Call) ReplayedRole(req RoleRequest, id fsm.ID, name string) *permission
 func RolePage(
 	w *Work, v convert.View, list Listing, scope, search string, page *paginationv1.PaginationRequest,
 ) ([]*permissionsv1.Role, *paginationv1.PaginationResponse, error) {
-	match := w.Search(search)
+	match, isUsable := w.Search(search), w.Call.UsableRoles(v)
 	roles, next, err := Page(w, list, page, Source[*fsm.Role]{
 		After: func(name string) iter.Seq[*fsm.Role] { return v.Project.RolesIn(scope, name) },
 		Place: func(r *fsm.Role) string { return r.Name },
-		Keep:  func(r *fsm.Role) bool { return match(r.Name) },
+		Keep:  func(r *fsm.Role) bool { return match(r.Name) && isUsable(r) },
 		Weigh: func(r *fsm.Role) int { return v.WeighRoles([]*fsm.Role{r}) },
 	})
 	return v.RoleMessages(roles), next, err

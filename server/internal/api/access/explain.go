@@ -191,7 +191,7 @@ func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.Nam
 
 // denial says why the subject does not have a permission, and what comes closest.
 func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri string, wanted *fsm.Permission) *accessv1.Denial {
-	who, why := e.who, v.Project.WhyDenied(e.who, uri, wanted, maxNear, maxNear)
+	who, why := e.who, v.Project.WhyDeniedWithin(c.Subtree(v.Project, uri), e.who, uri, wanted, maxNear, maxNear)
 	d := &accessv1.Denial{Reason: convert.DenialReasons[why.Reason], HeldOn: why.HeldOn}
 	if why.Reason == fsm.DeniedStopped {
 		return d
@@ -211,7 +211,10 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	}
 	e.giving = giving(v, uri, wanted)
 	for _, role := range e.giving[1:] {
-		if len(d.Roles) < maxNear && c.MaySee("role.get", "role", role.Id) {
+		if len(d.Roles) == maxNear {
+			break
+		}
+		if found, ok := v.Project.Role(role.Id); ok && c.Caller.ReadsRole(v.Project, found) {
 			d.Roles = append(d.Roles, role)
 		}
 	}

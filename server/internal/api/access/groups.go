@@ -79,6 +79,9 @@ func subjectOfRequest(v convert.View, c *rpc.Call, q rpc.CheckRequest, groups []
 		return who, err
 	}
 	return who, notJoined(groups, func(name string) bool {
+		if !c.Caller.KnowsScope(v.Project, v.Project.ScopeOfPrincipal(name)) {
+			return false
+		}
 		for range v.Project.Grants(name, "") {
 			return true // a directory may have the group
 		}
@@ -165,7 +168,9 @@ func (s *Service) ListGroupMembers(ctx context.Context, req *accessv1.ListGroupM
 	list := rpc.ListingOf(v, "members", fmt.Sprintf("%s\n%t", req.Name, req.Recursive))
 	var listed convert.View // as of the revision of the list
 	members, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[fsm.Membership], error) {
-		listed = v
+		if listed = v; req.Recursive {
+			v.Project = c.Confine(v.Project)
+		}
 		return rpc.Source[fsm.Membership]{
 			After: func(place string) iter.Seq[fsm.Membership] {
 				group, member, _ := strings.Cut(place, "\n")

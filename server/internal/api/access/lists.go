@@ -80,7 +80,9 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 	list := rpc.ListingOf(v, "holders", about+rpc.ActorAndValues(of))
 	var closed string
 	holders, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[*row], error) {
-		closed = v.Project.ClosedAbove(uri)
+		if closed = v.Project.ClosedAbove(uri); req.ExpandGroups {
+			v.Project = c.Confine(v.Project)
+		}
 		wanted, err := permissionOrAny(v, req.Permission)
 		var role *fsm.Role
 		if req.Role != "" && err == nil {

@@ -91,10 +91,11 @@ func (p *Permio) DeleteGroup(ctx context.Context, req *permiov1.DeleteGroupReque
 	return &permiov1.DeleteGroupResponse{Token: deleted.GetToken()}, err
 }
 
-// ListGroups returns a page of the project's groups, by name.
+// ListGroups returns a page of the project's unscoped groups, by name.
 func (p *Permio) ListGroups(ctx context.Context, req *permiov1.ListGroupsRequest) (*permiov1.ListGroupsResponse, error) {
 	c, v, w := rpc.Reading(ctx)
-	groups, next, err := pageOfGroups(w, v, rpc.ListingOf(v, "permio groups", req.GetSearch()), req.Pagination, v.Project.Groups, req.GetSearch())
+	unscoped := func(after string) iter.Seq[*fsm.Group] { return v.Project.GroupsIn("", after) }
+	groups, next, err := pageOfGroups(w, v, rpc.ListingOf(v, "permio groups", req.GetSearch()), req.Pagination, unscoped, req.GetSearch())
 	return &permiov1.ListGroupsResponse{Groups: groups, Pagination: next, Token: p.service.TokenOf(c.State)}, err
 }
 

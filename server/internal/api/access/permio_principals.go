@@ -35,6 +35,9 @@ func (p *Permio) ListPrincipalsWithAccess(ctx context.Context, req *permiov1.Lis
 	if problem.PermissionNotFound.Is(err) || actor != "" && !v.Project.Allows(fsm.Subject{Principal: actor}, uri, wanted) {
 		return resp, w.Err()
 	}
+	if req.ExpandGroups {
+		v.Project = c.Confine(v.Project)
+	}
 	q := &principalQuery{View: v, call: c, uri: uri, wanted: wanted, expand: req.ExpandGroups, grants: map[string][]*permiov1.AccessGrant{}}
 	list := rpc.ListingOf(v, "permio principals", strings.Join([]string{req.GetPermission(), uri, actor}, "\n"))
 	entries, next, err := rpc.Page(w, list, req.Pagination, rpc.Source[entry]{

@@ -53,6 +53,7 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 			return rpc.Map(v.Project.Permissions(after), func(p *fsm.Permission) string { return p.Name })
 		}, all)
 	}
+	f.findInSubtrees(v, req.Search, resp)
 	typed, isPath := parentOf(req.Search)
 	if parent := rpc.AsGranted(v, w, c, typed); isPath && c.MayAskAbout(v.Project.Name, parent) {
 		beginning := parent + req.Search[len(typed):]

@@ -45,11 +45,12 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	}
 	var usesScopes bool
 	taken, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
-		usesScopes = v.Project.UsesScopes()
+		usesScopes, v.Project = v.Project.UsesScopes(), c.Confine(v.Project)
+		mayRead := readableBy(c, v.Project)
 		return rpc.Source[rows.Exported]{
 			After:   func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
 			Place:   rows.Exported.Place,
-			Keep:    func(e rows.Exported) bool { return !e.IsEmpty() },
+			Keep:    func(e rows.Exported) bool { return !e.IsEmpty() && mayRead(e) },
 			Weigh:   rows.Exported.Weigh,
 			Subtree: &selection.Subtree,
 		}, nil
@@ -76,11 +77,32 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	return resp, nil
 }
 
+// readableBy returns which definitions the caller may see. One that may export only a subtree does not get all that its grants refer to.
+func readableBy(c *rpc.Call, p *fsm.Project) func(rows.Exported) bool {
+	if !c.IsConfined() {
+		return func(rows.Exported) bool { return true }
+	}
+	isUsable := c.UsablePermissions()
+	return func(e rows.Exported) bool {
+		switch permission, role, group := e.Defines(); {
+		case permission != "":
+			return isUsable(permission)
+		case role != "":
+			found, _ := p.RoleNamed(role)
+			scope := p.ScopeOf(role)
+			return c.MaySee("role.list") || scope != "" && c.Caller.HoldsWithin(p, "role.list", scope) || c.Caller.ReadsRole(p, found)
+		case group != "":
+			return c.Caller.ReadsGroup(p, group)
+		}
+		return true
+	}
+}
+
 // firstRestrictions returns some of the restrictions that an export leaves out, or nil if it is certain that there are none. It has a
 // budget of its own and never fails, so that restrictions change nothing else for programs that do not know them.
 func (s *Service) firstRestrictions(ctx context.Context, c *rpc.Call, v convert.View, of *rows.Selection, hasDefinitions bool) *changesv1.Restrictions {
 	w := s.versions.Work(ctx, c)
 	defer w.Done()
 	hasSteps := func() bool { return w.Spend(1) && w.Used() < rpc.PageSteps }
-	return of.FirstRestrictions(v.Project.WithBudget(w.Budget), of.Subtree.URI, hasDefinitions, maxRestrictionsNamed, hasSteps)
+	return of.FirstRestrictions(c.Confine(v.Project).WithBudget(w.Budget), of.Subtree.URI, hasDefinitions, maxRestrictionsNamed, hasSteps)
 }

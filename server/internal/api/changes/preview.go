@@ -18,11 +18,9 @@ const previewMargin = 500 * time.Millisecond
 
 // effect says what the changes of a call would come to. It tells who has access, so it takes the admin permissions for that.
 func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page *paginationv1.PaginationRequest) (*changesv1.Effect, error) {
-	organisation := fsm.ManagementURI(c.Caller.Organisation.ID)
-	for _, needed := range [...]struct{ right, on string }{{"principal.list", organisation}, {"principal.assignment.list", organisation + "/principal"}} {
-		if !c.Caller.Holds(needed.right, needed.on) {
-			return nil, fsm.Denied(needed.right, needed.on)
-		}
+	mayList, err := t.mayPreview(c)
+	if err != nil {
+		return nil, err
 	}
 	list := rpc.Listing{Call: "effect", Organisation: c.Caller.Organisation.ID}
 	limit, behind, err := list.Page(c.State, page, rpc.MaxLongPage)
@@ -38,7 +36,7 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
 	told := &changesv1.Effect{More: t.more, Pagination: &paginationv1.PaginationResponse{}}
-	p := newEffectPage(c, told, limit, behind)
+	p := newEffectPage(c, mayList, told, limit, behind)
 	t.addImpacts(w, c, p)
 	if p.hasNext {
 		told.Pagination.NextCursor = list.Cursor(c.State, p.last.String())
@@ -61,10 +59,10 @@ func (t *transaction) addImpacts(w *rpc.Work, c *rpc.Call, page *effectPage) {
 		if !ok {
 			continue
 		}
-		before, now = before.WithBudget(w.Budget), now.WithBudget(w.Budget)
-		page.add(before.Name, fsm.MovedImpacts(before, now, t.moves(before.ID), t.more))
+		before, now = c.Confine(before).KeepingAccess().WithBudget(w.Budget), c.Confine(now).KeepingAccess().WithBudget(w.Budget)
+		page.add(before, fsm.MovedImpacts(before, now, t.moves(before.ID), t.more))
 		effect := fsm.EffectOf(before, now, t.dryRun.Changes()).WithExpiries()
-		page.add(before.Name, effect.Impacts(""))
+		page.add(before, effect.Impacts(""))
 		page.More = page.More || effect.IsPartial()
 	}
 }

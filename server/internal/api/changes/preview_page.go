@@ -16,6 +16,7 @@ import (
 type effectPage struct {
 	*changesv1.Effect
 	call    *rpc.Call
+	mayList func(*fsm.Project, fsm.Difference) bool
 	room    int         // for more differences
 	at      effectPlace // of the last difference that was added
 	last    effectPlace // of the last one on this page, or on the page before
@@ -40,16 +41,18 @@ type counted struct {
 // A summary says which kinds of differences the caller may see in an impact.
 type summary struct{ gains, loses, later, earlier bool }
 
-func newEffectPage(c *rpc.Call, effect *changesv1.Effect, limit int, behind string) *effectPage {
+func newEffectPage(c *rpc.Call, mayList func(*fsm.Project, fsm.Difference) bool, effect *changesv1.Effect, limit int, behind string) *effectPage {
 	project, text, _ := strings.Cut(behind, "\n")
 	number, _ := strconv.Atoi(text) // cursors are authenticated
-	return &effectPage{Effect: effect, call: c, room: limit, last: effectPlace{project, number}, isOpen: behind == "", counted: map[counted]bool{}}
+	return &effectPage{
+		Effect: effect, call: c, mayList: mayList, room: limit, last: effectPlace{project, number}, isOpen: behind == "", counted: map[counted]bool{},
+	}
 }
 
 // add adds the next impacts.
-func (p *effectPage) add(project string, impacts iter.Seq[fsm.Impact]) {
-	if p.at.project != project {
-		p.at = effectPlace{project: project}
+func (p *effectPage) add(project *fsm.Project, impacts iter.Seq[fsm.Impact]) {
+	if p.at.project != project.Name {
+		p.at = effectPlace{project: project.Name}
 	}
 	summaries := map[int]summary{}
 	for impact := range impacts {
@@ -57,10 +60,12 @@ func (p *effectPage) add(project string, impacts iter.Seq[fsm.Impact]) {
 		if known && !p.needs(impact, s) {
 			p.at.number += impact.Len()
 		} else {
-			s = p.read(impact)
+			s = p.read(project, impact)
 			summaries[impact.Class] = s
 		}
 		p.count(impact.Principal, s)
+		p.More = p.More || s != summary{} && fsm.IsGroup(impact.Principal) && impact.Principal != fsm.Everyone &&
+			project.HidesMembers(impact.Principal)
 	}
 }
 
@@ -73,10 +78,10 @@ func (p *effectPage) needs(impact fsm.Impact, s summary) bool {
 }
 
 // read goes through the differences of an impact, and puts those on the page that belong there.
-func (p *effectPage) read(impact fsm.Impact) (s summary) {
+func (p *effectPage) read(project *fsm.Project, impact fsm.Impact) (s summary) {
 	for d := range impact.Differences() {
 		p.at.number++
-		if !p.maySee(d) {
+		if !p.maySee(d) || !p.mayList(project, d) {
 			p.More = true
 			continue
 		}

@@ -139,7 +139,11 @@ func selectToUndo(c *rpc.Call, w *rpc.Work, v convert.View, req *changesv1.UndoR
 	}
 	// Without it, the caller would see no event of any key, and be told that there is nothing to undo.
 	if project := fsm.ManagementURI(c.Caller.Organisation.ID, "project", v.Project.Name); !c.Caller.Holds("audit.get", project) {
-		return s, fsm.Denied("audit.get", project)
+		own := []string{c.Caller.ID().String(), c.Caller.Name(), c.Caller.Principal()}
+		if !v.Project.UsesScopes() || !slices.Contains(own, req.Key) || c.Viewer().SeesNothing() {
+			return s, fsm.Denied("audit.get", project)
+		}
+		s.key = own[0] // with scopes, callers know their own changes. Another tenant's key can have the same name
 	}
 	s.since = req.Since.AsTime().UnixMilli()
 	return s, nil
@@ -231,7 +235,7 @@ func (f *toBeUndone) stepsOf(w *rpc.Work, v convert.View, viewer *events.Viewer,
 		}
 	}
 	event := viewer.Event(entry, &events.Filter{Project: v.Project.Name, Key: f.key})
-	if len(event.GetChanges()) < here && (event != nil || f.key == "") {
+	if len(event.GetChanges()) < here && (event != nil || f.key == "" || f.key == viewer.ID().String()) {
 		f.conflict(entry.Revision, undo.NotVisible, "it contains changes that you are not allowed to see: undo it with a key that can see them")
 	}
 	if event == nil {

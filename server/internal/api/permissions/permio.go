@@ -13,6 +13,7 @@ import (
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
+	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -75,7 +76,10 @@ func keepOmitted(c *rpc.Call, v convert.View, req *permissionsv1.CreateRoleReque
 	if !exists {
 		return req, nil, nil
 	}
-	if !c.MaySee("role.get", "role", role.ID.String()) { // the response shows what is kept
+	if !c.Caller.ReadsRole(v.Project, role) { // the response shows what is kept
+		if scope := v.Project.ScopeOf(role.Name); scope != "" {
+			return req, nil, fsm.Denied("role.get", rights.OnResource(v.Organisation, v.Project.Name, scope))
+		}
 		return req, nil, fsm.Denied("role.get", fsm.ManagementURI(v.Organisation, "role", req.Name))
 	}
 	complete := proto.CloneOf(req)
@@ -110,7 +114,7 @@ func requireGroup(c *rpc.Call, v convert.View, principal string) error {
 	if !c.FromPermio() || !fsm.IsGroup(principal) || principal == fsm.Everyone || v.Project.IsProvisioned(principal) {
 		return nil
 	}
-	if _, exists := v.Project.Group(principal); !exists && c.MaySee("principal.assignment.list", "principal", principal) {
+	if _, exists := v.Project.Group(principal); !exists && c.Caller.ReadsGroup(v.Project, principal) {
 		return problem.GroupNotFound.With(principal, v.Project.Name)
 	}
 	return nil
@@ -126,7 +130,7 @@ func withoutUnknown(c *rpc.Call, v convert.View, req *permissionsv1.RevokeUserPe
 		return !exists
 	})
 	roles = slices.DeleteFunc(slices.Clone(req.Roles), func(name string) bool {
-		_, exists := v.Project.Role(name)
+		_, exists := v.Role(name)
 		return !exists
 	})
 	return permissions, roles

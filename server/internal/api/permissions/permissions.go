@@ -45,7 +45,7 @@ func (s *Service) GetPermission(ctx context.Context, req *permissionsv1.GetPermi
 		Id: p.Id, OrganisationId: p.OrganisationId, Name: p.Name, Description: p.Description, ProjectName: p.ProjectName, Sensitive: p.Sensitive, Token: s.TokenOf(v.State),
 	}
 	if req.CountGrants {
-		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, func(p *fsm.Project) int { return p.PermissionGrants(permission) })
+		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, "", func(p *fsm.Project) int { return p.PermissionGrants(permission) })
 	}
 	return resp, err
 }
@@ -103,12 +103,12 @@ func (s *Service) DeletePermission(ctx context.Context, req *permissionsv1.Delet
 
 // ListPermissions returns a page of the permissions, by name.
 func (s *Service) ListPermissions(ctx context.Context, req *permissionsv1.ListPermissionsRequest) (*permissionsv1.ListPermissionsResponse, error) {
-	_, v, w := rpc.Reading(ctx)
-	match := w.Search(req.GetSearch())
+	c, v, w := rpc.Reading(ctx)
+	match, isUsable := w.Search(req.GetSearch()), c.UsablePermissions()
 	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "permissions", req.GetSearch()), req.Pagination, rpc.Source[*fsm.Permission]{
 		After: v.Project.Permissions,
 		Place: func(p *fsm.Permission) string { return p.Name },
-		Keep:  func(p *fsm.Permission) bool { return match(p.Name) },
+		Keep:  func(p *fsm.Permission) bool { return match(p.Name) && isUsable(p.Name) },
 		Weigh: func(p *fsm.Permission) int { return convert.WeighPermissions([]*fsm.Permission{p}) },
 	})
 	return &permissionsv1.ListPermissionsResponse{Permissions: v.PermissionMessages(taken), Pagination: next, Token: s.TokenOf(v.State)}, err

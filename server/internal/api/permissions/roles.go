@@ -60,7 +60,7 @@ func (s *Service) GetRole(ctx context.Context, req *permissionsv1.GetRoleRequest
 		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: s.TokenOf(v.State),
 	}
 	if req.CountGrants {
-		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, func(p *fsm.Project) int { return p.RoleGrants(role) })
+		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, v.Project.ScopeOf(role.Name), func(p *fsm.Project) int { return p.RoleGrants(role) })
 	}
 	return resp, err
 }
@@ -102,7 +102,7 @@ func replayUpdateRole(c *rpc.Call, req *permissionsv1.UpdateRoleRequest, id fsm.
 func (s *Service) DeleteRole(ctx context.Context, req *permissionsv1.DeleteRoleRequest) (*permissionsv1.DeleteRoleResponse, error) {
 	c, v := rpc.InProject(ctx)
 	var id fsm.ID
-	if role, ok := v.Project.Role(req.Id); ok {
+	if role, ok := v.Role(req.Id); ok {
 		id = role.ID
 	} else if _, isID := fsm.ParseID(req.Id); !isID {
 		if err := fsm.ValidateRoleName(req.Id, fsm.MaxLevel); err != nil {

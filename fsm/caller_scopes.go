@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// In a project that uses scopes, admin permissions on a resource also cover the roles and groups whose scope is there, and the queries
+// whose results stay there. In other projects they cover only grants, so that existing keys gain nothing.
+
+// HoldsWithin reports whether a project uses scopes, and the caller has an admin permission on one of its resources.
+func (a Caller) HoldsWithin(p *Project, right, uri string) bool {
+	return p.UsesScopes() && a.Holds(right, p.resourceURI(a.Organisation.ID, uri))
+}
+
+// Subtrees returns the outermost resources and patterns for which HoldsWithin is true, sorted.
+func (a Caller) Subtrees(p *Project, right string) []string {
+	if !p.UsesScopes() {
+		return nil
+	}
+	root := p.resourceURI(a.Organisation.ID, "/")
+	var all []string
+	for pattern := range a.grantsTouching(root, management.named[right]) {
+		all = append(all, "/"+strings.TrimPrefix(index.Narrow(pattern, root)[len(root):], "/"))
+	}
+	slices.Sort(all)
+	var outermost []string
+	for _, uri := range all {
+		if len(outermost) == 0 || !index.Covers(outermost[len(outermost)-1], uri) {
+			outermost = append(outermost, uri)
+		}
+	}
+	return outermost
+}
+
+// grantsTouching yields the patterns of the caller's admin grants that give any of a set on a URI or below it.
+func (a Caller) grantsTouching(uri string, set permissionSet) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		grants := &must(a.Organisation.Project(BuiltInProject)).grants
+		for _, holder := range a.Holders() {
+			for pattern, value := range grants.HeldBelow(holder, uri, nil, "") {
+				touches := index.Covers(pattern, uri) || index.ReachesBelow(pattern, uri)
+				if touches && management.setIn(packed.Set(value))&set != 0 && !yield(pattern) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// overScopes are the admin permissions that let a caller deal with the roles and groups of a scope.
+var overScopes = func() (set permissionSet) {
+	for name, one := range management.named {
+		if kind, _, _ := strings.Cut(name, "."); kind == "role" || kind == "group" || kind == "principal" {
+			set |= one
+		}
+	}
+	return set
+}()
+
+// KnowsScope reports whether the caller may learn which roles and groups exist in a scope, which is empty for the unscoped ones. An admin
+// permission below the scope is enough, because the grants there name them.
+func (a Caller) KnowsScope(p *Project, scope string) bool {
+	if scope == "" {
+		return true
+	}
+	for range a.grantsTouching(p.resourceURI(a.Organisation.ID, scope), overScopes) {
+		return true
+	}
+	return false
+}
+
+// Role is Project.Role for a request: the roles of other tenants do not exist.
+func (a Caller) Role(p *Project, idOrName string) (*Role, bool) {
+	role, ok := p.Role(idOrName)
+	if !ok || !a.KnowsScope(p, p.ScopeOf(role.Name)) {
+		return nil, false
+	}
+	return role, true
+}
+
+// ReadsRole reports whether the caller may read a role, and so grant it.
+func (a Caller) ReadsRole(p *Project, role *Role) bool {
+	return a.Holds("role.get", p.roleURI(a.Organisation.ID, role))
+}
+
+// ReadsGroup reports whether the caller may read a group, whether or not it exists.
+func (a Caller) ReadsGroup(p *Project, name string) bool {
+	return a.Holds("principal.assignment.list", p.groupURI(a.Organisation.ID, "principal", name))
+}
+
+// A memberFilter says which groups have members in one read.
+type memberFilter struct {
+	isShown     func(group string) bool
+	keepsAccess bool // the others still count for the principals in them
+}
+
+// WithMembersOf returns the project as it would be if only some groups had members. It is for lists, never for checks.
+func (p *Project) WithMembersOf(isShown func(group string) bool) *Project {
+	return p.withFilter(&memberFilter{isShown: isShown})
+}
+
+// KeepingAccess lets the groups that WithMembersOf has emptied give access again. Their members still cannot be listed.
+func (p *Project) KeepingAccess() *Project {
+	if p.members == nil {
+		return p
+	}
+	return p.withFilter(&memberFilter{isShown: p.members.isShown, keepsAccess: true})
+}
+
+func (p *Project) withFilter(f *memberFilter) *Project {
+	read := *p
+	read.members = f
+	return &read
+}
+
+// HidesMembers reports whether WithMembersOf has left out the members of a group.
+func (p *Project) HidesMembers(group string) bool {
+	return p.members != nil && !p.members.isShown(group)
+}
+
+func (p *Project) hidesMemberships() bool { return p.members != nil && !p.members.keepsAccess }

@@ -1,0 +1,67 @@
+package access
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+// findInSubtrees finds the kinds of names that the caller may list only on some resources: those that belong there, and the permissions and
+// unscoped roles that it can use.
+func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.SearchResponse) {
+	c, p := f.Call, v.Project
+	subtrees := func(right string) []string {
+		if c.MaySee(right) {
+			return nil // the whole project was searched
+		}
+		return c.Caller.Subtrees(p, right)
+	}
+	all := func(string) bool { return true }
+	if uris := subtrees("principal.list"); len(uris) > 0 {
+		resp.Groups = f.findIn(uris, all, func(uri string) iter.Seq[string] {
+			return rpc.Map(p.GroupsIn(uri, ""), func(g *fsm.Group) string { return g.Name })
+		})
+		uris = slices.DeleteFunc(uris, func(uri string) bool { return !c.Caller.HoldsWithin(p, "principal.assignment.list", uri) })
+		resp.Principals = f.findIn(uris, func(name string) bool { return !fsm.IsGroup(name) && name != fsm.Everyone }, p.PrincipalsIn)
+	}
+	if uris := subtrees("role.list"); len(uris) > 0 {
+		isUsable := c.UsableRoles(v)
+		resp.Roles = f.findIn(append(uris, ""), func(name string) bool {
+			role, _ := p.RoleNamed(name)
+			return isUsable(role)
+		}, func(uri string) iter.Seq[string] {
+			return rpc.Map(p.RolesIn(uri, ""), func(r *fsm.Role) string { return r.Name })
+		})
+	}
+	if len(subtrees("permission.list")) > 0 {
+		resp.Permissions = f.find(text, func(after string) iter.Seq[string] {
+			return rpc.Map(p.Permissions(after), func(x *fsm.Permission) string { return x.Name })
+		}, c.UsablePermissions())
+	}
+}
+
+// findIn is find for the names in some subtrees, which come in no order.
+func (f *finder) findIn(uris []string, keep func(name string) bool, in func(uri string) iter.Seq[string]) []string {
+	isDone := false
+	return f.find("", func(string) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			for _, uri := range uris {
+				if isDone || strings.Contains(uri, index.Wildcard) {
+					continue
+				}
+				for name := range in(uri) {
+					if !yield(name) {
+						return
+					}
+				}
+			}
+			isDone = true // find goes through its source twice
+		}
+	}, keep)
+}
