@@ -84,21 +84,23 @@ func (p *Project) evaluator(who *Subject) *eval.Evaluator {
 	return &eval.Evaluator{Lookup: p.lookup, Values: who.Values, IgnoreConditions: who.OnConditions, Budget: p.budget}
 }
 
-func (p *Project) lookup(n number) (eval.Role, bool) {
+// lookup sets the fields of its result one by one: copying a whole Role would add 5% to a check.
+func (p *Project) lookup(n number) (rule eval.Role, exists bool) {
 	if !n.IsRole() {
-		_, ok := p.permissions.byNumber(n)
-		return eval.Role{}, ok
+		_, exists = p.permissions.byNumber(n)
+		return
 	}
-	role, ok := p.roles.byNumber(n)
-	if !ok {
-		return eval.Role{}, false
+	role, exists := p.roles.byNumber(n)
+	if !exists {
+		return
 	}
+	rule.Permissions, rule.Conditions = role.own, role.conditions
 	if len(role.includes) > 0 {
-		if all := p.flattened[n]; all != nil {
-			return eval.Role{Permissions: all, Conditions: role.conditions}, true
+		if rule.Permissions = p.flattened[n]; rule.Permissions == nil {
+			rule.Permissions, rule.Includes = role.own, role.includes
 		}
 	}
-	return role.rule(), true
+	return
 }
 
 // isDeleted reports whether a permission or role no longer exists.

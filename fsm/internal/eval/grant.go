@@ -22,9 +22,18 @@ type Role struct {
 }
 
 // Has reports whether a permission is among the role's Permissions, whatever its conditions are.
-func (r Role) Has(permission packed.Number) bool {
-	_, ok := slices.BinarySearch(r.Permissions, permission)
-	return ok
+func (r Role) Has(permission packed.Number) bool { return contains(r.Permissions, permission) }
+
+// contains searches an ascending list. Unlike slices.BinarySearch, it is inlined.
+func contains(all []packed.Number, n packed.Number) bool {
+	for len(all) > 1 {
+		if half := len(all) / 2; all[half] > n {
+			all = all[:half]
+		} else {
+			all = all[half:]
+		}
+	}
+	return len(all) == 1 && all[0] == n
 }
 
 // A Target is what a grant is tested for: the number of an existing permission, that of a role to find the grants of the role itself,
@@ -164,7 +173,7 @@ func (e *Evaluator) markAll(permissions []packed.Number, want []Wanted, held []b
 		if held[w.Place] {
 			continue
 		}
-		if _, ok := slices.BinarySearch(permissions, w.Number); ok {
+		if contains(permissions, w.Number) {
 			held[w.Place] = true
 			count++
 		}
