@@ -27,6 +27,7 @@ type transaction struct {
 	unchanged *fsm.Require
 	// took is how long their dry run took, and most how long it may take: other writes wait as long on every node.
 	took, most time.Duration
+	deleted    deletedRecords // of the entry that an Undelete read last
 }
 
 // maxTransactionTime is more than ten thousand grants take on a busy node.

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/leader"
 	"github.com/remit-io/remit/server/seed"
 )
@@ -38,5 +39,28 @@ func TestDeletionsGiveWayToQuotas(t *testing.T) {
 		if isKept := n.store.State().IsKeeping(n.scope()); isKept != c.isKept || (grants() == before) != c.isKept {
 			t.Errorf("%+v: kept %t, with %d of %d grants", c, isKept, grants(), before)
 		}
+	}
+}
+
+// Restoring many roles reads the history entry of their deletion once, not once for each.
+func TestUndeletingManyRolesIsLinear(t *testing.T) {
+	allocationsPerRole := func(roles int) float64 {
+		n := newNode(t).run()
+		var created, deleted []*fsm.Command
+		undelete := &changesv1.ApplyRequest{ProjectName: project, DryRun: true}
+		for i := range roles {
+			id := seed.NewID()
+			created = append(created, &fsm.Command{Body: &fsm.PutRole{Scope: n.scope(), ID: id, Name: fmt.Sprint("role ", i)}})
+			deleted = append(deleted, &fsm.Command{Body: &fsm.DeleteRole{Scope: n.scope(), ID: id}})
+			undelete.Changes = append(undelete.Changes, changeWith(&changesv1.UndeleteRequest{Id: id.String()}))
+		}
+		n.log.put(t, &fsm.Transaction{Parts: created})
+		n.log.put(t, &fsm.Transaction{Parts: deleted})
+		api := n.client(serviceName)
+		client := changesv1.NewChangesServiceClient(api.conn)
+		return testing.AllocsPerRun(1, func() { do(api, client.Apply, undelete) }) / float64(roles)
+	}
+	if few, many := allocationsPerRole(50), allocationsPerRole(500); many > 1.5*few {
+		t.Errorf("%.0f allocations for each of 50 roles, and %.0f for each of 500", few, many)
 	}
 }
