@@ -54,7 +54,8 @@ type settings struct {
 	promises  bool          // figures that are worse than what is promised are an error
 	smoke     bool
 
-	connections int // of the section throughput
+	scopedTenants int // in the large project of the section scopes
+	connections   int // of the section throughput
 	tenantSettings
 }
 
@@ -94,6 +95,7 @@ var sections = []section{
 	{"disk", "Disk", measureDisk},
 	{"imports", "Imports", measureImports},
 	{"large", "A large state", measureLarge},
+	{"scopes", "Tenants in one project", measureScopes},
 	{"throughput", "Throughput of checks", measureThroughput},
 	{"tenants", "Many tenants", measureTenants},
 }
@@ -122,6 +124,7 @@ func main() {
 	flag.DurationVar(&s.disk, "disk", 10*time.Minute, "how long to write while the disk is watched; a fifth of it again with frequent snapshots")
 	flag.IntVar(&s.rows, "rows", 1_000_000, "rows of the tables that are imported")
 	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), throughput (100000) and tenants (1000000, of what is deleted)")
+	flag.IntVar(&s.scopedTenants, "tenants", 100_000, "scopes: tenants in the large project")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d calls at a time", streamsAtATime))
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
 	flag.IntVar(&s.projects, "projects", 10, "tenants: projects of each organisation")
@@ -135,7 +138,7 @@ func main() {
 	flag.Parse()
 	if s.smoke {
 		s.forms, s.kills, s.transfers, s.rounds, s.slice, s.disk, s.samples, s.rows = 1, 1, 1, 1, 100*time.Millisecond, time.Second, 2, 20_000
-		s.settle, s.hangs = time.Second, 1
+		s.settle, s.hangs, s.scopedTenants = time.Second, 1, 3*fewTenants
 		s.tenantSettings = tenantSettings{
 			organisations: 3, projects: 2, keys: 2, managing: 1500, callers: 64, snapshots: s.snapshots,
 			checkRounds: 3, checks: 20, baseline: 300 * time.Millisecond, quiet: 300 * time.Millisecond,
@@ -164,6 +167,9 @@ func main() {
 func (s settings) validate() error {
 	if min(s.forms, s.kills, s.transfers, s.rounds, s.rows, s.hangs, s.connections, s.organisations, s.projects, s.keys, s.callers) < 1 || min(s.slice, s.disk) <= 0 {
 		return errors.New("every number must be more than 0")
+	}
+	if s.scopedTenants < fewTenants {
+		return fmt.Errorf("-tenants %d: specify %d or more", s.scopedTenants, fewTenants)
 	}
 	if s.grants != 0 && s.grants < 10*rareHolders {
 		return fmt.Errorf("-grants %d: give %d or more", s.grants, 10*rareHolders)
