@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"runtime/debug"
 	"time"
@@ -86,15 +85,22 @@ func measureScopes(ctx context.Context, s settings) error {
 }
 
 func (r *scopesRun) measure(ctx context.Context, s settings) error {
+	progress("building %d tenants", r.tenants)
+	backup, err := r.makeBackup(ctx, s)
+	if err != nil {
+		return err
+	}
+	debug.FreeOSMemory() // the node needs it now
 	n := newSingle(s.remit, filepath.Join(s.dir, fmt.Sprint("node-", r.tenants)), harness.TraceHeap, "REMIT_NO_RATE_LIMITS=true")
 	defer n.Kill()
-	if _, err := n.restart(ctx); err != nil {
+	if _, err := n.restart(ctx, "--snapshot-interval", "1s"); err != nil {
 		return err
 	}
-	progress("building %d tenants", r.tenants)
-	if err := r.fill(ctx, n, filepath.Join(s.dir, fmt.Sprint(r.tenants, ".remit"))); err != nil {
+	started := time.Now()
+	if _, err := n.CLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
 		return err
 	}
+	r.restore = time.Since(started)
 	progress("restarting with %d tenants", r.tenants)
 	file, err := n.awaitSnapshot(ctx)
 	if err != nil {
@@ -123,28 +129,25 @@ func (r *scopesRun) measure(ctx context.Context, s settings) error {
 	return err
 }
 
-// fill restores a backup with the tenants.
-func (r *scopesRun) fill(ctx context.Context, n *node, file string) error {
+// makeBackup returns the file of a backup with the tenants. It comes from another cluster, so that the node takes over its history.
+func (r *scopesRun) makeBackup(ctx context.Context, s settings) (file string, err error) {
+	c, err := formCluster(ctx, s, fleet{voters: 1})
+	if err != nil {
+		return "", err
+	}
+	defer c.end()
+	n, file := c.nodes[0], filepath.Join(s.dir, fmt.Sprint(r.tenants, ".remit"))
 	for _, command := range [][]string{
-		{"permission", "create", permission}, {"permission", "create", customPermission}, {"role", "create", role, "--permission", permission},
-		{"snapshot", "save", file},
+		{"permission", "create", customPermission}, {"role", "create", role, "--permission", permission}, {"snapshot", "save", file},
 	} {
 		if _, err := n.CLI(ctx, command...); err != nil {
-			return err
+			return "", err
 		}
 	}
 	me, err := n.Organisations().WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
 	if err != nil {
-		return err
+		return "", err
 	}
-	if r.built, err = fixture.PopulateTenants(file, me.GetOrganisation().GetId(), project, role, customPermission, r.tenants); err != nil {
-		return err
-	}
-	debug.FreeOSMemory() // the node needs it now
-	started := time.Now()
-	if _, err := n.CLI(ctx, "snapshot", "restore", file, "--yes"); err != nil {
-		return err
-	}
-	r.restore = time.Since(started)
-	return os.Remove(file)
+	r.built, err = fixture.PopulateTenants(file, me.GetOrganisation().GetId(), project, role, customPermission, r.tenants)
+	return file, err
 }

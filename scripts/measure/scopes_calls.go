@@ -33,7 +33,7 @@ var tenantCalls = []tenantCall{
 	{"check", 1, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
 		return 1, n.Check(ctx, n.CheckRequest(t.Members[0], t.Resources[0]+"/doc/1"))
 	}},
-	{"who, in the whole tenant", 70, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"who, in the whole tenant", 65, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
 		return allPages(func(page *paginationv1.PaginationRequest) (int, paged, error) {
 			resp, err := accessv1.NewAccessServiceClient(n).ListHolders(ctx, &accessv1.ListHoldersRequest{
 				ProjectName: project, Permission: permission, ResourceUri: t.Path, IncludeBelow: true, ExpandGroups: true, AcceptClosedResources: true, Pagination: page,
@@ -51,7 +51,7 @@ var tenantCalls = []tenantCall{
 	}},
 	{"explain, allowed", 1, explainOf(0, true)},
 	{"explain, denied", 1, explainOf(1, false)},
-	{"preview of a role edit", 8, previewOf(func(t fixture.Tenant) *changesv1.Change {
+	{"preview of a role edit", 11, previewOf(func(t fixture.Tenant) *changesv1.Change {
 		return &changesv1.Change{Change: &changesv1.Change_UpdateRole{UpdateRole: &permissionsv1.UpdateRoleRequest{Id: t.Roles[0]}}}
 	})},
 	{"preview of deleting the tenant", fixture.TenantMembers, previewOf(func(t fixture.Tenant) *changesv1.Change {
