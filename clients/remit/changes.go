@@ -41,6 +41,15 @@ type CreateRole struct {
 	Roles             []string // the roles that it includes
 }
 
+// CreateScopedRole creates a role that can be granted and included only on or below a resource, its scope, or
+// replaces that role's definition except its conditions. Other changes take its full name: see [ScopedName].
+type CreateScopedRole struct {
+	Scope             string // such as /ws/1
+	Name, Description string // the name within the scope, such as reviewer
+	Permissions       []string
+	Roles             []string // the full names of the roles that it includes
+}
+
 // SetRoleConditions replaces the conditions of a role, such as "amount <= 500". A role without conditions
 // always applies.
 type SetRoleConditions struct {
@@ -50,6 +59,11 @@ type SetRoleConditions struct {
 
 // CreateGroup creates a group, or replaces its description. The name must start with "group:".
 type CreateGroup struct{ Name, Description string }
+
+// CreateScopedGroup creates a group that can receive grants and be nested only on or below a resource, its
+// scope, or replaces that group's description. The name must start with "group:". Other changes take its full
+// name: see [ScopedName].
+type CreateScopedGroup struct{ Scope, Name, Description string }
 
 // AddMembers adds principals to a group.
 type AddMembers struct {
@@ -63,6 +77,10 @@ type RemoveMembers struct {
 	Group   string
 	Members []string
 }
+
+// RemovePrincipalFromResource is [Client.RemovePrincipalFromResource] as part of a transaction, which removes
+// up to about 1,000 grants and memberships. If more remain, [Client.Apply] reports [RemovalIncomplete].
+type RemovePrincipalFromResource struct{ Principal, Resource string }
 
 // CloseResource blocks inheritance at a resource, so that only grants on or below it apply there.
 type CloseResource struct{ Resource string }
@@ -108,6 +126,12 @@ func (c CreateRole) message() *changesv1.Change {
 	}}}
 }
 
+func (c CreateScopedRole) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_CreateScopedRole{CreateScopedRole: &accessv1.CreateScopedRoleRequest{
+		Scope: c.Scope, Name: c.Name, Description: c.Description, Permissions: c.Permissions, IncludedRoles: &permissionsv1.IncludedRoles{Roles: c.Roles},
+	}}}
+}
+
 func (c SetRoleConditions) message() *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{
 		SetRoleConditions: &accessv1.SetRoleConditionsRequest{Role: c.Role, Conditions: c.Conditions, Always: len(c.Conditions) == 0},
@@ -118,6 +142,12 @@ func (c CreateGroup) message() *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{Name: c.Name, Description: c.Description}}}
 }
 
+func (c CreateScopedGroup) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_CreateScopedGroup{
+		CreateScopedGroup: &accessv1.CreateScopedGroupRequest{Scope: c.Scope, Name: c.Name, Description: c.Description},
+	}}
+}
+
 func (c AddMembers) message() *changesv1.Change {
 	return &changesv1.Change{Until: until(c.Until), Change: &changesv1.Change_AddMembers{
 		AddMembers: &accessv1.AddGroupMembersRequest{Name: c.Group, Members: c.Members},
@@ -126,6 +156,12 @@ func (c AddMembers) message() *changesv1.Change {
 
 func (c RemoveMembers) message() *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_RemoveMembers{RemoveMembers: &accessv1.RemoveGroupMembersRequest{Name: c.Group, Members: c.Members}}}
+}
+
+func (c RemovePrincipalFromResource) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_RemovePrincipalFromResource{
+		RemovePrincipalFromResource: &changesv1.RemovePrincipalFromResourceRequest{PrincipalId: c.Principal, ResourceUri: c.Resource},
+	}}
 }
 
 func (c CloseResource) message() *changesv1.Change {

@@ -38,6 +38,15 @@ const (
 	OutcomeUnknown = "OUTCOME_UNKNOWN"
 )
 
+// Reasons that the client reports for calls about scopes.
+const (
+	// ScopesUnsupported means that the node runs an older release, and has changed nothing.
+	ScopesUnsupported = "SCOPES_UNSUPPORTED"
+	// RemovalIncomplete means that a transaction was applied, but a [RemovePrincipalFromResource] in it was too
+	// large to finish. [Client.RemovePrincipalFromResource] removes the rest.
+	RemovalIncomplete = "REMOVAL_INCOMPLETE"
+)
+
 func (e *Error) Error() string { return "remit: " + e.Message }
 
 // Unwrap returns the context's error if the call was canceled or its deadline passed.

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,6 +88,14 @@ func (c *Client) Apply(ctx context.Context, changes []Change, options ...WriteOp
 		messages[i] = change.message()
 	}
 	answer, failed := c.apply(ctx, writeOf(options), len(changes), messages...)
+	for i, result := range answer.GetResults() {
+		// To continue it here would also remove what later changes of the transaction have granted.
+		if result.GetRemovePrincipalFromResource().GetMore() {
+			failed = &Error{Code: codes.FailedPrecondition, Reason: RemovalIncomplete, Message: fmt.Sprintf(
+				"the transaction was applied, but change %d was too large to finish: call RemovePrincipalFromResource to remove the rest", i+1)}
+			return "", failed.with("change", strconv.Itoa(i+1))
+		}
+	}
 	return answer.GetToken(), asError(failed)
 }
 
@@ -108,7 +117,7 @@ func (c *Client) apply(ctx context.Context, w *write, size int, changes ...*chan
 		call.slow, call.deadline = call.slow+everywhereAttempt, call.deadline.Add(everywhereCall)
 	}
 	if err := c.invoke(ctx, &call); err != nil {
-		return nil, err
+		return nil, explainOlderNode(err, changes)
 	}
 	if err := c.keep(answer.Token); err != nil {
 		return nil, err
@@ -126,8 +135,17 @@ func (c *Client) RemovePrincipal(ctx context.Context, principal string, options 
 	})
 }
 
-// RemoveResource removes all grants on and below a resource. Call it when you delete the resource. Large
-// removals run in batches.
+// RemovePrincipalFromResource removes a principal from one tenant: its grants on and below a resource, and its
+// memberships in the groups whose scope is there. Large removals run in batches.
+func (c *Client) RemovePrincipalFromResource(ctx context.Context, principal, resource string, options ...WriteOption) (token string, err error) {
+	return c.inParts(ctx, options, RemovePrincipalFromResource{principal, resource}.message(), func(r *changesv1.Result) bool {
+		part := r.GetRemovePrincipalFromResource()
+		return part != nil && part.Removed != nil && !part.More
+	})
+}
+
+// RemoveResource removes all grants on and below a resource, and deletes the roles and groups whose scope is
+// there. Call it when you delete the resource. Large removals run in batches.
 func (c *Client) RemoveResource(ctx context.Context, resource string, options ...WriteOption) (token string, err error) {
 	change := &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: resource}}
 	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {
@@ -137,7 +155,7 @@ func (c *Client) RemoveResource(ctx context.Context, resource string, options ..
 }
 
 // MoveResource moves all grants on and below a resource. Call it when you move or rename the resource. Large
-// moves run in batches.
+// moves run in batches. A move cannot change a scope, or take a grant out of one.
 func (c *Client) MoveResource(ctx context.Context, from, to string, options ...WriteOption) (token string, err error) {
 	change := &changesv1.Change_MoveResource{MoveResource: &changesv1.MoveResourceRequest{ResourceUri: from, NewResourceUri: to}}
 	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {

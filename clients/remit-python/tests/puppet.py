@@ -34,16 +34,20 @@ def question(fields: Json) -> rc.Question:
 def change(fields: Json) -> rc.Change:
     name, resource, members = fields.get("name", ""), fields.get("resource", ""), fields.get("members", ())
     rights = pick(fields, "permissions", "roles")
+    scope, described = fields.get("scope", ""), pick(fields, "description")
     until = datetime.fromisoformat(fields["until"].replace("Z", "+00:00")) if "until" in fields else None
     kinds: dict[str, Callable[[], rc.Change]] = {
         "create_permission": lambda: rc.CreatePermission(name),
         "create_role": lambda: rc.CreateRole(name, **rights),
+        "create_scoped_role": lambda: rc.CreateScopedRole(name, scope, **rights, **described),
         "set_role_conditions": lambda: rc.SetRoleConditions(name, fields.get("conditions", ())),
         "grant": lambda: rc.Grant(principal(fields), resource, until=until, **rights),
         "revoke": lambda: rc.Revoke(principal(fields), resource, **rights),
         "create_group": lambda: rc.CreateGroup(name),
+        "create_scoped_group": lambda: rc.CreateScopedGroup(name, scope, **described),
         "add_members": lambda: rc.AddMembers(name, members, until=until),
         "remove_members": lambda: rc.RemoveMembers(name, members),
+        "remove_principal_from_resource": lambda: rc.RemovePrincipalFromResource(fields.get("principal", ""), resource),
         "close_resource": lambda: rc.CloseResource(resource),
         "open_resource": lambda: rc.OpenResource(resource),
         "stop_principal": lambda: rc.StopPrincipal(fields.get("principal", "")),
@@ -100,12 +104,17 @@ class Puppet:
                 options = pick(command, "below", "values") | fresh
                 where = self.wait(client.where(asked.subject, asked.permission, **options))
                 return [resource for resource in resources if where.covers(resource)]
+            case "scoped_roles" | "scoped_groups" as op:
+                records = self.wait(getattr(client, op)(command.get("scope", ""), **fresh))
+                return [{name: value for name, value in vars(record).items() if value} for record in records]
             case "grant" | "revoke" as op:
                 return getattr(client, op)(**vars(changes[0]), **origin)
             case "apply":
                 return client.apply(changes, **origin)
             case "remove_principal":
                 return client.remove_principal(command.get("principal", ""), **origin)
+            case "remove_principal_from_resource":
+                return client.remove_principal_from_resource(command.get("principal", ""), asked.resource, **origin)
             case "remove_resource":
                 return client.remove_resource(asked.resource, **origin)
             case "move_resource":
@@ -114,6 +123,8 @@ class Puppet:
                 return client.token
             case "resource":
                 return rc.resource(*command.get("names", ()))
+            case "scoped_name":
+                return rc.scoped_name(command.get("name", ""), command.get("scope", ""))
         raise ValueError(f"unknown op {command['op']!r}")
 
 

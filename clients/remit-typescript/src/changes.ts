@@ -19,19 +19,31 @@ export interface Grant extends Revocation {
   until?: Date | undefined;
 }
 
+/** A role or group that can be used only on or below a resource. Other changes take its full name: see `scopedName`. */
+interface Scoped {
+  /** The name within the scope, such as `reviewer` or `group:eng`. */
+  name: string;
+  /** The resource, such as `/ws/1`. */
+  scope: string;
+  description?: string | undefined;
+}
+
 /**
- * One change in a `Remit.apply` transaction. If the role already exists, `create_role` replaces its permissions and
- * included roles.
+ * One change in a `Remit.apply` transaction. If the role already exists, `create_role` and `create_scoped_role` replace
+ * its permissions and included roles.
  */
 export type Change =
   | { kind: 'create_permission'; name: string }
   | { kind: 'create_role'; name: string; permissions?: Names | undefined; roles?: Names | undefined }
+  | ({ kind: 'create_scoped_role'; permissions?: Names | undefined; roles?: Names | undefined } & Scoped)
   | { kind: 'set_role_conditions'; name: string; conditions: Names }
   | ({ kind: 'grant' } & Grant)
   | ({ kind: 'revoke' } & Revocation)
   | { kind: 'create_group'; name: string }
+  | ({ kind: 'create_scoped_group' } & Scoped)
   | { kind: 'add_members'; name: string; members: Names; until?: Date | undefined }
   | { kind: 'remove_members'; name: string; members: Names }
+  | { kind: 'remove_principal_from_resource'; principal: string; resource: string }
   | { kind: 'close_resource' | 'open_resource'; resource: string }
   | { kind: 'stop_principal' | 'start_principal'; principal: string };
 
@@ -43,14 +55,22 @@ export interface GrantFields {
   roles: Names;
 }
 
+interface ScopedFields {
+  name: string;
+  scope: string;
+  description: string;
+}
+
 /** A change as the API has it: one of these fields, and maybe an end. */
 export interface ChangeFields {
   create_permission?: { name: string };
   create_role?: { name: string; permissions: Names; included_roles: { roles: Names } };
+  create_scoped_role?: ScopedFields & { permissions: Names; included_roles: { roles: Names } };
   set_role_conditions?: { role: string; conditions: Names; always: boolean };
   grant?: GrantFields;
   revoke?: GrantFields;
   create_group?: { name: string };
+  create_scoped_group?: ScopedFields;
   add_members?: { name: string; members: Names };
   remove_members?: { name: string; members: Names };
   close_resource?: { resource_uri: string };
@@ -58,6 +78,7 @@ export interface ChangeFields {
   stop_principal?: { principal_id: string };
   start_principal?: { principal_id: string };
   remove_principal?: { principal_id: string };
+  remove_principal_from_resource?: { principal_id: string; resource_uri: string };
   remove_resource?: { resource_uri: string };
   move_resource?: { resource_uri: string; new_resource_uri: string };
   until?: string;
@@ -82,6 +103,12 @@ function request(change: Change): ChangeFields {
       const { permissions = [], roles = [] } = change;
       return { create_role: { name: name(change.name, 'name'), permissions, included_roles: { roles } } };
     }
+    case 'create_scoped_role': {
+      const { permissions = [], roles = [] } = change;
+      return { create_scoped_role: { ...scopedFields(change), permissions, included_roles: { roles } } };
+    }
+    case 'create_scoped_group':
+      return { create_scoped_group: scopedFields(change) };
     case 'set_role_conditions': {
       const { conditions } = change;
       // Only an empty list makes a role count always, and not one that was forgotten.
@@ -97,6 +124,10 @@ function request(change: Change): ChangeFields {
     case 'add_members':
     case 'remove_members':
       return { [change.kind]: { name: name(change.name, 'name'), members: change.members ?? [] } };
+    case 'remove_principal_from_resource':
+      return {
+        [change.kind]: { principal_id: name(change.principal, 'principal'), resource_uri: change.resource ?? '' },
+      };
     case 'close_resource':
     case 'open_resource':
       return { [change.kind]: { resource_uri: change.resource ?? '' } };
@@ -108,6 +139,10 @@ function request(change: Change): ChangeFields {
       throw invalid('INCOMPLETE_REQUEST', `unknown change kind ${quote(kind)}: expected one such as "grant"`);
     }
   }
+}
+
+function scopedFields(change: Scoped): ScopedFields {
+  return { name: name(change.name, 'name'), scope: change.scope ?? '', description: change.description ?? '' };
 }
 
 function end(change: Change): ChangeFields {

@@ -1,16 +1,18 @@
-import { field, isBoolean, isObject, isObjects, isString, isStrings } from './answer.js';
+import { type Answer, field, isBoolean, isObject, isObjects, isString, isStrings } from './answer.js';
 import type { Limits } from './attempts.js';
 import { type Change, type ChangeFields, changeFields, type Grant, type Revocation } from './changes.js';
 import { hasReason, invalid, numbered, RemitError } from './errors.js';
 import { ResourceList } from './list.js';
-import type { QuestionOptions, WhereOptions, WriteOptions } from './options.js';
+import type { QuestionOptions, ReadOptions, WhereOptions, WriteOptions } from './options.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
+import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
 import { Session } from './session.js';
 import type { RemitOptions } from './settings.js';
 import { name, type Subject, subjectFields, type SubjectFields, type Values } from './subject.js';
 import { quote } from './text.js';
 
 const pageLimit = 1000;
+const recordsPerPage = '100';
 
 /** One check in a call to `Remit.checkMany`. */
 export interface Question {
@@ -106,6 +108,16 @@ export class Remit {
     }
   }
 
+  /** Lists the roles whose scope is on or below a resource, sorted by scope and name. */
+  async scopedRoles(scope: string, options: ReadOptions = {}): Promise<ScopedRole[]> {
+    return (await this.#scoped('roles', scope, options)).map(roleOf);
+  }
+
+  /** Lists the groups whose scope is on or below a resource, sorted by scope and name. */
+  async scopedGroups(scope: string, options: ReadOptions = {}): Promise<ScopedGroup[]> {
+    return (await this.#scoped('groups', scope, options)).map(groupOf);
+  }
+
   /** Grants permissions and roles on and below a resource. Like all writes, it returns the revision token. */
   grant(grant: Grant, options?: WriteOptions): Promise<string> {
     return this.apply([{ ...grant, kind: 'grant' }], options);
@@ -121,6 +133,7 @@ export class Remit {
     // Plain JavaScript has no compiler to say so, and the grant would last for ever.
     if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant');
     const answer = await this.#session.write(changeFields(changes), options, this.#session.begin(options));
+    requireFinished(answer);
     return field(answer, 'token', isString);
   }
 
@@ -129,7 +142,16 @@ export class Remit {
     return this.#inSteps('remove_principal', { principal_id: name(principal, 'principal') }, options);
   }
 
-  /** Removes all grants on and below a resource. */
+  /**
+   * Removes a principal from one tenant: its grants on and below a resource, and its memberships in the groups whose
+   * scope is there.
+   */
+  async removePrincipalFromResource(principal: string, resource: string, options: WriteOptions = {}): Promise<string> {
+    const request = { principal_id: name(principal, 'principal'), resource_uri: uri(resource) };
+    return this.#inSteps('remove_principal_from_resource', request, options);
+  }
+
+  /** Removes all grants on and below a resource, and deletes the roles and groups whose scope is there. */
   async removeResource(resource: string, options: WriteOptions = {}): Promise<string> {
     return this.#inSteps('remove_resource', { resource_uri: uri(resource) }, options);
   }
@@ -158,15 +180,26 @@ export class Remit {
     return new ResourceList(resources.flat(), closed.flat());
   }
 
+  async #scoped(kind: 'roles' | 'groups', scope: string, options: ReadOptions): Promise<Answer[]> {
+    const query = { scope: validScope(scope), limit: recordsPerPage };
+    const limits = this.#session.begin(options);
+    const records: Answer[] = [];
+    let cursor = '';
+    do {
+      const page = await this.#session.get(`access-service/v1/scoped-${kind}`, { ...query, cursor }, options, limits);
+      records.push(...field(page, kind, isObjects));
+      cursor = field(field(page, 'pagination', isObject), 'next_cursor', isString);
+    } while (cursor !== '');
+    return records;
+  }
+
   /**
    * Repeats a change of which a node makes only so much at a time. It goes through Apply, since only that takes
    * `everywhere`, and since no URL can name the principal "..".
    */
-  async #inSteps<Kind extends 'remove_principal' | 'remove_resource' | 'move_resource'>(
-    kind: Kind,
-    request: ChangeFields[Kind],
-    options: WriteOptions,
-  ): Promise<string> {
+  async #inSteps<
+    Kind extends 'remove_principal' | 'remove_principal_from_resource' | 'remove_resource' | 'move_resource',
+  >(kind: Kind, request: ChangeFields[Kind], options: WriteOptions): Promise<string> {
     const limits = this.#session.begin(options);
     // The operation and all ids follow from the first id. So who repeats the call sends the same requests.
     const operation = options.requestId ?? crypto.randomUUID();
@@ -182,6 +215,15 @@ export class Remit {
       const hasCount = typeof (result.removed ?? result.moved) === 'number';
       if (hasCount && !field(result, 'more', isBoolean)) return field(answer, 'token', isString);
     }
+  }
+}
+
+/** Fails if a removal in a transaction is unfinished. Continuing it would also remove what later changes grant. */
+function requireFinished({ results }: Answer): void {
+  for (const [i, { remove_principal_from_resource: removal }] of (isObjects(results) ? results : []).entries()) {
+    if (!isObject(removal) || removal.more !== true) continue;
+    const message = `the transaction was applied, but change ${i + 1} was too large to finish: call removePrincipalFromResource to remove the rest`;
+    throw new RemitError('FAILED_PRECONDITION', 'REMOVAL_INCOMPLETE', message, { change: String(i + 1) });
   }
 }
 

@@ -7,13 +7,16 @@ export interface CallOptions {
   timeoutMs?: number | undefined;
 }
 
-export interface QuestionOptions extends CallOptions {
-  /** The values against which role conditions are evaluated. */
-  values?: Values | undefined;
+export interface ReadOptions extends CallOptions {
   /** A revision token. The data read is at least as fresh. Not needed for the client's own writes. */
   token?: string | undefined;
   /** Makes the read fully consistent, so that it reflects every previously acknowledged write by any client. */
   consistent?: boolean | undefined;
+}
+
+export interface QuestionOptions extends ReadOptions {
+  /** The values against which role conditions are evaluated. */
+  values?: Values | undefined;
 }
 
 export interface WhereOptions extends QuestionOptions {

@@ -7,8 +7,9 @@ import type { ChangeFields } from './changes.js';
 import { invalid } from './errors.js';
 import { fetchTransport } from './fetch-transport.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated, raised } from './freshness.js';
-import type { CallOptions, QuestionOptions, WriteOptions } from './options.js';
+import type { CallOptions, QuestionOptions, ReadOptions, WriteOptions } from './options.js';
 import { type Asked, inParts, type Method, type QuestionFields } from './questions.js';
+import { explainOlderNode } from './scopes.js';
 import { atLeast, type RemitOptions, settingsOf } from './settings.js';
 import { quote } from './text.js';
 import { isAtLeast, type Token } from './token.js';
@@ -81,6 +82,11 @@ export class Session {
     return this.#ask(path, body, freshnessOf(options, this.#token), limits);
   }
 
+  /** Like `read`, for a call that takes its fields as a query. */
+  get(path: string, query: Record<string, string>, options: ReadOptions, limits: Limits): Promise<Answer> {
+    return this.#ask(path, query, freshnessOf(options, this.#token), limits, 'GET').catch(explainOlderNode);
+  }
+
   async write(
     changes: readonly ChangeFields[],
     options: WriteOptions & { operation?: string },
@@ -92,15 +98,17 @@ export class Session {
       const message = `invalid requestId ${quote(requestId)}: give a UUID, or 32 hexadecimal digits`;
       throw invalid('INVALID_REQUEST_ID', message, { request_id: requestId });
     }
-    const { answer } = await this.#attempts.call(
-      {
-        path: 'changes-service/v1/changes',
-        body: { project_name: this.#project, changes, reason, on_behalf_of: onBehalfOf, everywhere, operation },
-        requestId,
-        extraMs: changes.length * attemptMsPerChange + (everywhere ? everywhereAttemptMs : 0),
-      },
-      limits,
-    );
+    const { answer } = await this.#attempts
+      .call(
+        {
+          path: 'changes-service/v1/changes',
+          body: { project_name: this.#project, changes, reason, on_behalf_of: onBehalfOf, everywhere, operation },
+          requestId,
+          extraMs: changes.length * attemptMsPerChange + (everywhere ? everywhereAttemptMs : 0),
+        },
+        limits,
+      )
+      .catch(explainOlderNode);
     this.#keep(tokenOf(answer));
     return answer;
   }
@@ -110,15 +118,16 @@ export class Session {
     this.#attempts.close();
   }
 
-  async #ask(path: string, question: object, freshness: Freshness, limits: Limits): Promise<Answer> {
+  async #ask(path: string, question: object, freshness: Freshness, limits: Limits, method = 'POST'): Promise<Answer> {
     const body = { project_name: this.#project, ...question, ...freshnessFields(freshness) };
+    const call = method === 'GET' ? { path: `${path}?${new URLSearchParams(body).toString()}` } : { path, body };
     try {
-      const { answer } = await this.#attempts.call({ path, body }, limits);
+      const { answer } = await this.#attempts.call(call, limits);
       if (freshness.kind === 'consistent') this.#keep(tokenOf(answer));
       return answer;
     } catch (error) {
       if (!isOutdated(freshness, error)) throw error;
-      return this.#ask(path, question, { kind: 'consistent' }, limits);
+      return this.#ask(path, question, { kind: 'consistent' }, limits, method);
     }
   }
 

@@ -1,7 +1,16 @@
 // Lets the tests of all clients play this one: see scripts/clients/puppet.go. With --fetch, it works as outside of Node.
 import { createInterface } from 'node:readline';
 
-import { type Change, everyone, type Principal, Remit, RemitError, resource } from '@remit-io/client';
+import {
+  type Change,
+  everyone,
+  type Principal,
+  Remit,
+  RemitError,
+  resource,
+  type ScopedGroup,
+  scopedName,
+} from '@remit-io/client';
 import { fake } from '@remit-io/client/testing';
 
 const codes = [
@@ -40,6 +49,8 @@ interface Asked extends Who {
 interface Changed extends Who {
   kind: Change['kind'];
   name?: string;
+  scope?: string;
+  description?: string;
   resource?: string;
   permissions?: string[];
   roles?: string[];
@@ -72,6 +83,8 @@ interface Command extends Asked {
   request_id?: string;
   everywhere?: boolean;
   names?: string[];
+  name?: string;
+  scope?: string;
 }
 
 let remit = fake();
@@ -89,6 +102,7 @@ function changeOf(changed: Changed): Change {
   const { kind, until } = changed;
   const fields = {
     name: '',
+    scope: '',
     principal: '',
     resource: '',
     members: [],
@@ -99,6 +113,11 @@ function changeOf(changed: Changed): Change {
   return kind === 'grant' || kind === 'revoke'
     ? { ...fields, kind, principal: principalOf(changed) }
     : { ...fields, kind };
+}
+
+/** Converts a role or group to what all puppets print: without empty fields. */
+function recordOf({ localName, ...rest }: ScopedGroup): object {
+  return Object.fromEntries(Object.entries({ ...rest, local_name: localName }).filter(([, value]) => value.length > 0));
 }
 
 function open({ urls, key, project = '', ca = '', timeout_ms, cache_ms }: Settings): Remit {
@@ -119,7 +138,7 @@ function replace(next: Remit): void {
 }
 
 async function run(command: Command): Promise<unknown> {
-  const { token, consistent, below, resources = [], reason, everywhere } = command;
+  const { token, consistent, below, resources = [], scope = '', reason, everywhere } = command;
   const { subject, permission, resource: uri, values } = questionOf(command);
   const asked = { values, token, consistent };
   const origin = { reason, everywhere, onBehalfOf: command.on_behalf_of, requestId: command.request_id };
@@ -143,10 +162,16 @@ async function run(command: Command): Promise<unknown> {
       const list = await remit.where(subject, permission, { ...asked, below });
       return resources.filter((one) => list.covers(one));
     }
+    case 'scoped_roles':
+      return (await remit.scopedRoles(scope, asked)).map(recordOf);
+    case 'scoped_groups':
+      return (await remit.scopedGroups(scope, asked)).map(recordOf);
     case 'apply':
       return remit.apply(changes, origin);
     case 'remove_principal':
       return remit.removePrincipal(command.principal ?? '', origin);
+    case 'remove_principal_from_resource':
+      return remit.removePrincipalFromResource(command.principal ?? '', uri, origin);
     case 'remove_resource':
       return remit.removeResource(uri, origin);
     case 'move_resource':
@@ -155,6 +180,8 @@ async function run(command: Command): Promise<unknown> {
       return remit.token ?? '';
     case 'resource':
       return resource(...(command.names ?? []));
+    case 'scoped_name':
+      return scopedName(command.name ?? '', scope);
     default:
       throw new Error(`unknown command: ${JSON.stringify(command)}`);
   }

@@ -26,15 +26,21 @@ func (s *state) apply(change *changesv1.Change) (*changesv1.Result, error) {
 	case *changesv1.Change_CreatePermission:
 		err = s.createPermission(c.CreatePermission.Name)
 	case *changesv1.Change_CreateRole:
-		err = s.createRole(c.CreateRole)
+		err = s.createRole(c.CreateRole.Name, c.CreateRole)
+	case *changesv1.Change_CreateScopedRole:
+		r := c.CreateScopedRole
+		err = s.createScoped(r.Name, r.Scope, func(name string) error { return s.createRole(name, r) })
 	case *changesv1.Change_SetRoleConditions:
 		err = s.setConditions(c.SetRoleConditions.Role, c.SetRoleConditions.Conditions)
 	case *changesv1.Change_Grant:
-		err = s.eachGrant(c.Grant, func(g grant) { extend(s.grants, g, end) })
+		err = s.eachGrant(c.Grant, func(g grant) error { extend(s.grants, g, end); return s.requireGrantInScope(g) })
 	case *changesv1.Change_Revoke:
-		err = s.eachGrant(c.Revoke, func(g grant) { delete(s.grants, g) })
+		err = s.eachGrant(c.Revoke, func(g grant) error { delete(s.grants, g); return nil })
 	case *changesv1.Change_CreateGroup:
-		err, s.groups[c.CreateGroup.Name] = validateGroup(c.CreateGroup.Name), true
+		err = s.createGroup(c.CreateGroup.Name, c.CreateGroup.Description)
+	case *changesv1.Change_CreateScopedGroup:
+		g := c.CreateScopedGroup
+		err = s.createScoped(g.Name, g.Scope, func(name string) error { return s.createGroup(name, g.Description) })
 	case *changesv1.Change_AddMembers:
 		err = s.eachMember(c.AddMembers.Name, c.AddMembers.Members, func(m membership) error { return s.join(m, end) })
 	case *changesv1.Change_RemoveMembers:
@@ -50,6 +56,11 @@ func (s *state) apply(change *changesv1.Change) (*changesv1.Result, error) {
 	case *changesv1.Change_RemovePrincipal:
 		err = s.removePrincipal(c.RemovePrincipal.PrincipalId)
 		result.Result = &changesv1.Result_RemovePrincipal{RemovePrincipal: &changesv1.RemovePrincipalResponse{Removed: new(int32)}}
+	case *changesv1.Change_RemovePrincipalFromResource:
+		err = s.removePrincipalFrom(c.RemovePrincipalFromResource.PrincipalId, c.RemovePrincipalFromResource.ResourceUri)
+		result.Result = &changesv1.Result_RemovePrincipalFromResource{
+			RemovePrincipalFromResource: &changesv1.RemovePrincipalFromResourceResponse{Removed: new(int32)},
+		}
 	case *changesv1.Change_RemoveResource:
 		err = s.removeResource(c.RemoveResource.ResourceUri)
 		result.Result = &changesv1.Result_RemoveResource{RemoveResource: &changesv1.RemoveResourceResponse{Removed: new(int32)}}
@@ -92,20 +103,30 @@ func (s *state) createPermission(name string) error {
 	return nil
 }
 
-func (s *state) createRole(r *permissionsv1.CreateRoleRequest) error {
-	old, includes := s.roles[r.Name], r.IncludedRoles.GetRoles()
-	if err := cmp.Or(validateName(r.Name), s.require(r.Permissions, includes)); err != nil {
+type roleDefinition interface {
+	GetDescription() string
+	GetPermissions() []string
+	GetIncludedRoles() *permissionsv1.IncludedRoles
+}
+
+func (s *state) createRole(name string, r roleDefinition) error {
+	old, includes := s.roles[name], r.GetIncludedRoles().GetRoles()
+	err := cmp.Or(validateName(name), s.require(r.GetPermissions(), includes), s.validateScopedName(name))
+	for _, included := range includes {
+		err = cmp.Or(err, s.requireWithin(included, s.scopeOf(name)))
+	}
+	if err != nil {
 		return err
 	}
 	if i := slices.IndexFunc(includes, func(name string) bool { return len(s.roles[name].conditions) > 0 }); i >= 0 {
 		return refuse(codes.FailedPrecondition, "ROLE_HAS_CONDITIONS", "role %q has conditions, so other roles cannot include it", includes[i])
 	}
-	if s.reaches(includes, func(name string) bool { return name == r.Name }) {
-		return refuse(codes.FailedPrecondition, "ROLE_IN_ITSELF", "role %q cannot include itself, directly or through another role", r.Name)
+	if s.reaches(includes, func(other string) bool { return other == name }) {
+		return refuse(codes.FailedPrecondition, "ROLE_IN_ITSELF", "role %q cannot include itself, directly or through another role", name)
 	}
 	// What comes from included roles does not become its own.
-	own := slices.DeleteFunc(slices.Clone(r.Permissions), func(p string) bool { return s.rolesHave(includes, p) && !slices.Contains(old.permissions, p) })
-	s.roles[r.Name] = role{own, includes, old.conditions}
+	own := slices.DeleteFunc(slices.Clone(r.GetPermissions()), func(p string) bool { return s.rolesHave(includes, p) && !slices.Contains(old.permissions, p) })
+	s.roles[name] = role{own, includes, old.conditions, r.GetDescription()}
 	return nil
 }
 
@@ -139,23 +160,28 @@ type grantOrRevoke interface {
 	GetRoles() []string
 }
 
-func (s *state) eachGrant(r grantOrRevoke, do func(grant)) error {
+func (s *state) eachGrant(r grantOrRevoke, do func(grant) error) error {
 	principal, err := principalOf(r.GetUserId(), r.GetEveryone())
 	pattern, wrong := resourceOf(index.ParsePattern(r.GetResourceUri()))
 	if len(r.GetPermissions())+len(r.GetRoles()) == 0 {
 		wrong = cmp.Or(wrong, refuse(codes.InvalidArgument, "INCOMPLETE_REQUEST", "at least one permission or role is required"))
 	}
 	for _, permission := range r.GetPermissions() {
-		do(grant{principal, pattern, permission, ""})
+		wrong = cmp.Or(wrong, do(grant{principal, pattern, permission, ""}))
 	}
 	for _, role := range r.GetRoles() {
-		do(grant{principal, pattern, "", role})
+		wrong = cmp.Or(wrong, do(grant{principal, pattern, "", role}))
 	}
 	return cmp.Or(s.require(r.GetPermissions(), r.GetRoles()), err, wrong)
 }
 
+func (s *state) createGroup(name, description string) error {
+	s.groups[name] = description
+	return cmp.Or(validateGroup(name), s.validateScopedName(name))
+}
+
 func (s *state) requireGroup(name string) error {
-	if !s.groups[name] {
+	if _, exists := s.groups[name]; !exists {
 		return refuse(codes.NotFound, "GROUP_NOT_FOUND", "group %q does not exist: create it first with remit.CreateGroup", name)
 	}
 	return nil
@@ -173,6 +199,9 @@ func (s *state) eachMember(group string, members []string, do func(membership) e
 }
 
 func (s *state) join(m membership, end time.Time) error {
+	if err := s.requireWithin(m.member, s.scopeOf(m.group)); err != nil && isGroup(m.member) {
+		return err
+	}
 	if slices.Contains(s.withGroups(m.group), m.member) {
 		return refuse(codes.FailedPrecondition, "GROUP_IN_ITSELF", "cannot add %q to %q: the group would become a member of itself", m.member, m.group)
 	}
@@ -201,13 +230,17 @@ func (s *state) setStopped(principal string, isStopped bool) error {
 	return validateName(principal)
 }
 
-func (s *state) removePrincipal(principal string) error {
+func validateRemoved(principal string) error {
 	if isGroup(principal) {
 		return refuse(codes.InvalidArgument, "INVALID_NAME", "cannot remove %q because it is a group: remove its members, or revoke its grants", principal)
 	}
+	return validateName(principal)
+}
+
+func (s *state) removePrincipal(principal string) error {
 	maps.DeleteFunc(s.grants, func(g grant, _ time.Time) bool { return g.principal == principal })
 	maps.DeleteFunc(s.members, func(m membership, _ time.Time) bool { return m.member == principal })
-	return validateName(principal)
+	return validateRemoved(principal)
 }
 
 func (s *state) removeResource(resource string) error {
@@ -216,6 +249,7 @@ func (s *state) removeResource(resource string) error {
 		return refuse(codes.InvalidArgument, "INVALID_RESOURCE_URI", "'/' covers all resources: specify a resource below it")
 	}
 	maps.DeleteFunc(s.grants, func(g grant, _ time.Time) bool { return beginsWith(g.pattern, resource) })
+	s.deleteScoped(resource)
 	return err
 }
 
@@ -228,10 +262,16 @@ func (s *state) moveResource(from, to string) error {
 	if beginsWith(from, to) || beginsWith(to, from) {
 		return refuse(codes.InvalidArgument, "INVALID_RESOURCE_URI", "cannot move %q to %q: one contains the other", from, to)
 	}
+	if len(scopedIn(s, s.roles, from))+len(scopedIn(s, s.groups, from)) > 0 {
+		return refuse(codes.FailedPrecondition, "MOVE_OF_SCOPE", "cannot move '%s', because roles or groups have their scope on or below it", from)
+	}
 	for g, end := range maps.Clone(s.grants) {
 		if beginsWith(g.pattern, from) {
 			delete(s.grants, g)
 			g.pattern = to + strings.TrimPrefix(g.pattern, from)
+			if err := s.requireGrantInScope(g); err != nil {
+				return err
+			}
 			extend(s.grants, g, end)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -101,6 +102,12 @@ func (d *double) Invoke(ctx context.Context, method string, request, answer any,
 	case *accessv1.ListResourcesRequest:
 		list, wrong := d.state.where(r, r.Permission, r.Below)
 		result, err = &accessv1.ListResourcesResponse{ResourceUris: list.Resources, ClosedResources: list.Closed, Token: d.token()}, wrong
+	case *accessv1.ListScopedRolesRequest:
+		roles, wrong := d.state.scopedRoles(r.Scope)
+		result, err = &accessv1.ListScopedRolesResponse{Roles: roles, Token: d.token()}, wrong
+	case *accessv1.ListScopedGroupsRequest:
+		groups, wrong := d.state.scopedGroups(r.Scope)
+		result, err = &accessv1.ListScopedGroupsResponse{Groups: groups, Token: d.token()}, wrong
 	case *changesv1.ApplyRequest:
 		headers, _ := metadata.FromOutgoingContext(ctx)
 		result, err = d.apply(r, headers.Get("remit-request-id")[0])
@@ -166,7 +173,8 @@ func (d *double) apply(r *changesv1.ApplyRequest, id string) (*changesv1.ApplyRe
 	next, answer := d.state.clone(), &changesv1.ApplyResponse{}
 	for i, change := range r.Changes {
 		if d.isStarting {
-			for _, name := range append(change.GetGrant().GetPermissions(), change.GetCreateRole().GetPermissions()...) {
+			named := slices.Concat(change.GetGrant().GetPermissions(), change.GetCreateRole().GetPermissions(), change.GetCreateScopedRole().GetPermissions())
+			for _, name := range named {
 				if err := next.createPermission(name); err != nil {
 					return nil, err
 				}

@@ -16,16 +16,19 @@ import (
 
 // A state is one project.
 type state struct {
-	permissions, groups, closed, stopped map[string]bool
-	roles                                map[string]role
-	grants                               map[grant]time.Time // with their ends
-	members                              map[membership]time.Time
+	permissions, closed, stopped map[string]bool
+	groups                       map[string]string // with their descriptions
+	roles                        map[string]role
+	grants                       map[grant]time.Time // with their ends
+	members                      map[membership]time.Time
+	usesScopes                   bool // until then, a name like reviewer@/ws/1 is plain text
 }
 
 // A role never changes: it is replaced.
 type role struct {
 	permissions, includes []string
 	conditions            []condition
+	description           string
 }
 
 // A grant has one permission or one role.
@@ -38,15 +41,15 @@ var never = time.Unix(1<<40, 0)
 
 func newState() *state {
 	return &state{
-		map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]bool{},
-		map[string]role{}, map[grant]time.Time{}, map[membership]time.Time{},
+		map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]string{},
+		map[string]role{}, map[grant]time.Time{}, map[membership]time.Time{}, false,
 	}
 }
 
 func (s *state) clone() *state {
 	return &state{
-		maps.Clone(s.permissions), maps.Clone(s.groups), maps.Clone(s.closed), maps.Clone(s.stopped),
-		maps.Clone(s.roles), maps.Clone(s.grants), maps.Clone(s.members),
+		maps.Clone(s.permissions), maps.Clone(s.closed), maps.Clone(s.stopped), maps.Clone(s.groups),
+		maps.Clone(s.roles), maps.Clone(s.grants), maps.Clone(s.members), s.usesScopes,
 	}
 }
 

@@ -9,9 +9,12 @@ from ._changes import (
     CreateGroup,
     CreatePermission,
     CreateRole,
+    CreateScopedGroup,
+    CreateScopedRole,
     Grant,
     OpenResource,
     RemoveMembers,
+    RemovePrincipalFromResource,
     Revoke,
     SetRoleConditions,
     StartPrincipal,
@@ -35,6 +38,7 @@ from ._errors import (
 )
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._resources import resource
+from ._scopes import ScopedGroup, ScopedRole, scoped_name
 from ._where import Where
 
 __all__ = [
@@ -48,6 +52,8 @@ __all__ = [
     "CreateGroup",
     "CreatePermission",
     "CreateRole",
+    "CreateScopedGroup",
+    "CreateScopedRole",
     "DeadlineExceededError",
     "Everyone",
     "FailedPreconditionError",
@@ -62,8 +68,11 @@ __all__ = [
     "Remit",
     "RemitError",
     "RemoveMembers",
+    "RemovePrincipalFromResource",
     "ResourceExhaustedError",
     "Revoke",
+    "ScopedGroup",
+    "ScopedRole",
     "SetRoleConditions",
     "StartPrincipal",
     "StopPrincipal",
@@ -73,4 +82,5 @@ __all__ = [
     "UnimplementedError",
     "Where",
     "resource",
+    "scoped_name",
 ]

@@ -13,6 +13,7 @@ from ._changes import Change, Grant, Revoke, Until
 from ._core import Core, WriteOptions
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
+from ._scopes import ScopedGroup, ScopedRole
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
 from ._where import Where
@@ -134,6 +135,18 @@ class AsyncRemit:
         """
         return await self._run(self._core.where(subject, permission, below, values, token, consistent, timeout))
 
+    async def scoped_roles(
+        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
+    ) -> list[ScopedRole]:
+        """Return the roles whose scope is on or below a resource, sorted by scope and name."""
+        return await self._run(self._core.scoped_roles(scope, token, consistent, timeout))
+
+    async def scoped_groups(
+        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
+    ) -> list[ScopedGroup]:
+        """Return the groups whose scope is on or below a resource, sorted by scope and name."""
+        return await self._run(self._core.scoped_groups(scope, token, consistent, timeout))
+
     async def grant(
         self,
         principal: str | Everyone,
@@ -169,8 +182,20 @@ class AsyncRemit:
         """Remove all grants and memberships of a principal, in batches of about 1,000. On error, call it again."""
         return await self._run(self._core.remove_principal(principal, options))
 
+    async def remove_principal_from_resource(
+        self, principal: str, resource: str, **options: Unpack[WriteOptions]
+    ) -> str:
+        """Remove a principal's grants on and below a resource, and its memberships in the groups whose scope is there.
+
+        It works in batches of about 1,000. On error, call it again.
+        """
+        return await self._run(self._core.remove_principal_from_resource(principal, resource, options))
+
     async def remove_resource(self, resource: str, **options: Unpack[WriteOptions]) -> str:
-        """Remove all grants on and below a resource, in batches of about 1,000. On error, call it again."""
+        """Remove all grants on and below a resource, and delete the roles and groups whose scope is there.
+
+        It works in batches of about 1,000. On error, call it again.
+        """
         return await self._run(self._core.remove_resource(resource, options))
 
     async def move_resource(self, resource: str, to: str, **options: Unpack[WriteOptions]) -> str:

@@ -36,6 +36,24 @@ class CreateRole:
 
 
 @dataclass(frozen=True)
+class CreateScopedRole:
+    """Create a role that can be used only on or below a resource, its scope, or replace that role's definition.
+
+    Other changes take its full name, as does `roles`: see `scoped_name`.
+    """
+
+    name: str
+    scope: str
+    _: KW_ONLY
+    permissions: Sequence[str] = ()
+    roles: Sequence[str] = ()
+    description: str = ""
+
+    def __post_init__(self) -> None:
+        _freeze(self, "permissions", "roles")
+
+
+@dataclass(frozen=True)
 class SetRoleConditions:
     """Replace the conditions of a role, such as `amount <= 500`. A role without conditions always applies."""
 
@@ -83,6 +101,19 @@ class CreateGroup:
 
 
 @dataclass(frozen=True)
+class CreateScopedGroup:
+    """Create a group that can be used only on or below a resource, its scope, or replace that group's description.
+
+    The name must start with `group:`. Other changes take its full name: see `scoped_name`.
+    """
+
+    name: str
+    scope: str
+    _: KW_ONLY
+    description: str = ""
+
+
+@dataclass(frozen=True)
 class AddMembers:
     """Add principals or groups to a group."""
 
@@ -104,6 +135,17 @@ class RemoveMembers:
 
     def __post_init__(self) -> None:
         _freeze(self, "members")
+
+
+@dataclass(frozen=True)
+class RemovePrincipalFromResource:
+    """`remove_principal_from_resource` as part of a transaction, for up to about 1,000 grants and memberships.
+
+    If more remain, the transaction is applied, and `apply` raises an error with the reason `REMOVAL_INCOMPLETE`.
+    """
+
+    principal: str
+    resource: str
 
 
 @dataclass(frozen=True)
@@ -137,12 +179,15 @@ class StartPrincipal:
 Change: TypeAlias = (
     CreatePermission
     | CreateRole
+    | CreateScopedRole
     | SetRoleConditions
     | Grant
     | Revoke
     | CreateGroup
+    | CreateScopedGroup
     | AddMembers
     | RemoveMembers
+    | RemovePrincipalFromResource
     | CloseResource
     | OpenResource
     | StopPrincipal
@@ -156,6 +201,9 @@ def change_fields(change: Change) -> Json:
             return {"create_permission": {"name": name}}
         case CreateRole(name, permissions=permissions, roles=roles):
             return {"create_role": {"name": name, "permissions": permissions, "included_roles": {"roles": roles}}}
+        case CreateScopedRole(name, scope, permissions=permissions, roles=roles, description=description):
+            role = {"name": name, "scope": scope, "description": description, "permissions": permissions}
+            return {"create_scoped_role": {**role, "included_roles": {"roles": roles}}}
         case SetRoleConditions(name, conditions):
             return {"set_role_conditions": {"role": name, "conditions": conditions, "always": not conditions}}
         case Grant(until=until):
@@ -164,10 +212,14 @@ def change_fields(change: Change) -> Json:
             return {"revoke": _grant_fields(change)}
         case CreateGroup(name):
             return {"create_group": {"name": name}}
+        case CreateScopedGroup(name, scope, description=description):
+            return {"create_scoped_group": {"name": name, "scope": scope, "description": description}}
         case AddMembers(name, members, until=until):
             return {"add_members": {"name": name, "members": members}, **_until_field(until)}
         case RemoveMembers(name, members):
             return {"remove_members": {"name": name, "members": members}}
+        case RemovePrincipalFromResource(principal, resource):
+            return {"remove_principal_from_resource": {**principal_fields(principal), "resource_uri": resource}}
         case CloseResource(resource):
             return {"close_resource": {"resource_uri": resource}}
         case OpenResource(resource):

@@ -10,9 +10,11 @@ from ._answers import error_in, field, texts, token_in, unexpected
 from ._attempts import FIRST_PAUSE, Attempts, Call, encode
 from ._cache import Cache, CachedAnswers
 from ._changes import Change, change_fields
-from ._errors import InvalidArgumentError, RemitError, error_of
+from ._errors import FailedPreconditionError, InvalidArgumentError, RemitError, error_of
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, principal_fields, subject_fields
+from ._resources import parse
+from ._scopes import ScopedGroup, ScopedRole, group_in, invalid_scope, reject_older_node, role_in
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
 from ._tokens import FULLY_CONSISTENT, Freshness, OwnToken, Token
@@ -24,6 +26,8 @@ CHECK = "/permissions-service/v1/permissions/check"
 BATCH_CHECK = "/access-service/v1/batch-check"
 FILTER = "/access-service/v1/filter"
 LIST_RESOURCES = "/access-service/v1/resources"
+SCOPED_ROLES = "/access-service/v1/scoped-roles"
+SCOPED_GROUPS = "/access-service/v1/scoped-groups"
 APPLY = "/changes-service/v1/changes"
 
 MAX_PART_QUESTIONS = 1000
@@ -147,16 +151,33 @@ class Core:
                     raise
             yield Sleep(FIRST_PAUSE)
 
+    def scoped_roles(
+        self, scope: str, token: str | None, consistent: bool, timeout: float | None
+    ) -> Steps[list[ScopedRole]]:
+        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        return list(map(role_in, (yield from self._read_scoped(SCOPED_ROLES, "roles", scope, freshness, deadline))))
+
+    def scoped_groups(
+        self, scope: str, token: str | None, consistent: bool, timeout: float | None
+    ) -> Steps[list[ScopedGroup]]:
+        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        return list(map(group_in, (yield from self._read_scoped(SCOPED_GROUPS, "groups", scope, freshness, deadline))))
+
     def apply(self, changes: Iterable[Change], options: WriteOptions) -> Steps[str]:
         request_id, deadline = self._begin_write(options)
         fields = {"changes": [change_fields(change) for change in changes]}
         if not fields["changes"]:
             return self.token
         message = yield from self._write(fields, options, request_id, deadline)
+        _require_finished(message)
         return field(message, "token", str)
 
     def remove_principal(self, principal: str, options: WriteOptions) -> Steps[str]:
         return self._write_in_parts("remove_principal", principal_fields(principal), "removed", options)
+
+    def remove_principal_from_resource(self, principal: str, resource: str, options: WriteOptions) -> Steps[str]:
+        fields = {**principal_fields(principal), "resource_uri": resource}
+        return self._write_in_parts("remove_principal_from_resource", fields, "removed", options)
 
     def remove_resource(self, resource: str, options: WriteOptions) -> Steps[str]:
         return self._write_in_parts("remove_resource", {"resource_uri": resource}, "removed", options)
@@ -193,15 +214,17 @@ class Core:
                     cache.put(keys[i], allowed, token)
         return [answer is True for answer in answers]
 
-    def _read(self, path: str, fields: Json, freshness: Freshness, deadline: float) -> Steps[Json]:
+    def _read(
+        self, path: str, fields: Json, freshness: Freshness, deadline: float, method: str = "POST"
+    ) -> Steps[Json]:
         try:
-            answer = yield from self._attempts.make(Call(path, fields | freshness.fields()), deadline)
+            answer = yield from self._attempts.make(Call(path, fields | freshness.fields(), method), deadline)
         except InvalidArgumentError as error:
             is_own_refused = error.reason == "INVALID_REVISION_TOKEN" and not freshness.of_caller
             if not freshness.token or not (is_own_refused or error.reason == "REVISION_TOKEN_EXPIRED"):
                 raise
             # The data was replaced, as by a restore. A fully consistent answer is as fresh as any token.
-            answer = yield from self._attempts.make(Call(path, fields | FULLY_CONSISTENT.fields()), deadline)
+            answer = yield from self._attempts.make(Call(path, fields | FULLY_CONSISTENT.fields(), method), deadline)
             self._own.keep(token_in(answer.message), refused=freshness.token)
         if freshness.consistent:
             self._own.keep(token_in(answer.message))
@@ -225,6 +248,25 @@ class Core:
         except InvalidArgumentError as error:
             raise unexpected("it contains an invalid resource") from error
 
+    def _read_scoped(
+        self, path: str, kind: str, scope: str, freshness: Freshness, deadline: float
+    ) -> Steps[list[Json]]:
+        if not scope:
+            raise invalid_scope(scope)
+        records: list[Json] = []
+        query: Json = {"scope": parse(scope), "limit": PAGE_SIZE}
+        while True:
+            try:
+                message = yield from self._read(path, query, freshness, deadline, "GET")
+            except RemitError as error:
+                reject_older_node(error)
+                raise
+            records += field(message, kind, list)
+            pagination = field(message, "pagination", dict)
+            if not pagination.get("next_cursor"):
+                return records
+            query["cursor"] = field(pagination, "next_cursor", str)
+
     def _begin_write(self, options: WriteOptions) -> tuple[str, float]:
         """Return the request id of a write, and its deadline."""
         if unknown := options.keys() - WriteOptions.__optional_keys__:
@@ -243,7 +285,11 @@ class Core:
         if options.get("everywhere"):
             extra += EVERYWHERE_ATTEMPT_SECONDS
         call = Call(APPLY, fields, request_id=request_id, extra_seconds=extra)
-        answer = yield from self._attempts.make(call, deadline)
+        try:
+            answer = yield from self._attempts.make(call, deadline)
+        except RemitError as error:
+            reject_older_node(error)
+            raise
         self._own.keep(token_in(answer.message))
         return answer.message
 
@@ -269,6 +315,17 @@ class Core:
             if result.get(count) is not None and not field(result, "more", bool):
                 return field(message, "token", str)
             request_id = str(uuid.uuid5(uuid.UUID(request_id), "next"))
+
+
+def _require_finished(message: Json) -> None:
+    """Fail if a removal in a transaction is unfinished. Continuing it would also remove what later changes grant."""
+    results = message.get("results")
+    for number, result in enumerate(results if isinstance(results, list) else (), 1):
+        match result:
+            case {"remove_principal_from_resource": {"more": True}}:
+                text = f"the transaction was applied, but change {number} was too large to finish"
+                text += ": call remove_principal_from_resource to remove the rest"
+                raise FailedPreconditionError("REMOVAL_INCOMPLETE", text, {"change": str(number)})
 
 
 def _question_fields(about: Json, permission: str, resource: str) -> Json:

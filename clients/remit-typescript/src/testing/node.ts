@@ -8,6 +8,7 @@ import { formatToken, parseToken } from '../token.js';
 import { checkText } from './names.js';
 import { Project } from './project.js';
 import { decider, list } from './reads.js';
+import { listGroups, listRoles } from './scopes.js';
 import { change } from './writes.js';
 
 const maxChanges = 10_000;
@@ -20,6 +21,7 @@ interface Body extends SubjectFields {
   resource_uris?: string[];
   checks?: QuestionFields[];
   below?: string;
+  scope?: string;
   changes?: ChangeFields[];
   reason?: string;
   on_behalf_of?: string;
@@ -35,7 +37,8 @@ export class FakeNode {
   readonly fetch: Fetch = async (url, { body, headers }) => {
     try {
       const requestId = new Headers(headers).get('remit-request-id') ?? '';
-      return Response.json(this.#answer(new URL(url).pathname, parse(body), requestId));
+      const { pathname, searchParams } = new URL(url);
+      return Response.json(this.#answer(pathname, body ? parse(body) : Object.fromEntries(searchParams), requestId));
     } catch (error) {
       // The client would take any other error for one of the network, and try again.
       const known =
@@ -109,7 +112,7 @@ export class FakeNode {
 }
 
 function read(p: Project, path: string, body: Body): object {
-  const { permission = '', permissions = [], resource_uris = [], checks = [], below = '' } = body;
+  const { permission = '', permissions = [], resource_uris = [], checks = [], below = '', scope = '' } = body;
   switch (path) {
     case '/permissions-service/v1/permissions/check':
       return { passed: permissions.every((one) => resource_uris.every(decider(p, body, one))) };
@@ -119,6 +122,10 @@ function read(p: Project, path: string, body: Body): object {
       return { resource_uris: resource_uris.filter(strictDecider(p, body, permission)) };
     case '/access-service/v1/resources':
       return { ...list(p, body, permission, below), pagination: { next_cursor: '' } };
+    case '/access-service/v1/scoped-roles':
+      return { roles: listRoles(p, scope), pagination: { next_cursor: '' } };
+    case '/access-service/v1/scoped-groups':
+      return { groups: listGroups(p, scope), pagination: { next_cursor: '' } };
     default:
       throw new RemitError('NOT_FOUND', 'UNKNOWN_PATH', `the fake does not support the path ${quote(path)}`, { path });
   }

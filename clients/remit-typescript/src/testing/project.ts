@@ -9,6 +9,7 @@ export interface Role {
   readonly permissions: readonly string[];
   readonly includes: readonly string[];
   readonly conditions: readonly Condition[];
+  readonly description: string;
 }
 
 /** One permission or role of a principal on a resource. */
@@ -35,19 +36,23 @@ export class Project {
   readonly permissions: Set<string>;
   readonly roles: Map<string, Role>;
   readonly grants: Map<string, Granted>;
-  readonly groups: Set<string>;
+  /** With their descriptions. */
+  readonly groups: Map<string, string>;
   readonly memberships: Map<string, Membership>;
   readonly closed: Set<string>;
   readonly stopped: Set<string>;
+  /** Until this is set, a name like reviewer@/ws/1 is plain text. */
+  usesScopes: boolean;
 
   constructor(from?: Project) {
     this.permissions = new Set(from?.permissions);
     this.roles = new Map(from?.roles);
     this.grants = new Map(from?.grants);
-    this.groups = new Set(from?.groups);
+    this.groups = new Map(from?.groups);
     this.memberships = new Map(from?.memberships);
     this.closed = new Set(from?.closed);
     this.stopped = new Set(from?.stopped);
+    this.usesScopes = from?.usesScopes ?? false;
   }
 
   /** Removes what has ended. */

@@ -15,6 +15,16 @@ import {
   isKey,
 } from './names.js';
 import { everyoneName, type Granted, grantKey, membershipKey, type Project } from './project.js';
+import {
+  checkScopedName,
+  deleteScoped,
+  optIn,
+  requireGrantInScope,
+  requireWithin,
+  scopeBelowRoot,
+  scopedIn,
+  scopeOf,
+} from './scopes.js';
 
 type Fields<Kind extends keyof ChangeFields> = NonNullable<ChangeFields[Kind]>;
 
@@ -25,10 +35,12 @@ export function change(p: Project, c: ChangeFields): object {
   const until = endOf(c);
   if (c.create_permission) createPermission(p, c.create_permission.name);
   if (c.create_role) createRole(p, c.create_role);
+  if (c.create_scoped_role) createRole(p, optIn(p, c.create_scoped_role), c.create_scoped_role.description);
   if (c.set_role_conditions) setConditions(p, c.set_role_conditions);
   if (c.grant) grant(p, c.grant, until);
   if (c.revoke) revoke(p, c.revoke, until);
   if (c.create_group) createGroup(p, c.create_group.name);
+  if (c.create_scoped_group) createGroup(p, optIn(p, c.create_scoped_group).name, c.create_scoped_group.description);
   if (c.add_members) addMembers(p, c.add_members, until);
   if (c.remove_members) removeMembers(p, c.remove_members, until);
   if (c.close_resource) p.closed.add(closable(c.close_resource.resource_uri));
@@ -37,8 +49,13 @@ export function change(p: Project, c: ChangeFields): object {
   if (c.start_principal) p.stopped.delete(stoppable(c.start_principal.principal_id));
   if (c.remove_principal)
     return { remove_principal: { removed: removePrincipal(p, c.remove_principal.principal_id), more: false } };
+  if (c.remove_principal_from_resource) {
+    const { principal_id, resource_uri } = c.remove_principal_from_resource;
+    const removed = removePrincipal(p, principal_id, scopeBelowRoot(resource_uri));
+    return { remove_principal_from_resource: { removed, more: false } };
+  }
   if (c.remove_resource)
-    return { remove_resource: { removed: take(p, belowRoot(c.remove_resource.resource_uri)).length, more: false } };
+    return { remove_resource: { removed: removeResource(p, belowRoot(c.remove_resource.resource_uri)), more: false } };
   if (c.move_resource) return { move_resource: { moved: moveResource(p, c.move_resource), more: false } };
   return {};
 }
@@ -70,10 +87,12 @@ function requireRights(p: Project, permissions: readonly string[], roles: readon
   for (const name of roles) p.role(name);
 }
 
-function createRole(p: Project, { name, permissions, included_roles }: Fields<'create_role'>): void {
+function createRole(p: Project, { name, permissions, included_roles }: Fields<'create_role'>, description = ''): void {
   const includes = [...new Set(included_roles.roles)];
   requireRights(p, permissions, includes);
   checkRole(name);
+  checkScopedName(p, name);
+  for (const role of includes) requireWithin(p, role, scopeOf(p, name));
   const conditional = includes.find((role) => p.role(role).conditions.length > 0);
   if (conditional !== undefined) {
     throw refused(
@@ -96,7 +115,7 @@ function createRole(p: Project, { name, permissions, included_roles }: Fields<'c
   const own = permissions.filter(
     (permission) => !inherited.includes(permission) || old?.permissions.includes(permission),
   );
-  p.roles.set(name, { permissions: own, includes, conditions: old?.conditions ?? [] });
+  p.roles.set(name, { permissions: own, includes, conditions: old?.conditions ?? [], description });
 }
 
 function setConditions(p: Project, { role: name, conditions: texts, always }: Fields<'set_role_conditions'>): void {
@@ -144,6 +163,7 @@ function takeAway<T extends { until: number }>(all: Map<string, T>, key: string,
 function grant(p: Project, fields: GrantFields, until: number): void {
   for (const granted of partsOf(p, fields, until)) {
     noKey(granted.principal);
+    requireGrantInScope(p, granted);
     give(p.grants, grantKey(granted), granted);
   }
 }
@@ -159,9 +179,10 @@ function noKey(principal: string): string {
   throw new RemitError('NOT_FOUND', 'API_KEY_NOT_FOUND', message, { principal });
 }
 
-function createGroup(p: Project, name: string): void {
+function createGroup(p: Project, name: string, description = ''): void {
   checkGroup(name);
-  p.groups.add(name);
+  checkScopedName(p, name);
+  p.groups.set(name, description);
 }
 
 function checkMembers(p: Project, group: string, members: readonly string[]): void {
@@ -174,6 +195,7 @@ function checkMembers(p: Project, group: string, members: readonly string[]): vo
 
 function addMembers(p: Project, { name: group, members }: Fields<'add_members'>, until: number): void {
   checkMembers(p, group, members);
+  for (const member of members.filter(isGroup)) requireWithin(p, member, scopeOf(p, group));
   const above = p.withGroups([group]);
   for (const member of members.toSorted()) {
     if (above.has(noKey(member))) {
@@ -219,7 +241,8 @@ function stoppable(principal: string): string {
   });
 }
 
-function removePrincipal(p: Project, principal: string): number {
+/** Removes a principal from one resource, or from the whole project. */
+function removePrincipal(p: Project, principal: string, uri = '/'): number {
   checkText('principal', principal);
   if (isGroup(principal) || isKey(principal)) {
     throw invalid(
@@ -231,8 +254,12 @@ function removePrincipal(p: Project, principal: string): number {
     );
   }
   const before = p.grants.size + p.memberships.size;
-  for (const [key, granted] of p.grants) if (granted.principal === principal) p.grants.delete(key);
-  for (const group of p.groupsOf(principal)) p.memberships.delete(membershipKey(principal, group));
+  for (const [key, granted] of p.grants) {
+    if (granted.principal === principal && covers(uri, granted.pattern)) p.grants.delete(key);
+  }
+  const groups = p.groupsOf(principal);
+  for (const group of uri === '/' ? groups : scopedIn(p, groups, uri))
+    p.memberships.delete(membershipKey(principal, group));
   return before - p.grants.size - p.memberships.size;
 }
 
@@ -249,6 +276,11 @@ function take(p: Project, uri: string): Granted[] {
   return taken;
 }
 
+function removeResource(p: Project, uri: string): number {
+  deleteScoped(p, uri);
+  return take(p, uri).length;
+}
+
 function moveResource(p: Project, fields: Fields<'move_resource'>): number {
   const from = belowRoot(fields.resource_uri);
   const to = valid(fields.new_resource_uri, 'resource');
@@ -258,10 +290,15 @@ function moveResource(p: Project, fields: Fields<'move_resource'>): number {
       value: to,
     });
   }
+  if (scopedIn(p, [...p.roles.keys(), ...p.groups.keys()], from).length > 0) {
+    const message = `cannot move ${quote(from)}, because roles or groups have their scope on or below it`;
+    throw refused('MOVE_OF_SCOPE', message, { resource: from });
+  }
   const moved = (pattern: string) => valid(to + pattern.slice(from.length), 'pattern');
   const taken = take(p, from);
   for (const old of taken) {
     const granted = { ...old, pattern: moved(old.pattern) };
+    requireGrantInScope(p, granted);
     give(p.grants, grantKey(granted), granted);
   }
   for (const uri of [...p.closed].filter((closed) => covers(from, closed))) {

@@ -11,7 +11,7 @@ from typing import TypeVar
 import httpx
 
 from .._async_client import AsyncRemit
-from .._changes import Change, CreatePermission, CreateRole, Grant, Revoke
+from .._changes import Change, CreatePermission, CreateRole, CreateScopedRole, Grant, Revoke
 from .._client import Remit
 from ._node import Node
 
@@ -51,7 +51,8 @@ def patch(client: _Client, *changes: Change) -> Iterator[_Client]:
 
 def _transport(changes: tuple[Change, ...]) -> httpx.MockTransport:
     transport = httpx.MockTransport(Node().handle)
-    named = {name for c in changes if isinstance(c, Grant | Revoke | CreateRole) for name in c.permissions}
+    with_permissions = [c for c in changes if isinstance(c, Grant | Revoke | CreateRole | CreateScopedRole)]
+    named = {name for change in with_permissions for name in change.permissions}
     client = Remit(_URL, key="double", project="", insecure=True, timeout=_TIMEOUT, transport=transport)
     client.apply(map(CreatePermission, sorted(named)))
     client.apply(changes)

@@ -9,11 +9,11 @@ from dataclasses import replace
 
 import httpx
 
-from .._core import APPLY, BATCH_CHECK, CHECK, FILTER, LIST_RESOURCES
+from .._core import APPLY, BATCH_CHECK, CHECK, FILTER, LIST_RESOURCES, SCOPED_GROUPS, SCOPED_ROLES
 from .._errors import InvalidArgumentError, RemitError, UnimplementedError, error_of
 from .._questions import Json
 from .._tokens import Token, parse_token
-from . import _reads, _writes
+from . import _reads, _scopes, _writes
 from ._names import validate_text
 from ._project import Project
 
@@ -35,7 +35,7 @@ class Node:
             return httpx.Response(400, content=json.dumps(_error_fields(error)))
 
     def _answer(self, request: httpx.Request) -> Json:
-        fields = json.loads(request.content)
+        fields = dict(request.url.params) if request.method == "GET" else json.loads(request.content)
         try:
             json.dumps(fields, ensure_ascii=False).encode()
         except UnicodeEncodeError:
@@ -60,6 +60,10 @@ class Node:
             return {"resource_uris": self._filter(fields, fields["resource_uris"])}
         if path == LIST_RESOURCES:
             return _reads.list_resources(self._project, fields)
+        if path == SCOPED_ROLES:
+            return {"roles": _scopes.list_roles(self._project, fields["scope"]), "pagination": {}}
+        if path == SCOPED_GROUPS:
+            return {"groups": _scopes.list_groups(self._project, fields["scope"]), "pagination": {}}
         raise UnimplementedError("UNKNOWN_METHOD", f"the fake does not support {path}")
 
     def _filter(self, question: Json, resources: list[str]) -> list[str]:

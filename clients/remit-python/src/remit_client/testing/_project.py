@@ -1,6 +1,7 @@
 """What the project of a double holds."""
 
 from collections.abc import Callable, Iterable
+from copy import copy
 from dataclasses import dataclass, field, fields
 from typing import NamedTuple
 
@@ -29,6 +30,7 @@ class Role:
     permissions: frozenset[str] = frozenset()
     includes: frozenset[str] = frozenset()
     conditions: tuple[Condition, ...] = ()
+    description: str = ""
 
 
 @dataclass
@@ -37,14 +39,15 @@ class Project:
 
     permissions: set[str] = field(default_factory=set)
     roles: dict[str, Role] = field(default_factory=dict)
-    groups: set[str] = field(default_factory=set)
+    groups: dict[str, str] = field(default_factory=dict)  # with their descriptions
     rights: dict[Right, float] = field(default_factory=dict)
     memberships: dict[Membership, float] = field(default_factory=dict)
     closed: set[str] = field(default_factory=set)
     stopped: set[str] = field(default_factory=set)
+    uses_scopes: bool = False  # until then, a name like reviewer@/ws/1 is plain text
 
     def copy(self) -> "Project":
-        return Project(*(getattr(self, part.name).copy() for part in fields(self)))
+        return Project(*(copy(getattr(self, part.name)) for part in fields(self)))
 
     def end_what_is_due(self, now: float) -> None:
         self.rights = {right: end for right, end in self.rights.items() if end > now}
@@ -52,7 +55,7 @@ class Project:
 
     def require(self, kind: str, names: Iterable[str]) -> None:
         """Fail unless there are permissions, roles or groups of these names."""
-        known = self.roles.keys() if kind == "role" else self.groups if kind == "group" else self.permissions
+        known = self.roles.keys() if kind == "role" else self.groups.keys() if kind == "group" else self.permissions
         for name in names:
             if name not in known:
                 message = f"{kind} {name!r} does not exist: create it first"

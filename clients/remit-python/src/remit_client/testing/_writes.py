@@ -9,6 +9,7 @@ from .._errors import FailedPreconditionError, InvalidArgumentError, NotFoundErr
 from .._questions import Json
 from .._resources import covers, invalid_resource, parse
 from . import _names as names
+from . import _scopes as scopes
 from ._conditions import parse_condition
 from ._project import EVERYONE, Membership, Project, Right, Role
 
@@ -28,19 +29,23 @@ def make(project: Project, change: Json, now: float) -> Json:
             names.validate_permission(fields["name"])
             project.permissions.add(fields["name"])
         case "create_role":
-            _create_role(project, fields["name"], fields["permissions"], fields["included_roles"]["roles"])
+            _create_role(project, fields["name"], fields)
+        case "create_scoped_role":
+            _create_role(project, scopes.opt_in(project, fields), fields)
         case "set_role_conditions":
             _set_conditions(project, fields["role"], fields["conditions"])
         case "grant":
             for right in _rights(project, fields):
                 _refuse_key(right.principal)
+                scopes.require_right_in_scope(project, right)
                 project.rights[right] = max(end, project.rights.get(right, end))
         case "revoke":
             for right in _rights(project, fields):
                 project.rights.pop(right, None)
         case "create_group":
-            names.validate_group(fields["name"])
-            project.groups.add(fields["name"])
+            _create_group(project, fields["name"], "")
+        case "create_scoped_group":
+            _create_group(project, scopes.opt_in(project, fields), fields["description"])
         case "add_members":
             for membership in _memberships(project, fields["name"], fields["members"]):
                 _validate_joining(project, *membership)
@@ -60,8 +65,13 @@ def make(project: Project, change: Json, now: float) -> Json:
             project.stopped.discard(_stoppable(fields["principal_id"]))
         case "remove_principal":
             result = {"removed": _remove_principal(project, fields["principal_id"]), "more": False}
+        case "remove_principal_from_resource":
+            uri = scopes.below_root(fields["resource_uri"])
+            result = {"removed": _remove_principal(project, fields["principal_id"], uri), "more": False}
         case "remove_resource":
-            result = {"removed": len(_take_within(project, _below_root(fields["resource_uri"]))), "more": False}
+            uri = _below_root(fields["resource_uri"])
+            result = {"removed": len(_take_within(project, uri)), "more": False}
+            scopes.delete_scoped(project, uri)
         case "move_resource":
             result = {"moved": _move(project, fields["resource_uri"], fields["new_resource_uri"]), "more": False}
     return {kind: result}
@@ -98,9 +108,13 @@ def _refuse_key(principal: str) -> None:
         raise NotFoundError("API_KEY_NOT_FOUND", message, {"principal": principal})
 
 
-def _create_role(project: Project, name: str, permissions: list[str], includes: list[str]) -> None:
+def _create_role(project: Project, name: str, fields: Json) -> None:
+    permissions, includes = fields["permissions"], fields["included_roles"]["roles"]
     _require_rights(project, permissions, includes)
     names.validate_role(name)
+    scopes.validate_name(project, name)
+    for included in includes:
+        scopes.require_within(project, included, scopes.scope_of(project, name))
     for included in includes:
         if project.roles[included].conditions:
             message = f"role {included!r} has conditions, so other roles cannot include it: grant both roles instead"
@@ -112,7 +126,7 @@ def _create_role(project: Project, name: str, permissions: list[str], includes: 
     old = project.roles.get(name, Role())
     # What comes from an included role does not become the role's own, unless it was before.
     own = frozenset(permissions) - (project.permissions_of(includes) - old.permissions)
-    project.roles[name] = Role(own, frozenset(includes), old.conditions)
+    project.roles[name] = Role(own, frozenset(includes), old.conditions, fields.get("description", ""))
 
 
 def _set_conditions(project: Project, name: str, texts: list[str]) -> None:
@@ -138,6 +152,12 @@ def _rights(project: Project, fields: Json) -> list[Right]:
     return rights + [Right(principal, pattern, name, is_role=True) for name in roles]
 
 
+def _create_group(project: Project, name: str, description: str) -> None:
+    names.validate_group(name)
+    scopes.validate_name(project, name)
+    project.groups[name] = description
+
+
 def _memberships(project: Project, group: str, members: list[str]) -> list[Membership]:
     names.validate_group(group)
     project.require("group", [group])
@@ -154,6 +174,7 @@ def _validate_joining(project: Project, member: str, group: str) -> None:
     _refuse_key(member)
     if not names.is_group(member):
         return
+    scopes.require_within(project, member, scopes.scope_of(project, group))
     above = _levels(group, project.groups_of)
     if any(member in level for level in above):
         message = f"cannot add {member!r} to {group!r}: the group would become a member of itself"
@@ -186,13 +207,17 @@ def _stoppable(principal: str) -> str:
     return principal
 
 
-def _remove_principal(project: Project, principal: str) -> int:
+def _remove_principal(project: Project, principal: str, uri: str = "/") -> int:
+    """Remove a principal from one resource, or from the whole project."""
     names.validate_text("principal", principal)
     if principal.startswith((names.GROUP_PREFIX, names.KEY_PREFIX)):
         raise names.invalid_name("principal", principal, "is a group or a key: delete or invalidate it")
     before = len(project.rights) + len(project.memberships)
-    project.rights = {right: end for right, end in project.rights.items() if right.principal != principal}
-    project.memberships = {m: end for m, end in project.memberships.items() if m.member != principal}
+    for right in [right for right in project.rights if right.principal == principal and covers(uri, right.pattern)]:
+        del project.rights[right]
+    groups = project.groups_of(principal)
+    for group in groups if uri == "/" else scopes.scoped_in(project, groups, uri):
+        del project.memberships[Membership(principal, group)]
     return before - len(project.rights) - len(project.memberships)
 
 
@@ -210,9 +235,13 @@ def _move(project: Project, resource: str, to: str) -> int:
     old, new = _below_root(resource), parse(to)
     if covers(old, new) or covers(new, old):
         raise invalid_resource(old, "INTO_ITSELF", f"cannot move it to {new!r}: one contains the other")
+    if scopes.scoped_in(project, [*project.roles, *project.groups], old):
+        message = f"cannot move {old!r}, because roles or groups have their scope on or below it"
+        raise FailedPreconditionError("MOVE_OF_SCOPE", message, {"resource": old})
     taken = _take_within(project, old)
     for right, end in taken.items():
         moved = right._replace(pattern=parse(new + right.pattern.removeprefix(old), wildcards=True))
+        scopes.require_right_in_scope(project, moved)
         project.rights[moved] = max(end, project.rights.get(moved, end))
     project.closed = {parse(new + uri.removeprefix(old)) if covers(old, uri) else uri for uri in project.closed}
     return len(taken)
