@@ -224,3 +224,192 @@
     # To a node, no permission in a list means any.
     - {op: where, principal: anna, permission: "", resources: [/a], fails: INCOMPLETE_REQUEST}
     - {op: grant, changes: [{kind: grant, principal: anna, resource: /a*, permissions: [read]}], fails: INVALID_RESOURCE_URI}
+
+- name: a full name cannot select another scope
+  steps:
+    - &full {op: scoped_name, name: reviewer, scope: /ws/1, want: reviewer@/ws/1}
+    - {<<: *full, name: "group:a@b", scope: /ws/a@/Zoë %2F, want: "group:a@b@/ws/a@/Zoë %2F"}
+    - &badName {op: scoped_name, name: x@/ws/2, scope: /ws/1, fails: INVALID_NAME}
+    - {<<: *badName, name: a/b}
+    - {<<: *badName, name: ""}
+    - &badScope {op: scoped_name, name: reviewer, scope: "", fails: INVALID_SCOPE}
+    - {<<: *badScope, scope: /}
+    - {<<: *badScope, scope: /ws/}
+    - {<<: *badScope, scope: ws/1, fails: INVALID_RESOURCE_URI}
+    - {<<: *badScope, scope: /ws/*, fails: INVALID_RESOURCE_URI}
+    - {<<: *badScope, scope: /ws/1/../2, fails: INVALID_RESOURCE_URI}
+    - {<<: *badScope, scope: /ws//1, fails: INVALID_RESOURCE_URI}
+
+- name: each tenant has its own roles and groups
+  given: &tenants
+    - {kind: create_role, name: viewer, permissions: [read]}
+    - {kind: create_group, name: "group:support"}
+    - {kind: create_scoped_role, name: reviewer, scope: /ws/1, description: Comments, permissions: [comment], roles: [viewer]}
+    - {kind: create_scoped_role, name: reviewer, scope: /ws/10, permissions: [write]}
+    - {kind: create_scoped_role, name: lead, scope: /ws/1/docs, permissions: [write, approve], roles: [viewer, reviewer@/ws/1]}
+    - {kind: create_scoped_group, name: "group:eng", scope: /ws/1, description: Engineers}
+    - {kind: create_scoped_group, name: "group:eng", scope: /ws/10}
+    - {kind: create_scoped_group, name: "group:authors", scope: /ws/1/docs}
+    - {kind: add_members, name: "group:eng@/ws/1", members: [anna, ben, "group:support"]}
+    - {kind: add_members, name: "group:eng@/ws/10", members: [anna]}
+    - {kind: add_members, name: "group:authors@/ws/1/docs", members: ["group:eng@/ws/1"]}
+    - {kind: add_members, name: "group:support", members: [carl]}
+    - {kind: grant, principal: "group:eng@/ws/1", resource: /ws/1, roles: [reviewer@/ws/1]}
+    - {kind: grant, principal: "group:eng@/ws/10", resource: /ws/10, roles: [reviewer@/ws/10]}
+    - {kind: grant, principal: "group:authors@/ws/1/docs", resource: /ws/1/docs, roles: [lead@/ws/1/docs]}
+  steps:
+    - &everywhere {op: filter, principal: anna, permission: read, resources: [/ws/1, /ws/1/docs, /ws/10], want: [/ws/1, /ws/1/docs]}
+    - {<<: *everywhere, permission: write, want: [/ws/1/docs, /ws/10]}
+    - {<<: *everywhere, principal: dora, groups: ["group:eng@/ws/10"], permission: write, want: [/ws/10]}
+    - op: scoped_roles
+      scope: /ws/1
+      want:
+        - {name: reviewer@/ws/1, local_name: reviewer, scope: /ws/1, description: Comments, permissions: [comment], roles: [viewer]}
+        - {name: lead@/ws/1/docs, local_name: lead, scope: /ws/1/docs, permissions: [approve, write], roles: [reviewer@/ws/1, viewer]}
+    - {op: apply, changes: [{kind: create_scoped_group, name: "group:a", scope: /ws/1-b/}], want: a token}
+    - op: scoped_groups
+      scope: /
+      token: last
+      want:
+        - {name: "group:eng@/ws/1", local_name: "group:eng", scope: /ws/1, description: Engineers}
+        - {name: "group:authors@/ws/1/docs", local_name: "group:authors", scope: /ws/1/docs}
+        - {name: "group:a@/ws/1-b", local_name: "group:a", scope: /ws/1-b}
+        - {name: "group:eng@/ws/10", local_name: "group:eng", scope: /ws/10}
+    - {op: apply, changes: [{kind: create_scoped_role, name: reviewer, scope: /ws/10, description: Reads, roles: [viewer]}], want: a token}
+    - op: scoped_roles
+      scope: /ws/10
+      consistent: true
+      want: [{name: reviewer@/ws/10, local_name: reviewer, scope: /ws/10, description: Reads, roles: [viewer]}]
+    - {<<: *everywhere, want: [/ws/1, /ws/1/docs, /ws/10]}
+    - {op: scoped_roles, scope: /ws/2, want: []}
+    - {op: scoped_roles, scope: "", fails: INVALID_SCOPE}
+    - {op: scoped_groups, scope: /ws/*, fails: INVALID_RESOURCE_URI}
+    # A short name is never resolved.
+    - {op: grant, changes: [{kind: grant, principal: dora, resource: /ws/1, roles: [reviewer]}], fails: ROLE_NOT_FOUND}
+
+- name: nothing is used outside its scope
+  given: *tenants
+  steps:
+    - &outside {op: apply, changes: [{kind: grant, principal: dora, resource: /ws/10, roles: [reviewer@/ws/1]}], fails: OUTSIDE_SCOPE}
+    - {<<: *outside, changes: [{kind: grant, principal: dora, resource: /ws, roles: [reviewer@/ws/1]}]}
+    - {<<: *outside, changes: [{kind: grant, everyone: true, resource: /ws/*, roles: [reviewer@/ws/1]}]}
+    - {<<: *outside, changes: [{kind: grant, principal: "group:eng@/ws/1", resource: /, permissions: [read]}]}
+    - {<<: *outside, changes: [{kind: grant, principal: "group:never-created@/ws/1", resource: /ws/10, permissions: [read]}]}
+    - {<<: *outside, changes: [{kind: create_role, name: auditor, roles: [reviewer@/ws/1]}]}
+    - {<<: *outside, changes: [{kind: create_scoped_role, name: auditor, scope: /ws/10, roles: [reviewer@/ws/1]}]}
+    - {<<: *outside, changes: [{kind: create_scoped_role, name: auditor, scope: /ws/1, roles: [lead@/ws/1/docs]}]}
+    - {<<: *outside, changes: [{kind: add_members, name: "group:support", members: ["group:eng@/ws/10"]}]}
+    - {<<: *outside, changes: [{kind: add_members, name: "group:eng@/ws/10", members: ["group:eng@/ws/1"]}]}
+    - {op: grant, changes: [{kind: grant, principal: dora, resource: /ws/1/*/7, roles: [reviewer@/ws/1]}], want: a token}
+    - {op: revoke, changes: [{kind: revoke, principal: dora, resource: /ws/10, roles: [reviewer@/ws/1]}], want: a token}
+    # Only groups have a scope.
+    - {op: grant, changes: [{kind: grant, principal: dora@/ws/1, resource: /ws/10, permissions: [read]}], want: a token}
+    - {op: apply, changes: [{kind: add_members, name: "group:support", members: [dora@/ws/1]}], want: a token}
+    - &badlyScoped {op: apply, changes: [{kind: create_scoped_role, name: x, scope: ""}], fails: INVALID_SCOPE}
+    - {<<: *badlyScoped, changes: [{kind: create_scoped_group, name: "group:x", scope: /}]}
+    - {<<: *badlyScoped, changes: [{kind: create_scoped_role, name: x, scope: /ws/*}], fails: INVALID_RESOURCE_URI}
+    - &badlyNamed {op: apply, changes: [{kind: create_scoped_role, name: x@/ws/10, scope: /ws/1}], fails: INVALID_NAME}
+    - {<<: *badlyNamed, changes: [{kind: create_scoped_role, name: "", scope: /ws/1}]}
+    - {<<: *badlyNamed, changes: [{kind: create_scoped_group, name: eng, scope: /ws/1}]}
+    - {<<: *badlyNamed, changes: [{kind: create_scoped_group, name: "group:", scope: /ws/1}]}
+    - {<<: *badlyNamed, changes: [{kind: create_role, name: x@/ws/1/}]}
+    - {<<: *badlyNamed, changes: [{kind: create_group, name: "group:x@/ws/*"}]}
+
+- name: a project opts in to scopes
+  given:
+    - {kind: create_role, name: viewer, permissions: [read]}
+  steps:
+    - &group {op: grant, changes: [{kind: grant, principal: "group:eng@/ws/1", resource: /ws/2, roles: [viewer]}], want: a token}
+    - &optIn {op: apply, changes: [{kind: create_scoped_role, name: reviewer, scope: /ws/1}], fails: SCOPED_NAME_IN_USE}
+    - {op: remove_resource, resource: /ws/2, want: a token}
+    # A transaction that fails does not opt in.
+    - op: apply
+      changes: [{kind: create_scoped_group, name: "group:a", scope: /ws/1}, {kind: create_role, name: x, roles: [unknown]}]
+      fails: ROLE_NOT_FOUND
+    - *group
+    - {op: remove_resource, resource: /ws/2, want: a token}
+    - {<<: *optIn, fails: "", want: a token}
+    - {op: apply, changes: [{kind: create_role, name: lead@/ws/1}], want: a token}
+    - op: scoped_roles
+      scope: /ws
+      want: [{name: lead@/ws/1, local_name: lead, scope: /ws/1}, {name: reviewer@/ws/1, local_name: reviewer, scope: /ws/1}]
+    # It stays on without any scoped role or group.
+    - {op: remove_resource, resource: /ws, want: a token}
+    - {<<: *group, want: null, fails: OUTSIDE_SCOPE}
+
+- name: until a project opts in, a full name is plain text
+  given:
+    - {kind: create_role, name: reviewer@/ws/1, permissions: [read]}
+    - {kind: create_group, name: "group:eng@/ws/1"}
+    - {kind: add_members, name: "group:eng@/ws/1", members: [anna]}
+    - {kind: grant, principal: "group:eng@/ws/1", resource: /ws/2, roles: [reviewer@/ws/1]}
+  steps:
+    - {op: scoped_roles, scope: /, want: []}
+    - {op: scoped_groups, scope: /ws/1, want: []}
+    - {op: move_resource, resource: /ws/1, to: /ws/3, want: a token}
+    - {op: remove_principal_from_resource, principal: anna, resource: /ws/1, want: a token}
+    - {op: remove_resource, resource: /ws/1, want: a token}
+    - {op: check, principal: anna, permission: read, resource: /ws/2, want: true}
+    - {op: apply, changes: [{kind: create_scoped_group, name: "group:a", scope: /ws/5}], fails: SCOPED_NAME_IN_USE}
+
+- name: a principal is removed from one tenant
+  given: *tenants
+  steps:
+    - op: apply
+      changes:
+        - {kind: add_members, name: "group:support", members: [ben]}
+        - {kind: grant, principal: anna, resource: /ws/1/a, permissions: [approve]}
+        - {kind: grant, principal: anna, resource: /ws/10, permissions: [approve]}
+        - {kind: grant, principal: anna, resource: /ws/*/shared, permissions: [approve]}
+      want: a token
+    - {op: remove_principal_from_resource, principal: anna, resource: /ws/1, reason: left the team, want: a token}
+    - {op: filter, principal: anna, permission: approve, resources: [/ws/1/a, /ws/1/docs, /ws/1/shared, /ws/10], want: [/ws/1/shared, /ws/10]}
+    - {op: filter, principal: anna, permission: write, resources: [/ws/1/docs, /ws/10], want: [/ws/10]}
+    # Ben stays in an unscoped group that has access.
+    - {op: remove_principal_from_resource, principal: ben, resource: /ws/1, want: a token}
+    - {op: check, principal: ben, permission: read, resource: /ws/1, want: true}
+    - op: apply
+      changes:
+        - {kind: remove_principal_from_resource, principal: anna, resource: /ws/10}
+        - {kind: grant, principal: anna, resource: /ws/10, roles: [viewer]}
+      want: a token
+    - op: check_many
+      questions: [{principal: anna, permission: write, resource: /ws/10}, {principal: anna, permission: read, resource: /ws/10}]
+      want: [false, true]
+    - {op: remove_principal_from_resource, principal: anna, resource: /, fails: INVALID_SCOPE}
+    - {op: remove_principal_from_resource, principal: anna, resource: "", fails: INVALID_RESOURCE_URI}
+    - {op: remove_principal_from_resource, principal: anna, resource: /ws/*, fails: INVALID_RESOURCE_URI}
+    - {op: remove_principal_from_resource, principal: "group:support", resource: /ws/1, fails: INVALID_NAME}
+    - {op: check, principal: anna, permission: read, resource: /ws/10, want: true}
+
+- name: a scope is deleted with its resource, and never moves
+  given: *tenants
+  steps:
+    - {op: move_resource, resource: /ws/1, to: /ws/2, fails: MOVE_OF_SCOPE}
+    - {op: move_resource, resource: /ws, to: /archive, fails: MOVE_OF_SCOPE}
+    - {op: grant, changes: [{kind: grant, principal: dora, resource: /ws/1/a, roles: [reviewer@/ws/1]}], want: a token}
+    - {op: move_resource, resource: /ws/1/a, to: /ws/10/a, fails: OUTSIDE_SCOPE}
+    - {op: move_resource, resource: /ws/1/a, to: /ws/1/b, want: a token}
+    - {op: filter, principal: dora, permission: read, resources: [/ws/1/a, /ws/1/b, /ws/10/a], want: [/ws/1/b]}
+    - {op: remove_resource, resource: /ws/1, want: a token}
+    - {op: scoped_roles, scope: /, want: [{name: reviewer@/ws/10, local_name: reviewer, scope: /ws/10, permissions: [write]}]}
+    - {op: scoped_groups, scope: /, want: [{name: "group:eng@/ws/10", local_name: "group:eng", scope: /ws/10}]}
+    - {op: grant, changes: [{kind: grant, principal: dora, resource: /ws/1, roles: [reviewer@/ws/1]}], fails: ROLE_NOT_FOUND}
+    # A new tenant at the same path starts without members.
+    - op: apply
+      changes:
+        - {kind: create_scoped_group, name: "group:eng", scope: /ws/1}
+        - {kind: grant, principal: "group:eng@/ws/1", resource: /ws/1, permissions: [write]}
+      want: a token
+    - {op: filter, principal: anna, permission: write, resources: [/ws/1, /ws/10], want: [/ws/10]}
+    - {op: check, principal: carl, permission: write, resource: /ws/1, want: false}
+
+- name: a scope is text in a query
+  given:
+    - {kind: create_scoped_group, name: "group:a&b", scope: "/ws/a+b &scope=?#%2F Zoë"}
+    - {kind: create_scoped_group, name: "group:other", scope: /ws/a b}
+  steps:
+    - op: scoped_groups
+      scope: "/ws/a+b &scope=?#%2F Zoë"
+      want: [{name: "group:a&b@/ws/a+b &scope=?#%2F Zoë", local_name: "group:a&b", scope: "/ws/a+b &scope=?#%2F Zoë"}]
+    - {op: scoped_groups, scope: /ws/a+b, want: []}

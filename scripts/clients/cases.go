@@ -56,7 +56,7 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 	if err != nil {
 		return err
 	}
-	cases = append(cases, longLists())
+	cases = append(cases, longLists(), largeTenant())
 	for i := range t.histories {
 		cases = append(cases, randomCase(t.seed+uint64(i)))
 	}
@@ -128,7 +128,7 @@ func (c testCase) play(p *puppet, where string) (replies []reply) {
 			s.RequestID = fmt.Sprintf("%x", sha256.Sum256([]byte(p.name+c.Name+s.RequestID)))[:32]
 		}
 		r := p.do(s.command)
-		if text, isText := r.Result.(string); isText && s.Op != "resource" && text != "" {
+		if text, isText := r.Result.(string); isText && s.Op != "resource" && s.Op != "scoped_name" && text != "" {
 			if s.Op == "token" && text != token {
 				p.fail("step %d: with %s, the client's token is %s, and that of its last write %s", i+1, where, text, token)
 			}
@@ -207,6 +207,34 @@ func longLists() testCase {
 		{command: command{Op: "where", question: ben, Resources: []string{"/documents/0", "/documents/999", "/archive/0", "/archive/999"}}, Want: []string{"/archive/0", "/archive/999"}},
 		{command: command{Op: "remove_principal", question: question{Principal: "ben"}}, Want: "a token"},
 		{command: command{Op: "where", question: ben, Resources: []string{"/archive/0", "/archive/999"}}, Want: []string{}},
+	}
+	return c
+}
+
+// largeTenant has more roles and groups than one page lists, and more than one call removes.
+func largeTenant() testCase {
+	c := testCase{Name: "a large tenant"}
+	var roles, groups []record
+	for i := range 120 {
+		role, group := fmt.Sprintf("role-%03d", i), fmt.Sprintf("group:%03d", i)
+		roles = append(roles, record{"name": role + "@/ws/1", "local_name": role, "scope": "/ws/1"})
+		groups = append(groups, record{"name": group + "@/ws/1", "local_name": group, "scope": "/ws/1"})
+		c.Given = append(c.Given, change{Kind: "create_scoped_role", Name: role, Scope: "/ws/1"}, change{Kind: "create_scoped_group", Name: group, Scope: "/ws/1"})
+	}
+	for i := range 1050 {
+		for _, principal := range []string{"anna", "ben"} {
+			c.Given = append(c.Given, change{Kind: "grant", Principal: principal, Resource: fmt.Sprint("/ws/1/", i), Permissions: []string{"read"}})
+		}
+	}
+	anna := question{Principal: "anna", Permission: "read", Resource: "/ws/1"}
+	c.Steps = []step{
+		{command: command{Op: "scoped_roles", Scope: "/ws/1"}, Want: roles},
+		{command: command{Op: "scoped_groups", Scope: "/ws/1"}, Want: groups},
+		{command: command{Op: "remove_principal_from_resource", question: anna}, Want: "a token"},
+		{command: command{Op: "filter", question: anna, Resources: []string{"/ws/1/0", "/ws/1/999"}}, Want: []string{}},
+		{command: command{Op: "remove_resource", question: anna}, Want: "a token"},
+		{command: command{Op: "scoped_roles", Scope: "/ws/1"}, Want: []record{}},
+		{command: command{Op: "scoped_groups", Scope: "/ws/1"}, Want: []record{}},
 	}
 	return c
 }

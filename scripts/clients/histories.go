@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 )
 
-// randomCase is a history of changes and questions. It has few names, so that they meet.
+// randomCase is a history of changes and questions. It has few names, so that they meet. Every third one has scoped roles and groups.
 func randomCase(seed uint64) testCase {
 	draw := rand.New(rand.NewPCG(seed, 0))
 	of := func(texts ...string) string { return texts[draw.IntN(len(texts))] }
@@ -32,6 +32,11 @@ func randomCase(seed uint64) testCase {
 		person            = func() string { return of("anna", "ben", "agent") }
 		principal         = func() string { return of(person(), person(), group()) }
 	)
+	isScoped, scope := seed%3 == 0, func() string { return of("/a", "/a", "/a/a", "/b") }
+	if isScoped {
+		role = func() string { return of("viewer", "editor", "custom@"+scope(), "custom@"+scope()) }
+		group = func() string { return of("group:a", "group:team@"+scope(), "group:team@"+scope()) }
+	}
 	right := func(kind string) change {
 		c := change{Kind: kind, Principal: of(principal(), principal(), "group:directory"), Resource: of(pattern(), pattern(), "/a", "/b", "/")}
 		if oneIn(8) {
@@ -70,6 +75,21 @@ func randomCase(seed uint64) testCase {
 			return change{Kind: of("stop_principal", "start_principal", "start_principal"), Principal: person()}
 		},
 	}
+	scopedRole := func(scope string) change {
+		return change{Kind: "create_scoped_role", Name: "custom", Scope: scope, Permissions: []string{permission()}}
+	}
+	scopedGroup := func(scope string) change {
+		return change{Kind: "create_scoped_group", Name: "group:team", Scope: scope}
+	}
+	if isScoped {
+		changes = append(changes,
+			func() change { return scopedRole(scope()) },
+			func() change { return scopedGroup(scope()) },
+			func() change {
+				return change{Kind: "remove_principal_from_resource", Principal: person(), Resource: scope()}
+			},
+		)
+	}
 	ask := func() question {
 		q := question{Principal: principal(), Permission: permission(), Groups: some(1, func() string { return of(group(), "group:directory") })}
 		if oneIn(8) {
@@ -89,9 +109,18 @@ func randomCase(seed uint64) testCase {
 		{Kind: "create_role", Name: "editor", Permissions: []string{"write"}, Roles: []string{"viewer"}},
 		{Kind: "create_role", Name: "owner", Permissions: []string{"read", "write"}},
 		{Kind: "create_group", Name: "group:a"}, {Kind: "create_group", Name: "group:b"}, {Kind: "create_group", Name: "group:c"},
-		grant(), grant(), grant(),
 	}}
 	add := func(command command) { c.Steps = append(c.Steps, step{command: command}) }
+	if isScoped {
+		for _, scope := range []string{"/a", "/a/a", "/b"} {
+			c.Given = append(c.Given, scopedRole(scope), scopedGroup(scope))
+		}
+		for range 15 { // many of which are outside their scope
+			add(command{Op: "apply", Changes: []change{grant()}})
+		}
+	} else {
+		c.Given = append(c.Given, grant(), grant(), grant())
+	}
 	for range 25 {
 		switch draw.IntN(15) {
 		case 0:
@@ -124,5 +153,7 @@ func randomCase(seed uint64) testCase {
 		one.Resource = resource()
 		add(one)
 	}
+	add(command{Op: "scoped_roles", Scope: "/"})
+	add(command{Op: "scoped_groups", Scope: "/"})
 	return c
 }

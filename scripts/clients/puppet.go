@@ -22,19 +22,22 @@ import (
 type command struct {
 	// Op is one of these. The result is behind the colon.
 	//
-	//	open              replaces the client, by Settings: nothing
-	//	double            replaces it with a double that starts with Changes: nothing
-	//	check             question: true or false
-	//	check_many        Questions: true or false for each
-	//	filter            question, Resources: those that are allowed
-	//	where             question, Below, Resources: those that the list covers
-	//	grant, revoke     the one change in Changes, origin: the token
-	//	apply             Changes, origin: the token
-	//	remove_principal  Principal, origin: the token
-	//	remove_resource   Resource, origin: the token
-	//	move_resource     Resource, To, origin: the token
-	//	token             the client's token, or ""
-	//	resource          Names: the resource that has them as its segments
+	//	open                            replaces the client, by Settings: nothing
+	//	double                          replaces it with a double that starts with Changes: nothing
+	//	check                           question: true or false
+	//	check_many                      Questions: true or false for each
+	//	filter                          question, Resources: those that are allowed
+	//	where                           question, Below, Resources: those that the list covers
+	//	scoped_roles, scoped_groups     Scope: a record for each
+	//	grant, revoke                   the one change in Changes, origin: the token
+	//	apply                           Changes, origin: the token
+	//	remove_principal                Principal, origin: the token
+	//	remove_principal_from_resource  Principal, Resource, origin: the token
+	//	remove_resource                 Resource, origin: the token
+	//	move_resource                   Resource, To, origin: the token
+	//	token                           the client's token, or ""
+	//	resource                        Names: the resource that has them as its segments
+	//	scoped_name                     Name, Scope: the full name
 	Op string `json:"op"`
 
 	Settings *settings `json:"settings,omitempty"`
@@ -51,7 +54,12 @@ type command struct {
 	origin
 
 	Names []string `json:"names,omitempty"`
+	Name  string   `json:"name,omitempty"`
+	Scope string   `json:"scope,omitempty"`
 }
+
+// A record is a scoped role or group in a reply: name, local_name, scope, description, permissions and roles, unless they are empty.
+type record = map[string]any
 
 type settings struct {
 	URLs      []string `json:"urls"`      // for REST
@@ -85,16 +93,21 @@ type change struct {
 	//
 	//	create_permission                Name
 	//	create_role                      Name, Permissions, Roles (which it includes)
+	//	create_scoped_role               the same, Scope, Description
 	//	set_role_conditions              Name, Conditions (none: the role always counts)
 	//	grant                            Principal or Everyone, Resource, Permissions, Roles, Until
 	//	revoke                           Principal or Everyone, Resource, Permissions, Roles
 	//	create_group                     Name
+	//	create_scoped_group              Name, Scope, Description
 	//	add_members                      Name, Members, Until
 	//	remove_members                   Name, Members
+	//	remove_principal_from_resource   Principal, Resource
 	//	close_resource, open_resource    Resource
 	//	stop_principal, start_principal  Principal
 	Kind        string   `json:"kind"`
 	Name        string   `json:"name,omitempty"`
+	Scope       string   `json:"scope,omitempty"`
+	Description string   `json:"description,omitempty"`
 	Principal   string   `json:"principal,omitempty"`
 	Everyone    bool     `json:"everyone,omitempty"`
 	Resource    string   `json:"resource,omitempty"`

@@ -15,12 +15,13 @@ from remit_client import (
     NotFoundError,
     Question,
     Remit,
+    RemitError,
     Subject,
     UnavailableError,
     Where,
     resource,
 )
-from world import HANG, YES, error, ok, token
+from world import HANG, YES, World, error, ok, token
 
 
 def write(world, revision_token):
@@ -143,6 +144,15 @@ def test_where_reads_all_pages_and_begins_again_when_the_list_expires(world):
     where = world.run(world.core.where("anna", "read", "/", None, None, False, None))
     assert where == Where(["/a", "/b"], ["/a/x"])
     assert [sent.fields["pagination"].get("cursor") for sent in world.sent] == [None, "1", None, "2"]
+
+
+def test_where_asks_for_paged_closed_resources_only_if_there_are_too_many(world: World) -> None:
+    world.script(error(8, "ANSWER_TOO_LARGE"), page([], ["/a/x"], "1"), page(["/a"], ["/a/y"]))
+    assert world.run(world.core.where("anna", "read", "/", None, None, False, None)) == Where(["/a"], ["/a/x", "/a/y"])
+    assert [sent.fields.get("accept_paged_closed_resources") for sent in world.sent] == [None, True, True]
+    world.script(error(8, "ANSWER_TOO_LARGE"), error(3, "INVALID_BODY"))  # from an older node
+    with pytest.raises(RemitError, match="ANSWER_TOO_LARGE"):
+        world.run(world.core.where("anna", "read", "/", None, None, False, None))
 
 
 def test_where_refuses_an_empty_permission_which_would_mean_any(world):

@@ -99,11 +99,14 @@ export class Remit {
     if (!permission) throw invalid('INCOMPLETE_REQUEST', 'permission is required, such as document.read');
     const question = { ...subjectFields(subject, options.values), permission, below: options.below };
     const limits = this.#session.begin(options);
-    for (;;) {
+    for (let tooLarge: RemitError | undefined; ; ) {
       try {
-        return await this.#list(question, options, limits);
+        // An older node rejects this field, so it is sent only when it is needed.
+        return await this.#list({ ...question, accept_paged_closed_resources: tooLarge && true }, options, limits);
       } catch (error) {
-        if (!hasReason(error, 'LIST_EXPIRED') || performance.now() >= limits.deadline) throw error;
+        if (tooLarge && hasReason(error, 'INVALID_BODY')) throw tooLarge;
+        if (!tooLarge && hasReason(error, 'ANSWER_TOO_LARGE')) tooLarge = error;
+        else if (!hasReason(error, 'LIST_EXPIRED') || performance.now() >= limits.deadline) throw error;
       }
     }
   }

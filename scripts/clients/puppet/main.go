@@ -27,6 +27,7 @@ type fields struct {
 
 	Principal, Actor, Permission, Resource, Below, To, Name, Token, Reason string
 	Groups, Resources, Names, Permissions, Roles, Members, Conditions      []string
+	Scope, Description                                                     string
 	Everyone, Consistent, Everywhere                                       bool
 
 	Values     map[string]string
@@ -111,6 +112,14 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 			}
 		}
 		return covered, err
+	case "scoped_roles":
+		roles, err := client.ScopedRoles(ctx, c.Scope, asking...)
+		return records(roles, func(r remit.ScopedRole) record { return record(r) }), err
+	case "scoped_groups":
+		groups, err := client.ScopedGroups(ctx, c.Scope, asking...)
+		return records(groups, func(g remit.ScopedGroup) record {
+			return record{Name: g.Name, LocalName: g.LocalName, Scope: g.Scope, Description: g.Description}
+		}), err
 	case "grant":
 		return client.Grant(ctx, c.changes()[0].(remit.Grant), writing...)
 	case "revoke":
@@ -119,6 +128,8 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		return client.Apply(ctx, c.changes(), writing...)
 	case "remove_principal":
 		return client.RemovePrincipal(ctx, c.Principal, writing...)
+	case "remove_principal_from_resource":
+		return client.RemovePrincipalFromResource(ctx, c.Principal, c.Resource, writing...)
 	case "remove_resource":
 		return client.RemoveResource(ctx, c.Resource, writing...)
 	case "move_resource":
@@ -129,8 +140,28 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		resource := remit.Resource(c.Names...)
 		_, err := client.Check(ctx, remit.Everyone(), "read", resource)
 		return resource, err
+	case "scoped_name":
+		return remit.ScopedName(c.Name, c.Scope)
 	}
 	return nil, fmt.Errorf("there is no command %q", c.Op)
+}
+
+// A record is a scoped role or group.
+type record struct {
+	Name        string   `json:"name"`
+	LocalName   string   `json:"local_name"`
+	Scope       string   `json:"scope"`
+	Description string   `json:"description,omitempty"`
+	Permissions []string `json:"permissions,omitempty"`
+	Roles       []string `json:"roles,omitempty"`
+}
+
+func records[T any](all []T, convert func(T) record) []record {
+	converted := []record{}
+	for _, one := range all {
+		converted = append(converted, convert(one))
+	}
+	return converted
 }
 
 func (c *fields) changes() (all []remit.Change) {
@@ -148,6 +179,10 @@ func (c *fields) changes() (all []remit.Change) {
 			"open_resource":       remit.OpenResource{Resource: c.Resource},
 			"stop_principal":      remit.StopPrincipal{Principal: c.Principal},
 			"start_principal":     remit.StartPrincipal{Principal: c.Principal},
+
+			"create_scoped_role":             remit.CreateScopedRole{Scope: c.Scope, Name: c.Name, Description: c.Description, Permissions: c.Permissions, Roles: c.Roles},
+			"create_scoped_group":            remit.CreateScopedGroup{Scope: c.Scope, Name: c.Name, Description: c.Description},
+			"remove_principal_from_resource": remit.RemovePrincipalFromResource{Principal: c.Principal, Resource: c.Resource},
 		}[c.Kind])
 	}
 	return all

@@ -143,10 +143,17 @@ class Core:
         deadline = self._deadline(timeout)
         fields = subject_fields(subject, values)
         fields |= {"permission": permission, "below": below, "accept_closed_resources": True}
+        too_large: RemitError | None = None
         while True:
             try:
                 return (yield from self._read_list(fields, self._own.freshness(token, consistent), deadline))
             except RemitError as error:
+                # An older node rejects this field, so it is sent only when it is needed.
+                if error.reason == "ANSWER_TOO_LARGE" and not too_large:
+                    too_large, fields["accept_paged_closed_resources"] = error, True
+                    continue
+                if too_large and error.reason == "INVALID_BODY":
+                    raise too_large from None
                 if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
                     raise
             yield Sleep(FIRST_PAUSE)

@@ -4,6 +4,7 @@ import { Api, Problem, Unreachable, type Listener } from './api';
 import type { Identity } from './messages';
 import { end, failureOfSignIn, inWords, renew, type Standing } from './person';
 import { readProjects } from './reading';
+import { tenantsOf } from './scopes';
 
 export interface Caller {
   api: Api;
@@ -19,7 +20,9 @@ async function identify(api: Api): Promise<Omit<Caller, 'api'>> {
   if (me.project_name !== 'remit') return { me, projects: [me.project_name] };
   if (me.person && me.rights.length === 0) return { me, projects: [] };
   const projects = await readProjects(api, me.organisation.id).catch((problem) => {
-    if (me.person && problem instanceof Problem && problem.status === 403) return namedProjects(me);
+    const named = namedProjects(me);
+    const mayDoWithout = me.person || named.some((project) => tenantsOf(me, project).length > 0);
+    if (mayDoWithout && problem instanceof Problem && problem.status === 403) return named;
     throw problem;
   });
   return { me, projects };

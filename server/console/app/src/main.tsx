@@ -10,6 +10,7 @@ import { Entity, Icon } from './parts/icon';
 import { Expires, Link, Listed, Name, Until } from './parts/names';
 import { Empty } from './parts/states';
 import { inWords } from './person';
+import { tenantsOf } from './scopes';
 import { SessionContext, address, base, type Session } from './session';
 import { usePlace } from './place';
 import { NoRights, SignIn, SignOut } from './signin';
@@ -120,6 +121,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
       me,
       project,
       projects,
+      tenants: tenantsOf(me, project),
       changes,
       can: (right) => me.rights.includes(right),
       announce,
@@ -203,7 +205,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
           </button>
         </header>
         <nav id="menu" aria-label="Main" class={isMenuOpen ? 'open' : ''}>
-          {menuOf(me).map(([heading, pages]) => (
+          {menuOf(session).map(([heading, pages]) => (
             <div key={heading}>
               <h2>{heading}</h2>
               <ul>

@@ -16,7 +16,7 @@ import {
   Users,
   type IconNode,
 } from 'lucide';
-import type { Identity } from './messages';
+import type { Session } from './session';
 
 export interface Page {
   view: string;
@@ -27,8 +27,9 @@ export interface Page {
 const page = (view: string, title: string, icon: IconNode): Page => ({ view, title, icon });
 
 /** menuOf returns the sections of the navigation, with the pages that the caller can use. */
-export function menuOf(me: Identity): [heading: string, pages: Page[]][] {
-  const ofOrganisation = (...pages: Page[]) => (me.project_name === 'remit' ? pages : []);
+export function menuOf({ me, tenants }: Session): [heading: string, pages: Page[]][] {
+  const ofProject = (...pages: Page[]) => (tenants.length === 0 ? pages : []);
+  const ofOrganisation = (...pages: Page[]) => (me.project_name === 'remit' ? ofProject(...pages) : []);
   const ofCluster = (...pages: Page[]) => (me.operator ? pages : []);
   const sections: [string, Page[]][] = [
     [
@@ -36,7 +37,7 @@ export function menuOf(me: Identity): [heading: string, pages: Page[]][] {
       [
         page('', 'Overview', LayoutDashboard),
         page('resource', 'Resources', FolderTree),
-        page('principals', 'Principals', User),
+        ...ofProject(page('principals', 'Principals', User)),
         page('groups', 'Groups', Users),
         page('check', 'Check access', CircleCheck),
       ],
@@ -47,7 +48,7 @@ export function menuOf(me: Identity): [heading: string, pages: Page[]][] {
       [
         page('escalations', 'Escalations', TriangleAlert),
         page('history', 'History', History),
-        page('keys', 'API keys', KeyRound),
+        ...ofProject(page('keys', 'API keys', KeyRound)),
         ...ofOrganisation(page('providers', 'Identity providers', LogIn)),
       ],
     ],

@@ -33,7 +33,12 @@ export interface Event {
 
 /** A Cause is a request that changes many records at once. Its names are empty if the caller may not see them. */
 export interface Cause {
-  type: 'RESOURCE_MOVED' | 'RESOURCE_REMOVED' | 'PRINCIPAL_RENAMED' | 'PRINCIPAL_REMOVED';
+  type:
+    | 'RESOURCE_MOVED'
+    | 'RESOURCE_REMOVED'
+    | 'PRINCIPAL_RENAMED'
+    | 'PRINCIPAL_REMOVED'
+    | 'PRINCIPAL_REMOVED_FROM_RESOURCE';
   from: string;
   to: string;
 }
@@ -230,7 +235,13 @@ export interface Permission extends Named {
   sensitive?: boolean;
 }
 
-export interface Role extends Named {
+/** A role or group that has a scope has it in its name too, as in reviewer@/ws/1. */
+export interface Scoped {
+  name: string;
+  scope?: string | null;
+}
+
+export interface Role extends Named, Scoped {
   description: string;
   permissions: Permission[];
   included_roles?: { roles: string[]; permissions: string[] } | null;
@@ -244,8 +255,7 @@ export interface Assignment {
 }
 
 /** A Group has an end in a list of those that somebody is in: that of the membership. */
-export interface Group extends End {
-  name: string;
+export interface Group extends End, Scoped {
   description: string;
 }
 
@@ -278,6 +288,8 @@ export interface Identity {
   project_name: string;
   operator: boolean;
   assignments: { resource_uri: string; permissions: string[]; roles: string[] }[];
+  /** Of the assignments. */
+  pagination?: { next_cursor: string } | null;
   rights: string[];
   /** Who has signed in, if it is no key. Then api_key has only a name. */
   person?: { provider: string; name: string; groups: string[]; groups_unknown: boolean; until: string } | null;

@@ -76,6 +76,21 @@ export const listOf =
     return { items: page[field] ?? [], next: page.pagination?.next_cursor ?? '' };
   };
 
+/** chained makes one list of several. Its cursor has the place of a list, and that list's cursor. */
+export const chained =
+  <T>(lists: ReadPage<T>[]): ReadPage<T> =>
+  async (cursor, signal) => {
+    const items: T[] = [];
+    let [at, next] = cursor ? (JSON.parse(cursor) as [number, string]) : [0, ''];
+    // The next list starts at once: if it is empty, there is no more to show.
+    for (; at < lists.length; at++) {
+      const page = await lists[at]!(next, signal);
+      items.push(...page.items);
+      if ((next = page.next)) return { items, next: JSON.stringify([at, next]) };
+    }
+    return { items, next: '' };
+  };
+
 /** usePages reads a list page by page. A page can be empty and not be the last one. */
 export function usePages<T>(key: string, read: ReadPage<T>, repeat?: Repeat): Pages<T> {
   const { kept, project } = useSession();
@@ -179,10 +194,11 @@ export async function readProjects(api: Api, organisation: string): Promise<stri
     .filter((name) => name !== 'remit');
 }
 
-/** readGroups returns the groups that somebody is in. */
+/** readGroups returns the groups that somebody is in, up to 1,000. With a scope among the values, it returns those scoped there. */
 export async function readGroups(api: Api, project: string, member: string, values: Values = {}): Promise<Group[]> {
   const asked = { project_name: project, member, limit: 100, ...values };
-  return (await readAll(listOf<Group>(api, '/access-service/v1/groups', 'groups', asked))).all;
+  const path = `/access-service/v1/${values.scope ? 'scoped-groups' : 'groups'}`;
+  return (await readAll(listOf<Group>(api, path, 'groups', asked))).all;
 }
 
 /** providerOf returns the name of the provider whose person or group a principal is, if there is one. */

@@ -1,6 +1,6 @@
 // Closed resources: there, only what was granted on them or below them counts.
 import { useState } from 'preact/hooks';
-import type { Api, Values } from '../api';
+import { unless, type Api, type Values } from '../api';
 import type { Holder } from '../messages';
 import { usePages, type ReadPage } from '../reading';
 import { useSession } from '../session';
@@ -14,8 +14,19 @@ export interface HolderPage {
   /** The closed resource that the list is about, or below which. Like the next field, earlier releases have none. */
   closed_resource?: string;
   closed_resources?: string[];
+  more_closed_resources?: boolean;
   /** Whether it has stored grants. */
   stored?: boolean | null;
+}
+
+const shownClosed = 10;
+
+/** readPage reads a page of holders with only the first closed resources: one grant can have those of all tenants below it. */
+async function readPage(api: Api, path: string, values: Values, signal?: AbortSignal) {
+  const read = (values: Values) =>
+    api.get<HolderPage>(`/access-service/v1/${path}`, { ...values, accept_closed_resources: true }, signal);
+  const page = await read({ max_closed_resources: shownClosed, ...values }).catch(unless('UNKNOWN_PARAMETER'));
+  return page ?? read({ ...values, max_closed_resources: undefined }); // from a node of an earlier release
 }
 
 /**
@@ -23,8 +34,7 @@ export interface HolderPage {
  * nothing now, and can again: conditional roles, empty roles, and those of stopped or deactivated principals.
  */
 export async function readStored(api: Api, path: 'holders' | 'resources', values: Values, signal?: AbortSignal) {
-  const asked = { ...values, stored: true, accept_closed_resources: true };
-  const page = await api.get<HolderPage>(`/access-service/v1/${path}`, asked, signal);
+  const page = await readPage(api, path, { ...values, stored: true }, signal);
   if (!page.stored) throw new Error('A node runs an older release that cannot list stored grants. Upgrade every node.');
   return page;
 }
@@ -40,29 +50,27 @@ export const storedGrants =
 /** useHolders lists who has what where, with the closed resources in which some of that does not count. */
 export function useHolders(key: string, path: string, values: object) {
   const { api } = useSession();
-  const [closed, setClosed] = useState({ above: '', below: [] as string[] });
+  const [closed, setClosed] = useState({ above: '', below: [] as string[], hasMore: false });
   const pages = usePages<Holder>(key, async (cursor, signal) => {
     const asked = {
       limit: 50,
       ...values,
-      accept_closed_resources: true,
       include_conditional: path === 'holders',
       cursor,
     };
-    const page = await api.get<HolderPage>(`/access-service/v1/${path}`, asked, signal);
+    const page = await readPage(api, path, asked, signal);
     setClosed((before) => ({
       above: page.closed_resource ?? '',
       below: [...new Set([...(cursor ? before.below : []), ...(page.closed_resources ?? [])])].sort(),
+      hasMore: (!!cursor && before.hasMore) || !!page.more_closed_resources,
     }));
     return { items: page.holders, next: page.pagination?.next_cursor ?? '' };
   });
   return { pages, closed };
 }
 
-const shownClosed = 10;
-
 /** LeftOut says in which resources a list does not hold. */
-export const LeftOut = ({ closed }: { closed: string[] }) =>
+export const LeftOut = ({ below: closed, hasMore }: { below: string[]; hasMore?: boolean }) =>
   closed.length === 0 ? null : (
     <p class="muted">
       Inherited access does not apply to{' '}
@@ -71,7 +79,8 @@ export const LeftOut = ({ closed }: { closed: string[] }) =>
           <Resource uri={uri} />
         ))}
       </Listed>
-      {closed.length > shownClosed && ` and ${closed.length - shownClosed} more`}, where inheritance is blocked.
+      {hasMore ? ' and more' : closed.length > shownClosed && ` and ${closed.length - shownClosed} more`}, where
+      inheritance is blocked.
     </p>
   );
 

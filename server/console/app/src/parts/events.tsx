@@ -394,7 +394,7 @@ type Note = (change: Change) => ComponentChildren;
 const shownChanges = 5;
 
 /** Caused words a request that changed many records. */
-function Caused({ cause: { type, from, to } }: { cause: Cause }) {
+function Caused({ cause: { type, from, to }, changes }: { cause: Cause; changes: Change[] }) {
   const resource = (uri: string, hidden: string) => (uri ? <Resource uri={uri} /> : hidden);
   const principal = (id: string, hidden: string) => (id ? <Principal id={id} /> : hidden);
   switch (type) {
@@ -404,8 +404,14 @@ function Caused({ cause: { type, from, to } }: { cause: Cause }) {
           Moved {resource(from, 'a resource')} to {resource(to, 'another path')}
         </>
       );
-    case 'RESOURCE_REMOVED':
-      return <>Removed {resource(from, 'a resource')} with its grants</>;
+    case 'RESOURCE_REMOVED': {
+      const hadScoped = changes.some((one) => one.cause?.from === from && ['ROLE', 'GROUP'].includes(one.type));
+      return (
+        <>
+          Removed {resource(from, 'a resource')} with its grants{hadScoped && ', roles and groups'}
+        </>
+      );
+    }
     case 'PRINCIPAL_RENAMED':
       return (
         <>
@@ -414,6 +420,12 @@ function Caused({ cause: { type, from, to } }: { cause: Cause }) {
       );
     case 'PRINCIPAL_REMOVED':
       return <>Removed {principal(from, 'a principal')} with its grants and memberships</>;
+    case 'PRINCIPAL_REMOVED_FROM_RESOURCE':
+      return (
+        <>
+          Removed {principal(from, 'a principal')} from {resource(to, 'a resource')}
+        </>
+      );
   }
 }
 
@@ -450,7 +462,7 @@ function Changes({ event, note }: { event: Event; note?: Note }) {
       <Fragment key={i}>
         {change.cause && !shared && (i === 0 || causeKey(change) !== causeKey(changes[i - 1]!)) && (
           <div class="cause">
-            <Caused cause={change.cause} />:
+            <Caused cause={change.cause} changes={changes} />:
           </div>
         )}
         <p class={isLarge || change.cause || undoes.length > 0 ? 'caused' : undefined}>
@@ -470,7 +482,7 @@ function Changes({ event, note }: { event: Event; note?: Note }) {
       )}
       {shared && (
         <div class="cause">
-          <Caused cause={shared} />:
+          <Caused cause={shared} changes={changes} />:
         </div>
       )}
       {isLarge ? (

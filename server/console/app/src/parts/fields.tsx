@@ -2,13 +2,15 @@
 import { Search, X } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
-import { segment, type Api } from '../api';
+import { Problem, segment, type Api } from '../api';
 import type { Found } from '../messages';
 import { useDebounced, useRead } from '../reading';
+import { scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { inText } from '../words';
 import { Icon } from './icon';
 import { Listed, Name, Names } from './names';
+import { ofKinds, useFound, useNames, type Kind } from './suggestions';
 
 interface TextProps {
   label: string;
@@ -133,26 +135,16 @@ export function Checkbox({
   );
 }
 
-export type Kind = 'principals' | 'groups' | 'roles' | 'permissions' | 'resource_uris';
-
-/** useFound searches for names. */
-function useFound(text: string): Found | undefined {
-  const { api, project } = useSession();
-  const search = useDebounced(text);
-  return useRead(`names ${search}`, async (signal) =>
-    search.trim() ? api.get<Found>('/access-service/v1/search', { project_name: project, search }, signal) : undefined,
-  ).data;
+interface Suggesting {
+  kinds: Kind[];
+  /** The resource or scope on which the suggested roles and groups must be usable. */
+  usableOn?: string;
 }
 
-const ofKinds = (kinds: Kind[], found?: Found) => kinds.flatMap((kind) => found?.[kind] ?? []);
-
-/** useNames searches for names of some kinds. */
-export const useNames = (text: string, kinds: Kind[]) => ofKinds(kinds, useFound(text));
-
 /** NameField takes one name. Any name is allowed: principals and resources begin to exist when somebody uses them. */
-export function NameField({ kinds, ...props }: TextProps & { kinds: Kind[] }) {
+export function NameField({ kinds, usableOn, ...props }: TextProps & Suggesting) {
   const id = useId();
-  const names = useNames(props.value, kinds);
+  const names = useNames(props.value, kinds, usableOn);
   return (
     <div class={`names ${props.class ?? ''}`}>
       <TextField {...props} class="" list={id} />
@@ -172,18 +164,18 @@ const cellsOf = (text: string) => text.split(/[\t\r\n]+/).filter((cell) => cell.
 export function NamesField({
   label,
   kinds,
+  usableOn,
   values,
   onChange,
   hint,
-}: {
+}: Suggesting & {
   label: string;
-  kinds: Kind[];
   values: string[];
   onChange: (values: string[]) => void;
   hint?: string;
 }) {
   const [text, setText] = useState('');
-  const names = useNames(text, kinds);
+  const names = useNames(text, kinds, usableOn);
   const id = useId();
   const add = (...more: string[]) => {
     const all = [...new Set([...values, ...more.filter(Boolean)])];
@@ -307,8 +299,22 @@ export function LookAlikes({ uri, link }: { uri: string; link?: LinkTo }) {
 
 /** refuseKnown fails for a name that exists: the API would replace what has it. */
 export async function refuseKnown(api: Api, project: string, kind: Kind, name: string) {
-  const found = await api.get<Found>('/access-service/v1/search', { project_name: project, search: name });
-  if (found[kind].includes(name)) throw new Error(`${inText(name)} already exists.`);
+  if (await isKnown(api, project, kind, name)) throw new Error(`${inText(name)} already exists.`);
+}
+
+async function isKnown(api: Api, project: string, kind: Kind, name: string) {
+  const named = { project_name: project };
+  if (kind === 'permissions' || !scopeIn(name))
+    return (await api.get<Found>('/access-service/v1/search', { ...named, search: name }))[kind].includes(name);
+  // A search would look through all tenants, and is denied to one of them.
+  const path = kind === 'roles' ? '/permissions-service/v1/roles' : '/access-service/v1/groups';
+  return api.get(`${path}/${segment(name)}`, named).then(
+    () => true,
+    (problem) => {
+      if (problem instanceof Problem && problem.status === 404) return false;
+      throw problem;
+    },
+  );
 }
 
 /** refuseChanged fails if somebody has changed a record since a dialog began with it: to save it would undo that. */

@@ -100,6 +100,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       <NameField
         label="Principal"
         kinds={['principals', 'groups']}
+        usableOn={where}
         required
         disabled={isEveryone}
         autofocus={!principal}
@@ -124,7 +125,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       />
       <LookAlikes uri={where} />
       <div class="pair">
-        <NamesField label="Roles" kinds={['roles']} values={roles} onChange={setRoles} />
+        <NamesField label="Roles" kinds={['roles']} usableOn={where} values={roles} onChange={setRoles} />
         <NamesField label="Permissions" kinds={['permissions']} values={permissions} onChange={setPermissions} />
       </div>
       <UntilField value={until} onChange={setUntil} />

@@ -70,22 +70,28 @@ export async function take(api: Api, all: Taken[], motive: Motive, signal?: Abor
 /** What came of a change that ends or moves many grants. If the first answer was lost, the second has no number. */
 interface Applied {
   token: string;
-  results: Record<string, { removed?: number; moved?: number; more: boolean }>[];
+  results: Record<
+    string,
+    { removed?: number; moved?: number; more: boolean; deleted_roles?: number; deleted_groups?: number }
+  >[];
 }
 
 /**
  * makeWhole makes a change that ends or moves many grants: again while there are more, until the signal stops it. To begin
- * anew goes on where it stopped. It returns how many grants and memberships that were, and whether it is done.
+ * anew goes on where it stopped. It returns how many grants and memberships that were, how many scoped roles and groups it
+ * deleted, and whether it is done.
  */
 export async function makeWhole(api: Api, change: object, motive: Motive, signal: AbortSignal) {
-  let total = 0;
+  let [total, roles, groups] = [0, 0, 0];
   let isDone = false;
   while (!isDone && !signal.aborted) {
     const { results } = await apply<Applied>(api, [change], motive);
     const [part] = Object.values(results[0]!);
     const made = part!.removed ?? part!.moved;
     total += made ?? 0;
+    roles += part!.deleted_roles ?? 0;
+    groups += part!.deleted_groups ?? 0;
     isDone = !part!.more && made !== undefined;
   }
-  return { total, isDone };
+  return { total, roles, groups, isDone };
 }

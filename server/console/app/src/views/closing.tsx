@@ -13,6 +13,7 @@ import { Name, Principal, Resource, Unlinking } from '../parts/names';
 import { Failure, Paged } from '../parts/states';
 import { apply } from '../parts/taking';
 import { readAll, usePages, useRead } from '../reading';
+import { isWithin } from '../scopes';
 import { useSession } from '../session';
 import { inText } from '../words';
 
@@ -21,10 +22,8 @@ interface Props {
   onClose: () => void;
 }
 
-const isInside = (uri: string, closed: string) => `${uri}/`.startsWith(`${closed}/`);
-
 /** outside returns what does not count once a resource is closed: wildcards do not stand for it, either. */
-const outside = (holder: Holder, uri: string) => holder.sources.filter((source) => !isInside(source.resource_uri, uri));
+const outside = (holder: Holder, uri: string) => holder.sources.filter((source) => !isWithin(source.resource_uri, uri));
 
 /** placeOf returns where a grant held: on the closed resource or, if it has more segments than that, below it. */
 const placeOf = (grant: string, closed: string) =>

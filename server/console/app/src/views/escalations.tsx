@@ -8,6 +8,7 @@ import { KeyName } from '../parts/keys';
 import { Link } from '../parts/names';
 import { Empty, Paged, Shown } from '../parts/states';
 import { readAll, readGroups, useRead } from '../reading';
+import { scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { useEvents } from './history';
 
@@ -57,12 +58,14 @@ export function EscalationsView() {
 
 /** Still says whether somebody still has what they were given. */
 function Still({ change }: { change: Change }) {
-  const { api } = useSession();
+  const { api, tenants } = useSession();
   const { principal_id: principal, resource_uri: uri, project_name: project } = change;
   const group = change.record?.name ?? '';
   const has = useRead(`still ${project} ${principal} ${uri} ${group}`, async (signal) => {
     if (change.type === 'MEMBERSHIP')
-      return (await readGroups(api, project, principal)).some((one) => one.name === group);
+      return (await readGroups(api, project, principal, { scope: tenants.length > 0 && scopeIn(group) })).some(
+        (one) => one.name === group,
+      );
     const held = await readGrant(api, project, principal, uri, signal);
     const ids = new Set([...held.roles, ...held.permissions].map((one) => one.id));
     return [...change.roles, ...change.permissions].some((one) => ids.has(one.id));

@@ -11,9 +11,15 @@ import { Empty, Paged } from '../parts/states';
 import { useSession } from '../session';
 
 export function EveryoneView() {
-  const { project, can } = useSession();
+  const { project, tenants, can } = useSession();
   const [isGranting, setGranting] = useState(false);
-  const asked = { project_name: project, principal_id: everyone, include_sources: true, stored: true };
+  const asked = {
+    project_name: project,
+    principal_id: everyone,
+    below: tenants[0],
+    include_sources: true,
+    stored: true,
+  };
   const { pages, closed } = useHolders('access of everyone', 'resources', asked);
   return (
     <>
@@ -37,7 +43,7 @@ export function EveryoneView() {
       <Paged pages={pages} empty={<Empty title="No public grants" icon={Globe} />}>
         {(items) => (
           <>
-            <LeftOut closed={closed.below} />
+            <LeftOut {...closed} />
             <AccessTable holders={items} of="resources" caption="Public grants" />
           </>
         )}

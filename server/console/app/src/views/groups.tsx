@@ -1,28 +1,30 @@
 // Groups and their members.
-import { Plus, Users, X } from 'lucide';
+import { Plus, SearchX, Users, X } from 'lucide';
 import { useState } from 'preact/hooks';
 import { segment, unless } from '../api';
-import type { End, Found, Group } from '../messages';
+import type { End, Group } from '../messages';
 import { Unresolved, leave } from '../parts/access';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectIfAsked, EffectOf } from '../parts/effect';
 import { NamesField, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Icon } from '../parts/icon';
-import { Expires, Name, Principal, PrincipalEntry } from '../parts/names';
+import { Expires, Name, Principal, PrincipalEntry, Resource } from '../parts/names';
+import { ScopeCell, ScopeField, ScopeFilter, useNewScope, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
 import { UntilField } from '../parts/until';
 import { listOf, providerOf, usePages, useRead } from '../reading';
+import { canonical, fullName, isInReach, localName, scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
 
 const path = (name: string) => `/access-service/v1/groups/${segment(name)}`;
 
 export function GroupsView() {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   const [isCreating, setCreating] = useState(false);
-  const groups = usePages(
-    'groups',
-    listOf<Group>(api, '/access-service/v1/groups', 'groups', { project_name: project, limit: 100 }),
-  );
+  const unscoped = listOf<Group>(api, '/access-service/v1/groups', 'groups', { project_name: project, limit: 100 });
+  const { scope, read } = useScopeFilter('groups', tenants.length === 0 && unscoped, { limit: 100 });
+  const groups = usePages(`groups ${scope}`, read);
+  const hasScopes = groups.data?.some((group) => group.scope);
   const create = can('group.update') && (
     <button type="button" class="primary" onClick={() => setCreating(true)}>
       <Icon of={Plus} />
@@ -38,13 +40,20 @@ export function GroupsView() {
         </div>
         <div class="buttons">{create}</div>
       </header>
+      <div class="filters">
+        <ScopeFilter />
+      </div>
       <Paged
         pages={groups}
         empty={
-          <Empty title="No groups yet" icon={Users}>
-            <p>Create a group to manage access for many principals at once.</p>
-            {create}
-          </Empty>
+          scope ? (
+            <Empty title="No matching groups" icon={SearchX} />
+          ) : (
+            <Empty title="No groups yet" icon={Users}>
+              <p>Create a group to manage access for many principals at once.</p>
+              {create}
+            </Empty>
+          )
         }
       >
         {(items) => (
@@ -53,6 +62,7 @@ export function GroupsView() {
             <thead>
               <tr>
                 <th scope="col">Name</th>
+                {hasScopes && <th scope="col">Scope</th>}
                 <th scope="col">Description</th>
               </tr>
             </thead>
@@ -62,6 +72,7 @@ export function GroupsView() {
                   <th scope="row">
                     <PrincipalEntry id={group.name} />
                   </th>
+                  {hasScopes && <ScopeCell scope={group.scope} />}
                   <td data-label="Description">
                     <bdi>{group.description}</bdi>
                   </td>
@@ -80,7 +91,10 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
   const { api, project, announce } = useSession();
   const { go } = useAddress();
   const [began] = useState(group);
-  const [name, setName] = useState(group?.name.slice('group:'.length) ?? '');
+  const [name, setName] = useState(group ? localName(group) : '');
+  const newScope = useNewScope();
+  const [typedScope, setScope] = useState(group ? (group.scope ?? '') : newScope);
+  const scope = canonical(typedScope);
   const [description, setDescription] = useState(group?.description ?? '');
   const [members, setMembers] = useState<string[]>([]);
   return (
@@ -89,12 +103,17 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
       action={group ? 'Save' : 'Create'}
       onClose={onClose}
       run={async (motive) => {
-        const whole = `group:${name.replace(/^group:/, '')}`;
+        const local = `group:${name.replace(/^group:/, '')}`;
+        const whole = fullName(local, scope);
         if (began) {
           const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
           refuseChanged(api, began, (await api.get<{ group: Group }>(path(began.name), fresh)).group);
         } else await refuseKnown(api, project, 'groups', whole);
-        const changes: object[] = [{ create_group: { name: whole, description } }];
+        const changes: object[] = [
+          scope
+            ? { create_scoped_group: { name: local, scope, description } }
+            : { create_group: { name: whole, description } },
+        ];
         if (members.length > 0) changes.push({ add_members: { name: whole, members } });
         await api.write('POST', '/changes-service/v1/changes', { project_name: project, changes }, motive);
         announce(
@@ -108,23 +127,36 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
       {!group && (
         <TextField label="Name" required autofocus value={name} onInput={setName} hint="For example, finance" />
       )}
+      <ScopeField value={typedScope} onInput={setScope} isFixed={!!group} />
       <TextField label="Description" rows={2} value={description} onInput={setDescription} autofocus={!!group} />
-      {!group && <NamesField label="Members" kinds={['principals', 'groups']} values={members} onChange={setMembers} />}
+      {!group && (
+        <NamesField
+          label="Members"
+          kinds={['principals', 'groups']}
+          usableOn={scope}
+          values={members}
+          onChange={setMembers}
+        />
+      )}
     </ChangeDialog>
   );
 }
 
 /** GroupParts are the parts of the page about a principal that only groups have. */
 export function GroupParts({ name }: { name: string }) {
-  const { api, me, project } = useSession();
+  const { api, me, project, tenants } = useSession();
+  // A tenant cannot read the groups of the whole project, although they can have grants on its resources.
+  const isHidden = !isInReach(tenants, scopeIn(name));
   const group = useRead(`group ${name}`, async (signal) => {
-    const read = async () => (await api.get<{ group: Group }>(path(name), { project_name: project }, signal)).group;
-    const provider = await providerOf(me, name);
-    if (provider) return { provider, known: await read().catch(unless('GROUP_NOT_FOUND')) };
+    if (isHidden) return { provider: undefined, known: undefined };
     // Grants can name groups that only an identity provider knows.
-    const found = await api.get<Found>('/access-service/v1/search', { project_name: project, search: name }, signal);
-    return { provider, known: found.groups.includes(name) ? await read() : undefined };
+    const read = api
+      .get<{ group: Group }>(path(name), { project_name: project }, signal)
+      .catch(unless('GROUP_NOT_FOUND'));
+    const [provider, answer] = await Promise.all([providerOf(me, name), read]);
+    return { provider, known: answer?.group };
   });
+  if (isHidden) return <p class="muted">This group is managed outside your resources.</p>;
   return (
     <Shown reading={group}>
       {({ provider, known }) =>
@@ -169,6 +201,11 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
           {provider && (
             <p class="muted">
               This group is provisioned by <Name>{provider}</Name>. Manage its members there.
+            </p>
+          )}
+          {group.scope && (
+            <p class="muted">
+              Scoped to <Resource uri={group.scope} />
             </p>
           )}
           {group.description && (
@@ -248,7 +285,13 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
             );
           }}
         >
-          <NamesField label="Members" kinds={['principals', 'groups']} values={added} onChange={setAdded} />
+          <NamesField
+            label="Members"
+            kinds={['principals', 'groups']}
+            usableOn={group.scope ?? ''}
+            values={added}
+            onChange={setAdded}
+          />
           <UntilField value={until} onChange={setUntil} />
           <p class="muted">New members inherit all of the group’s grants.</p>
           <EffectIfAsked changes={added.length > 0 ? [{ add_members: { name, members: added } }] : []} />

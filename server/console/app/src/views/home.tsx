@@ -6,25 +6,30 @@ import { NameField } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Link, Name, Names } from '../parts/names';
 import { Loading } from '../parts/states';
-import { listOf, some, useRead } from '../reading';
+import { chained, listOf, some, useRead, type ReadPage } from '../reading';
+import { scopedList } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { useMembers } from './cluster';
 import { Endings } from './endings';
 import { EditPermission } from './permissions';
+import { Tenants } from './resource';
 import { EditRole } from './roles';
 import { Checks, useUsage } from './usage';
 
 export function HomeView() {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   // A project begins with its first permission, role and grant.
   const steps = useRead('begun', async (signal) => {
+    if (tenants.length > 0) return [];
     const one = { project_name: project, limit: 1 };
-    const has = (field: string, path = field) =>
-      some(listOf(api, `/permissions-service/v1/${path}`, field, one), '', 1, signal).then(
+    const list = (field: string, path = field) => listOf(api, `/permissions-service/v1/${path}`, field, one);
+    const has = (read: ReadPage<unknown>) =>
+      some(read, '', 1, signal).then(
         ({ items }) => items.length > 0,
         () => true, // the key may not see them
       );
-    return Promise.all([has('permissions'), has('roles'), has('principals', 'permissions/principals')]);
+    const roles = chained([list('roles'), scopedList(api, 'roles', { ...one, scope: '/' })]);
+    return Promise.all([list('permissions'), roles, list('principals', 'permissions/principals')].map(has));
   });
   if (!steps.data) return <Loading />;
   return (
@@ -95,7 +100,7 @@ function Questions() {
 const latest = 8;
 
 function State() {
-  const { api, project } = useSession();
+  const { api, project, tenants } = useSession();
   const usage = useUsage();
   const members = useMembers();
   const asked = { project_name: project, limit: latest };
@@ -114,7 +119,7 @@ function State() {
           unhealthy. <Link to="cluster">View cluster status</Link>
         </p>
       )}
-      <Endings />
+      {tenants.length > 0 ? <Tenants /> : <Endings />}
       {usage.data && <Checks usage={usage.data} title="Checks in all projects" />}
       {events.data && events.data.length > 0 && (
         <section aria-labelledby="latest">

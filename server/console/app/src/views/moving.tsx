@@ -3,7 +3,9 @@ import { useState } from 'preact/hooks';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { LookAlikes, NameField } from '../parts/fields';
-import { Name, Resource } from '../parts/names';
+import { Name, Resource, Unlinking } from '../parts/names';
+import { ScopedNames, countOfScoped, useScopedIn } from '../parts/scoped';
+import { Failure } from '../parts/states';
 import { makeWhole } from '../parts/taking';
 import { useAddress, useSession } from '../session';
 import { count } from '../words';
@@ -16,6 +18,7 @@ interface Props {
 export function RemoveGrants({ uri, onClose }: Props) {
   const { api, project, announce } = useSession();
   const change = { remove_resource: { project_name: project, resource_uri: uri } };
+  const scoped = useScopedIn(uri);
   return (
     <ChangeDialog
       title="Remove all grants"
@@ -23,17 +26,29 @@ export function RemoveGrants({ uri, onClose }: Props) {
       isDangerous
       onClose={onClose}
       run={async (motive, signal) => {
-        const { total, isDone } = await api.all(() => makeWhole(api, change, motive, signal));
+        const { total, roles, groups, isDone } = await api.all(() => makeWhole(api, change, motive, signal));
         announce(
           <>
-            Removed {count(total, 'grant')} on <Name>{uri}</Name> and below it.{!isDone && ' Some grants remain.'}
+            Removed {count(total, 'grant')} on <Name>{uri}</Name> and below it.
+            {roles + groups > 0 && ` Deleted ${count(roles, 'role')} and ${count(groups, 'group')}.`}
+            {!isDone && ' Stopped before the end: repeat it to resume.'}
           </>,
         );
       }}
     >
       <p>
-        This revokes every grant on <Resource uri={uri} /> and below it. Grants on parent resources are not affected.
+        This revokes every grant on <Resource uri={uri} /> and below it, and deletes the roles and groups whose scope is
+        there. Grants on parent resources are not affected.
       </p>
+      {!!scoped.data?.length && (
+        <section class="preview" aria-label="Roles and groups to delete" tabIndex={0}>
+          <p class="warning">This also deletes {countOfScoped(scoped.data)}. One undo restores them with the grants.</p>
+          <Unlinking>
+            <ScopedNames uri={uri} all={scoped.data} />
+          </Unlinking>
+        </section>
+      )}
+      {scoped.error && <Failure error={scoped.error} reload={scoped.reload} />}
       <EffectOf changes={[change]} />
     </ChangeDialog>
   );

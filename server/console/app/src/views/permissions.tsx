@@ -12,13 +12,14 @@ import { Link, Name, PermissionName } from '../parts/names';
 import { DeleteRecord, GrantCount } from '../parts/records';
 import { Empty, Paged, Shown } from '../parts/states';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
+import { startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { inText } from '../words';
 
 const permissionPath = (name: string) => `/permissions-service/v1/permissions/${segment(name)}`;
 
 export function PermissionsView() {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   const { query, set } = useAddress();
   const search = useDebounced((query.search ?? '').trim());
   const [isCreating, setCreating] = useState(false);
@@ -30,7 +31,7 @@ export function PermissionsView() {
       limit: 100,
     }),
   );
-  const create = can('permission.create') && (
+  const create = can('permission.create') && tenants.length === 0 && (
     <button type="button" class="primary" onClick={() => setCreating(true)}>
       <Icon of={Plus} />
       New permission
@@ -155,7 +156,7 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
 }
 
 export function PermissionView() {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   const { query, go } = useAddress();
   const name = query.name ?? '';
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
@@ -181,15 +182,15 @@ export function PermissionView() {
               )}
             </div>
             <div class="buttons">
-              <Link to="resource" with={{ uri: '/', permission: one.name, below: 'true' }} class="button">
+              <Link to="resource" with={{ uri: startOf(tenants), permission: one.name, below: 'true' }} class="button">
                 View effective access
               </Link>
-              {can('permission.update') && (
+              {can('permission.update') && tenants.length === 0 && (
                 <button type="button" onClick={() => setDialog('edit')}>
                   Edit
                 </button>
               )}
-              {can('permission.delete') && (
+              {can('permission.delete') && tenants.length === 0 && (
                 <button type="button" class="danger" onClick={() => setDialog('delete')}>
                   Delete
                 </button>
@@ -229,8 +230,14 @@ export function PermissionView() {
 }
 
 function Holders({ permission }: { permission: string }) {
-  const { project } = useSession();
-  const asked = { project_name: project, permission, resource_uri: '/', include_below: true, stored: true };
+  const { project, tenants } = useSession();
+  const asked = {
+    project_name: project,
+    permission,
+    resource_uri: startOf(tenants),
+    include_below: true,
+    stored: true,
+  };
   const { pages, closed } = useHolders(`with permission ${permission}`, 'holders', asked);
   return (
     <section aria-labelledby="holders">
@@ -238,7 +245,7 @@ function Holders({ permission }: { permission: string }) {
       <Paged pages={pages} empty={<Empty title="This permission is not granted to anyone" />}>
         {(items) => (
           <>
-            <LeftOut closed={closed.below} />
+            <LeftOut {...closed} />
             <AccessTable
               holders={items}
               of="principals"

@@ -3,41 +3,54 @@ import { History, Plus } from 'lucide';
 import { useState } from 'preact/hooks';
 import { AccessTable } from '../parts/access';
 import { LeftOut, storedGrants, useHolders } from '../parts/closed';
-import { Resembles } from '../parts/fields';
+import { Choice, Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
-import { Expires, Link, Listed, Name, Principal } from '../parts/names';
+import { Expires, Link, Listed, Name, Principal, Resource } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { providerOf, readGroups, some, useRead } from '../reading';
+import { isWithin, scopeIn } from '../scopes';
 import { useAddress, useKept, useSession } from '../session';
 import { inText } from '../words';
 import { GroupParts } from './groups';
+import { RemoveFromResource } from './leaving';
 import { ProofOf, RemoveAll, type Proof } from './removal';
 
 const isGroup = (name: string) => name.startsWith('group:');
 
 export function PrincipalView() {
-  const { api, me, project, can } = useSession();
-  const { query } = useAddress();
+  const { api, me, project, tenants, can } = useSession();
+  const { query, set } = useAddress();
   const id = query.id ?? '';
-  const [dialog, setDialog] = useState<'grant' | 'remove'>();
+  const scope = isGroup(id) ? scopeIn(id) : undefined;
+  // A caller that is confined sees the principal within one of its tenants.
+  const tenant = tenants.find((uri) => isWithin(query.tenant ?? scope ?? '', uri)) ?? tenants[0];
+  const [dialog, setDialog] = useState<'grant' | 'remove' | 'leave'>();
   const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
-  const asked = { project_name: project, principal_id: id, include_sources: true, stored: true };
-  const { pages: access, closed } = useHolders(`access ${id}`, 'resources', asked);
-  const groups = useRead(`groups of ${id}`, () => readGroups(api, project, id));
+  const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored: true };
+  const { pages: access, closed } = useHolders(`access ${id}\n${tenant}`, 'resources', asked);
+  const groups = useRead(`groups of ${id}\n${tenant}`, () => readGroups(api, project, id, { scope: tenant }));
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
-  const mayRemove = can('principal.assignment.delete') || can('group.update');
+  const mayRemove = !tenant && (can('principal.assignment.delete') || can('group.update'));
   return (
     <>
       <header class="head">
         <div>
-          <p class="trail">{isGroup(id) ? <Link to="groups">Groups</Link> : <Link to="principals">Principals</Link>}</p>
+          <p class="trail">
+            {isGroup(id) ? (
+              <Link to="groups">Groups</Link>
+            ) : tenant ? (
+              <Resource uri={tenant} />
+            ) : (
+              <Link to="principals">Principals</Link>
+            )}
+          </p>
           <h1>
             <Name>{id}</Name>
           </h1>
           {/* It is always there, so that the buttons stay where they are. */}
           <p class="muted">
-            {groups.data && !groups.data.length && !provider && 'Not a member of any group'}
+            {groups.data && !groups.data.length && !provider && `Not a member of any group${tenant ? ' here' : ''}`}
             {groups.data && groups.data.length > 0 && (
               <>
                 Member of{' '}
@@ -58,6 +71,11 @@ export function PrincipalView() {
             <Icon of={History} />
             History
           </Link>
+          {can('principal.assignment.delete') && !/^(group|key):/.test(id) && (
+            <button type="button" onClick={() => setDialog('leave')}>
+              Remove from a resource
+            </button>
+          )}
           {mayRemove && (
             <button type="button" class="danger" onClick={() => setDialog('remove')}>
               Remove all access
@@ -88,15 +106,25 @@ export function PrincipalView() {
       {isGroup(id) && <GroupParts name={id} />}
       <section aria-labelledby="has">
         <h2 id="has">
-          Access in project <Name>{project}</Name>
+          Access {tenant ? 'on' : 'in project'} <Name>{tenant ?? project}</Name>
         </h2>
+        {tenants.length > 1 && (
+          <div class="filters">
+            <Choice
+              label="Tenant"
+              value={tenant!}
+              options={tenants.map((uri) => [uri, uri])}
+              onChange={(uri) => set({ tenant: uri })}
+            />
+          </div>
+        )}
         <Paged
           pages={access}
           empty={
             <Empty
               title={
                 <>
-                  <Name>{id}</Name> has no access in this project
+                  <Name>{id}</Name> has no access {tenant ? 'here' : 'in this project'}
                 </>
               }
             >
@@ -110,14 +138,19 @@ export function PrincipalView() {
         >
           {(items) => (
             <>
-              <LeftOut closed={closed.below} />
+              <LeftOut {...closed} />
               <AccessTable holders={items} of="resources" caption={`Access of ${inText(id)}`} />
             </>
           )}
         </Paged>
       </section>
-      <Elsewhere id={id} />
-      {dialog === 'grant' && <GrantDialog principal={id} onClose={() => setDialog(undefined)} />}
+      {!tenant && <Elsewhere id={id} />}
+      {dialog === 'grant' && (
+        <GrantDialog principal={id} resource={scope ?? tenant} onClose={() => setDialog(undefined)} />
+      )}
+      {dialog === 'leave' && (
+        <RemoveFromResource principal={id} resource={tenant} onClose={() => setDialog(undefined)} />
+      )}
       {dialog === 'remove' && <RemoveAll id={id} onClose={() => setDialog(undefined)} onProof={setProof} />}
     </>
   );

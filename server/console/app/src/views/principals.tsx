@@ -1,11 +1,12 @@
 // Everybody who has something.
 import { Globe, Plus, SearchX, User } from 'lucide';
 import { useState } from 'preact/hooks';
-import { Filter, useNames } from '../parts/fields';
+import { Filter } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
 import { Link, PrincipalEntry } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
+import { useNames } from '../parts/suggestions';
 import { listOf, useDebounced, usePages } from '../reading';
 import { useAddress, useSession } from '../session';
 

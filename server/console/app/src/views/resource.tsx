@@ -1,5 +1,5 @@
 // Who can reach a resource, and what is below it.
-import { ClipboardCheck, FolderInput, Lock, LockOpen, Plus, Trash2, Users } from 'lucide';
+import { ClipboardCheck, FolderInput, Lock, LockOpen, Plus, Trash2, UserMinus, Users } from 'lucide';
 import { useRef, useState } from 'preact/hooks';
 import { AccessTable, Unresolved, unresolvedOf } from '../parts/access';
 import { Closed, LeftOut, useHolders } from '../parts/closed';
@@ -9,20 +9,51 @@ import { Checkbox, Filter, LookAlikes, NameField } from '../parts/fields';
 import { Who, Why } from '../parts/events';
 import { Icon } from '../parts/icon';
 import { Among, Link, Name, Resource, ResourceEntry, Time, Trail } from '../parts/names';
+import { ScopedNames, useScopedIn } from '../parts/scoped';
 import { Empty, Paged } from '../parts/states';
 import type { Event } from '../messages';
 import { listOf, some, useDebounced, usePages, useRead } from '../reading';
+import { isInReach } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { inText, lastSegment } from '../words';
 import { CloseResource, OpenResource } from './closing';
+import { RemoveFromResource } from './leaving';
 import { MoveGrants, RemoveGrants } from './moving';
 
 export function ResourceView() {
+  const { tenants } = useSession();
+  const uri = useAddress().query.uri || (tenants.length === 1 ? tenants[0]! : '/');
+  if (isInReach(tenants, uri)) return <OneResource uri={uri} />;
+  return (
+    <>
+      <h1>Resources</h1>
+      <Tenants />
+    </>
+  );
+}
+
+/** Tenants lists the resources to which the caller is confined. */
+export function Tenants() {
+  const { tenants } = useSession();
+  return (
+    <section aria-label="Your resources">
+      <p class="muted">Your admin permissions cover only these resources, and everything below them.</p>
+      <ul class="plain grid">
+        {tenants.map((uri) => (
+          <li key={uri}>
+            <ResourceEntry uri={uri} />
+          </li>
+        ))}
+      </ul>
+    </section>
+  );
+}
+
+function OneResource({ uri }: { uri: string }) {
   const { project, can } = useSession();
   const { query, set } = useAddress();
-  const uri = query.uri || '/';
   const isRoot = uri === '/';
-  const [dialog, setDialog] = useState<'grant' | 'move' | 'remove' | 'close' | 'open'>();
+  const [dialog, setDialog] = useState<'grant' | 'move' | 'remove' | 'leave' | 'close' | 'open'>();
   const close = () => setDialog(undefined);
   const permission = useDebounced(query.permission ?? '');
   const below = query.below === 'true';
@@ -71,6 +102,12 @@ export function ResourceView() {
                   ? mayGrant && { label: 'Restore inheritance', icon: LockOpen, run: () => setDialog('open') }
                   : mayRevoke && { label: 'Block inheritance', icon: Lock, run: () => setDialog('close') },
                 mayGrant && mayRevoke && { label: 'Move grants', icon: FolderInput, run: () => setDialog('move') },
+                mayRevoke && {
+                  label: 'Remove a member',
+                  icon: UserMinus,
+                  isDangerous: true,
+                  run: () => setDialog('leave'),
+                },
                 mayRevoke && {
                   label: 'Remove all grants',
                   icon: Trash2,
@@ -137,19 +174,32 @@ export function ResourceView() {
           {(items) => (
             <>
               {!asGranted && <Unresolved groups={unresolvedOf(items)} />}
-              <LeftOut closed={closed.below} />
+              <LeftOut {...closed} />
               <AccessTable holders={items} of="principals" uri={uri} caption={`Who has access to ${inText(uri)}`} />
             </>
           )}
         </Paged>
       </section>
+      {!isRoot && <ScopedHere uri={uri} />}
 
       {dialog === 'grant' && <GrantDialog resource={isRoot ? '' : uri} onClose={close} />}
       {dialog === 'close' && <CloseResource uri={uri} onClose={close} />}
       {dialog === 'open' && <OpenResource uri={uri} onClose={close} />}
       {dialog === 'move' && <MoveGrants uri={uri} onClose={close} />}
+      {dialog === 'leave' && <RemoveFromResource resource={uri} onClose={close} />}
       {dialog === 'remove' && <RemoveGrants uri={uri} onClose={close} />}
     </>
+  );
+}
+
+function ScopedHere({ uri }: { uri: string }) {
+  const { data } = useScopedIn(uri);
+  if (!data?.length) return null;
+  return (
+    <section aria-labelledby="scoped">
+      <h2 id="scoped">Roles and groups scoped here or below</h2>
+      <ScopedNames uri={uri} all={data} />
+    </section>
   );
 }
 

@@ -47,6 +47,7 @@ export function ReviewView() {
       include_below: below,
       expand_groups: true,
       limit: 500,
+      max_closed_resources: mostHolders,
       consistency: 'FULLY_CONSISTENT',
     };
     const holders: Holder[] = [];
@@ -56,8 +57,10 @@ export function ReviewView() {
       holders.push(...page.holders);
       page.closed_resources?.forEach((one) => closed.add(one));
       cursor = page.pagination?.next_cursor ?? '';
-      if (!cursor || holders.length > mostHolders) {
-        return { holders, closed: [...closed].sort(), token: page.token, decisions: {}, isWhole: !cursor };
+      // The report names every closed resource.
+      const isCut = !!page.more_closed_resources;
+      if (!cursor || isCut || holders.length > mostHolders) {
+        return { holders, closed: [...closed].sort(), token: page.token, decisions: {}, isWhole: !cursor && !isCut };
       }
     }
   };
@@ -103,7 +106,10 @@ export function ReviewView() {
           if (!isWhole) {
             return (
               <Empty title={`More than ${count(mostHolders, 'entry', 'entries')}`}>
-                <p>Filter by permission to split the review, starting with the sensitive permissions.</p>
+                <p>
+                  Filter by permission to split the review, starting with the sensitive permissions, or review a child
+                  resource.
+                </p>
               </Empty>
             );
           }
@@ -271,7 +277,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
           review.
         </p>
       )}
-      <LeftOut closed={closed} />
+      <LeftOut below={closed} />
       <table class="access review">
         <caption class="hidden">Access to review</caption>
         <thead>

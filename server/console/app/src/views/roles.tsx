@@ -10,10 +10,12 @@ import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Entity, Icon } from '../parts/icon';
-import { If, Link, Listed, Name, Names, PermissionName, RoleName } from '../parts/names';
+import { If, Link, Listed, Name, Names, PermissionName, Resource, RoleName } from '../parts/names';
 import { DeleteRecord, GrantCount } from '../parts/records';
+import { ScopeCell, ScopeField, ScopeFilter, useNewScope, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
+import { canonical, fullName, isInReach, localName, startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { inText } from '../words';
 
@@ -24,10 +26,10 @@ export function RolesView() {
   const { query, set } = useAddress();
   const search = useDebounced((query.search ?? '').trim());
   const [isCreating, setCreating] = useState(false);
-  const roles = usePages(
-    `roles ${search}`,
-    listOf<Role>(api, '/permissions-service/v1/roles', 'roles', { project_name: project, search }),
-  );
+  const unscoped = listOf<Role>(api, '/permissions-service/v1/roles', 'roles', { project_name: project, search });
+  const { scope, read } = useScopeFilter('roles', unscoped, { search });
+  const roles = usePages(`roles ${scope}\n${search}`, read);
+  const hasScopes = roles.data?.some((role) => role.scope);
   const create = can('role.create') && (
     <button type="button" class="primary" onClick={() => setCreating(true)}>
       <Icon of={Plus} />
@@ -45,11 +47,12 @@ export function RolesView() {
       </header>
       <div class="filters">
         <Filter value={query.search ?? ''} onInput={(text) => set({ search: text })} />
+        <ScopeFilter />
       </div>
       <Paged
         pages={roles}
         empty={
-          search ? (
+          search || scope ? (
             <Empty title="No matching roles" icon={SearchX} />
           ) : (
             <Empty title="No roles yet" icon={Shield}>
@@ -65,6 +68,7 @@ export function RolesView() {
             <thead>
               <tr>
                 <th scope="col">Name</th>
+                {hasScopes && <th scope="col">Scope</th>}
                 <th scope="col">Description</th>
                 <th scope="col">Permissions</th>
               </tr>
@@ -77,6 +81,7 @@ export function RolesView() {
                       <RoleName name={role.name} />
                     </Entity>
                   </th>
+                  {hasScopes && <ScopeCell scope={role.scope} />}
                   <td data-label="Description">
                     <bdi>{role.description}</bdi>
                   </td>
@@ -110,7 +115,11 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
   const { api, project, announce } = useSession();
   const { go } = useAddress();
   const [began] = useState(role);
-  const [name, setName] = useState(role?.name ?? '');
+  const [local, setLocal] = useState(role ? localName(role) : '');
+  const newScope = useNewScope();
+  const [typedScope, setScope] = useState(role ? (role.scope ?? '') : newScope);
+  const scope = canonical(typedScope);
+  const name = fullName(local, scope);
   const [description, setDescription] = useState(role?.description ?? '');
   const included = role?.included_roles?.roles ?? [];
   const inherited = new Set(role?.included_roles?.permissions);
@@ -150,7 +159,8 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
           const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
           refuseChanged(api, began, await api.get<Role>(rolePath(began.id), fresh));
         } else await refuseKnown(api, project, 'roles', name);
-        const change = began ? { update_role: { id: began.id, ...values } } : { create_role: values };
+        const creation = scope ? { create_scoped_role: { ...values, name: local, scope } } : { create_role: values };
+        const change = began ? { update_role: { id: began.id, ...values } } : creation;
         const changes = [change, ...limiting(began?.id ?? name)];
         await api.write('POST', '/changes-service/v1/changes', { project_name: project, changes }, motive);
         announce(
@@ -161,13 +171,15 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         if (role && name !== role.name) go('role', { name });
       }}
     >
-      <TextField label="Name" required autofocus value={name} onInput={setName} hint="For example, document_editor" />
-      {!role && <Resembles kinds={['roles']} name={name} />}
+      <TextField label="Name" required autofocus value={local} onInput={setLocal} hint="For example, document_editor" />
+      {!role && <Resembles kinds={['roles']} name={local && name} />}
+      <ScopeField value={typedScope} onInput={setScope} isFixed={!!role} />
       <TextField label="Description" rows={2} value={description} onInput={setDescription} />
       <NamesField label="Permissions" kinds={['permissions']} values={permissions} onChange={setPermissions} />
       <NamesField
         label="Included roles"
         kinds={['roles']}
+        usableOn={scope}
         values={roles}
         onChange={setRoles}
         hint="The role inherits their permissions."
@@ -189,17 +201,10 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
 }
 
 export function RoleView() {
-  const { api, project, can } = useSession();
+  const { api, project, tenants, can } = useSession();
   const { query, go, set } = useAddress();
   const name = query.name ?? '';
   const [dialog, setDialog] = useState<'edit' | 'delete'>();
-  const { pages: holders, closed } = useHolders(`with role ${name}`, 'holders', {
-    project_name: project,
-    role: name,
-    resource_uri: '/',
-    include_below: true,
-    stored: true,
-  });
   const role = useRead(`role ${name}`, (signal) => api.get<Role>(rolePath(name), { project_name: project }, signal));
   useEffect(() => {
     if (role.data && role.data.name !== name) set({ name: role.data.name });
@@ -223,12 +228,12 @@ export function RoleView() {
               )}
             </div>
             <div class="buttons">
-              {can('role.update') && (
+              {can('role.update') && isInReach(tenants, one.scope) && (
                 <button type="button" onClick={() => setDialog('edit')}>
                   Edit
                 </button>
               )}
-              {can('role.delete') && (
+              {can('role.delete') && isInReach(tenants, one.scope) && (
                 <button type="button" class="danger" onClick={() => setDialog('delete')}>
                   Delete
                 </button>
@@ -236,6 +241,14 @@ export function RoleView() {
             </div>
           </header>
           <dl class="facts">
+            {one.scope && (
+              <>
+                <dt>Scope</dt>
+                <dd>
+                  <Resource uri={one.scope} />
+                </dd>
+              </>
+            )}
             <dt>Used in</dt>
             <dd>
               <GrantCount path={rolePath(one.id)} />
@@ -281,22 +294,7 @@ export function RoleView() {
               </Link>
             </dd>
           </dl>
-          <section aria-labelledby="holders">
-            <h2 id="holders">Principals with this role</h2>
-            <Paged pages={holders} empty={<Empty title="This role is not granted to anyone" />}>
-              {(items) => (
-                <>
-                  <LeftOut closed={closed.below} />
-                  <AccessTable
-                    holders={items}
-                    of="principals"
-                    uri=""
-                    caption={`Who has the role ${inText(one.name)}`}
-                  />
-                </>
-              )}
-            </Paged>
-          </section>
+          <Holders role={one} />
           {dialog === 'edit' && <EditRole role={one} onClose={() => setDialog(undefined)} />}
           {dialog === 'delete' && (
             <DeleteRecord
@@ -313,5 +311,29 @@ export function RoleView() {
         </>
       )}
     </Shown>
+  );
+}
+
+function Holders({ role }: { role: Role }) {
+  const { project, tenants } = useSession();
+  const { pages, closed } = useHolders(`with role ${role.id}`, 'holders', {
+    project_name: project,
+    role: role.id,
+    resource_uri: startOf(tenants, role.scope),
+    include_below: true,
+    stored: true,
+  });
+  return (
+    <section aria-labelledby="holders">
+      <h2 id="holders">Principals with this role</h2>
+      <Paged pages={pages} empty={<Empty title="This role is not granted to anyone" />}>
+        {(items) => (
+          <>
+            <LeftOut {...closed} />
+            <AccessTable holders={items} of="principals" uri="" caption={`Who has the role ${inText(role.name)}`} />
+          </>
+        )}
+      </Paged>
+    </section>
   );
 }

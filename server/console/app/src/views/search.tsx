@@ -144,7 +144,8 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
 const examples = ['can usr_123 write /project/456', 'who has access to /project/456', 'what can usr_123 access'];
 
 export function Search({ onClose }: { onClose: () => void }) {
-  const { api, me, project } = useSession();
+  const session = useSession();
+  const { api, project } = session;
   const { go } = useAddress();
   const [text, setText] = useState('');
   const [at, setAt] = useState(0);
@@ -152,7 +153,7 @@ export function Search({ onClose }: { onClose: () => void }) {
   const found = useRead(`search ${wanted}`, async (signal) =>
     wanted ? search(api, project, wanted, signal) : undefined,
   );
-  const pages = menuOf(me).flatMap(([, section]) => section);
+  const pages = menuOf(session).flatMap(([, section]) => section);
   const hits = found.data ? hitsOf(wanted, found.data, pages) : [];
   const chosen = Math.min(at, hits.length - 1);
   // Who types fast presses Enter before the search has ended: then its first hit opens.
