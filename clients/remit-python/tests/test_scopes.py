@@ -20,7 +20,11 @@ ROLE = CreateScopedRole("reviewer", "/ws/1")
             lambda core: core.scoped_roles("/ws/1", None, False, None),
             "SCOPES_UNSUPPORTED",
         ),
-        (error(3, "INVALID_BODY", field="create_scoped_role"), lambda core: core.apply([ROLE], {}), "SCOPES_UNSUPPORTED"),
+        (
+            error(3, "INVALID_BODY", field="create_scoped_role"),
+            lambda core: core.apply([ROLE], {}),
+            "SCOPES_UNSUPPORTED",
+        ),
         (
             error(3, "INVALID_BODY", field="remove_principal_from_resource"),
             lambda core: core.remove_principal_from_resource("anna", "/ws/1", {}),

@@ -99,7 +99,7 @@ export class Remit {
     if (!permission) throw invalid('INCOMPLETE_REQUEST', 'permission is required, such as document.read');
     const question = { ...subjectFields(subject, options.values), permission, below: options.below };
     const limits = this.#session.begin(options);
-    for (let tooLarge: RemitError | undefined; ; ) {
+    for (let tooLarge: RemitError | undefined; ;) {
       try {
         // An older node rejects this field, so it is sent only when it is needed.
         return await this.#list({ ...question, accept_paged_closed_resources: tooLarge && true }, options, limits);

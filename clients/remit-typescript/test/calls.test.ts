@@ -212,7 +212,13 @@ test('where asks for paged closed resources only if there are too many', async (
   responses.push(failure(8, 'ANSWER_TOO_LARGE'), failure(3, 'INVALID_BODY')); // from an older node
   const { remit, sent } = scripted(t, (_, count) => responses[count - 1] ?? yes());
   const list = await remit.where('anna', 'read');
-  assert.deepEqual(['/a/1', '/a/x', '/a/y'].filter((uri) => list.covers(uri)), ['/a/1']);
-  assert.deepEqual(sent.map(({ body }) => body.accept_paged_closed_resources), [undefined, true, true]);
+  assert.deepEqual(
+    ['/a/1', '/a/x', '/a/y'].filter((uri) => list.covers(uri)),
+    ['/a/1'],
+  );
+  assert.deepEqual(
+    sent.map(({ body }) => body.accept_paged_closed_resources),
+    [undefined, true, true],
+  );
   await assert.rejects(remit.where('anna', 'read'), { reason: 'ANSWER_TOO_LARGE' });
 });

@@ -1,8 +1,20 @@
 // Tenants with their own roles and groups: as the project's administrator sees them, and as one tenant does.
 import type { Locator, Page } from '@playwright/test';
 import { expectAccessible } from './accessible';
-import { allowError, choose, expect, open, signIn, test } from './fixtures';
-import type { Node } from './node';
+import { allowError, choose, expect, open, signIn, test as shared } from './fixtures';
+import { startNodes, type Node } from './node';
+
+// Other tests look for principals in all projects of their node.
+const test = shared.extend({
+  node: [
+    async ({}, use) => {
+      const { nodes, end } = await startNodes(1);
+      await use(nodes[0]!);
+      await end();
+    },
+    { scope: 'worker' },
+  ],
+});
 
 const dialog = (page: Page) => page.getByRole('dialog');
 const submit = async (page: Page, name: string) => {
@@ -27,7 +39,7 @@ const tenant = (scope: string) => [
   { grant: { user_id: 'anna', resource_uri: `${scope}/docs`, roles: ['viewer'] } },
 ];
 
-/** setUp creates a project with two tenants. Scopes are a setting of the project, so the other tests keep theirs without. */
+/** setUp creates a project with two tenants. */
 async function setUp(node: Node, more: object[] = []) {
   const { organisation } = await node.call('GET', '/organisation-service/v1/whoami');
   const project = `tenants-${crypto.randomUUID().slice(0, 8)}`;
@@ -90,7 +102,10 @@ test('scoped roles and groups are created, listed and edited', async ({ node, pa
   await dialog(page).getByLabel('Description').fill('Everybody here');
   await submit(page, 'Save');
   await expect(page.getByText('Everybody here')).toBeVisible();
-  const { groups } = await node.call('GET', '/access-service/v1/scoped-groups', { project_name: project, scope: '/ws/10' });
+  const { groups } = await node.call('GET', '/access-service/v1/scoped-groups', {
+    project_name: project,
+    scope: '/ws/10',
+  });
   expect(groups[0]).toMatchObject({ name: 'group:all@/ws/10', scope: '/ws/10', description: 'Everybody here' });
 });
 
@@ -155,7 +170,10 @@ test('no page reads all roles, groups or closed resources', async ({ node, page 
     { create_scoped_group: { scope: `/ws/other-${i}`, name: 'group:eng' } },
     { close_resource: { resource_uri: `/ws/other-${i}/private` } },
   ]);
-  const { at } = await setUp(node, [{ grant: { user_id: 'root', resource_uri: '/', roles: ['viewer'] } }, ...others.flat()]);
+  const { at } = await setUp(node, [
+    { grant: { user_id: 'root', resource_uri: '/', roles: ['viewer'] } },
+    ...others.flat(),
+  ]);
   await signIn(page, node, at('/console/'));
   const seen = new Set<string>();
   await page.route(/-service\/v1\//, async (route) => {
@@ -184,9 +202,17 @@ test('no page reads all roles, groups or closed resources', async ({ node, page 
 
 test('a tenant manages itself with its own key', async ({ node, page }) => {
   const { project, apply, at, organisationPath, admin } = await setUp(node);
-  const { api_key: key } = await node.call('POST', `${organisationPath}/api-key`, { project_name: project, name: 'tenant' });
-  const grant = (uri: string, role: string) => ({ grant: { user_id: `key:${key.id}`, resource_uri: admin + uri, roles: [role] } });
-  await apply([grant(`/project/${project}/resource/ws/1`, 'editor'), grant('/permission', 'viewer'), grant('/role', 'viewer')], 'remit');
+  const { api_key: key } = await node.call('POST', `${organisationPath}/api-key`, {
+    project_name: project,
+    name: 'tenant',
+  });
+  const grant = (uri: string, role: string) => ({
+    grant: { user_id: `key:${key.id}`, resource_uri: admin + uri, roles: [role] },
+  });
+  await apply(
+    [grant(`/project/${project}/resource/ws/1`, 'editor'), grant('/permission', 'viewer'), grant('/role', 'viewer')],
+    'remit',
+  );
   allowError(/status of 404/); // a denied request would fail this test
   await signIn(page, node, at('/console/'), key.key);
   await expect(page.getByRole('region', { name: 'Your resources' }).getByRole('link')).toHaveText(['/ws/1']);
