@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { Page } from '@playwright/test';
 import { readingsOf, unquoted } from '../src/question';
 import { command, inText, shellWord } from '../src/words';
-import { expect, open, test } from './fixtures';
+import { allowError, expect, open, test } from './fixtures';
 import { project } from './node';
 
 const listed = JSON.parse(
@@ -191,6 +191,7 @@ test('a group that only an identity provider knows has members that remit does n
   node,
   signedIn: page,
 }) => {
+  allowError(/status of 404/); // the group has no record
   await node.call('POST', '/permissions-service/v1/permissions/assign', {
     project_name: project,
     user_id: 'group:elsewhere',

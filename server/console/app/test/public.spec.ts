@@ -123,7 +123,7 @@ test('a resource is closed, without those who keep it, and opened', async ({ nod
 test('who lost access meanwhile does not keep it', async ({ node, signedIn: page }) => {
   allowError(/status of 400/);
   await apply(node, [grant({ user_id: 'left' }, '/left')]);
-  await open(page, 'resource?uri=/left/pay');
+  await open(page, 'resource?uri=/left/plan');
   await choose(page, 'Block inheritance');
   await dialog(page).getByLabel('Keep left').check();
   await expect(effect(page).getByRole('status')).toHaveText('Nobody gains or loses access');
@@ -131,5 +131,5 @@ test('who lost access meanwhile does not keep it', async ({ node, signedIn: page
   await dialog(page).getByLabel('Reason', { exact: true }).fill('salaries');
   await button(page, 'Block inheritance').click();
   await expect(dialog(page).getByRole('alert')).toContainText('review the changes again');
-  expect(await allowed(node, { principal_id: 'left' }, 'payroll.read', '/left/pay')).toBe(false);
+  expect(await allowed(node, { principal_id: 'left' }, 'payroll.read', '/left/plan')).toBe(false);
 });
