@@ -306,7 +306,7 @@ async function isKnown(api: Api, project: string, kind: Kind, name: string) {
   const named = { project_name: project };
   if (kind === 'permissions' || !scopeIn(name))
     return (await api.get<Found>('/access-service/v1/search', { ...named, search: name }))[kind].includes(name);
-  // A search would look through all tenants, and is denied to one of them.
+  // A search would look through the names of all tenants.
   const path = kind === 'roles' ? '/permissions-service/v1/roles' : '/access-service/v1/groups';
   return api.get(`${path}/${segment(name)}`, named).then(
     () => true,

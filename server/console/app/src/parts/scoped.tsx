@@ -1,4 +1,5 @@
 // What the views of scoped roles and groups share: the filter, the field and the column for a scope, and what a resource holds.
+import { useState } from 'preact/hooks';
 import type { Scoped } from '../messages';
 import { chained, useDebounced, useRead, type ReadPage } from '../reading';
 import { canonical, scopedList, unlessDenied, type ScopedKind } from '../scopes';
@@ -39,11 +40,13 @@ interface FieldProps {
   isFixed: boolean;
 }
 
-/** useNewScope returns the scope that a new role or group starts with: that of the list, or the caller's tenant. */
-export function useNewScope() {
+/** useScopeField holds the scope of a role or group in a dialog. A new one starts with the scope of the list, or the caller's tenant. */
+export function useScopeField(existing?: Scoped): { scope: string; field: FieldProps } {
   const { tenants } = useSession();
   const filter = canonical(useAddress().query.scope ?? '');
-  return filter.length > 1 ? filter : (tenants[0] ?? '');
+  const [typed, setTyped] = useState(filter.length > 1 ? filter : (tenants[0] ?? ''));
+  const scope = existing ? (existing.scope ?? '') : canonical(typed);
+  return { scope, field: { value: existing ? scope : typed, onInput: setTyped, isFixed: !!existing } };
 }
 
 export function ScopeField({ value, onInput, isFixed }: FieldProps) {

@@ -1,7 +1,7 @@
 // What the fields for names suggest. Nothing here reads the roles or groups of more than a few scopes.
-import type { Found, Named, Scoped } from '../messages';
-import { listOf, some, useDebounced, useRead, type ReadPage } from '../reading';
-import { canonical, isInReach, scopeIn, scopedList, scopesAbove, unlessDenied, type ScopedKind } from '../scopes';
+import type { Found, Scoped } from '../messages';
+import { some, useDebounced, useRead, type ReadPage } from '../reading';
+import { isInReach, scopeIn, scopedList, scopesAbove, unlessDenied, type ScopedKind } from '../scopes';
 import { useSession } from '../session';
 
 export type Kind = 'principals' | 'groups' | 'roles' | 'permissions' | 'resource_uris';
@@ -27,10 +27,8 @@ export function useNames(text: string, kinds: Kind[], usableOn?: string): string
   const kind = usableOn === undefined ? undefined : kinds.find((one) => one === 'roles' || one === 'groups');
   const found = useFound(text);
   const unscoped = useUnscoped(kind, kind && found?.[kind]);
-  const scoped = useScoped(kind, text, canonical(usableOn ?? ''));
-  const listed = useListed(kinds, text);
-  const names = kinds.flatMap((one) => (one === kind ? [...scoped, ...unscoped] : (found?.[one] ?? [])));
-  return [...new Set([...names, ...listed])];
+  const scoped = useScoped(kind, text, usableOn ?? '');
+  return kinds.flatMap((one) => (one === kind ? [...scoped, ...unscoped] : (found?.[one] ?? [])));
 }
 
 /** useUnscoped drops the scoped names from what a search found. Their form counts only if the project uses scopes. */
@@ -75,17 +73,4 @@ function useScoped(kind: ScopedKind | undefined, text: string, uri: string): str
     .flatMap((one) => one.names)
     .filter((name) => name.toLowerCase().includes(search.toLowerCase()));
   return [...new Set(matching)].slice(0, mostSuggested);
-}
-
-/** useListed finds the permissions and unscoped roles that a tenant may hand out, which its search does not return. */
-function useListed(kinds: Kind[], text: string): string[] {
-  const { api, project, tenants } = useSession();
-  const search = useDebounced(text.trim());
-  const kind = tenants.length > 0 && search && kinds.find((one) => one === 'roles' || one === 'permissions');
-  const listed = useRead(`listed ${kind && `${kind} ${search}`}`, async (signal) => {
-    if (!kind) return [];
-    const asked = { project_name: project, search, limit: mostSuggested };
-    return (await listOf<Named>(api, `/permissions-service/v1/${kind}`, kind, asked)('', signal)).items;
-  });
-  return listed.data?.map((one) => one.name) ?? [];
 }

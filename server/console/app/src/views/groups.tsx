@@ -9,11 +9,11 @@ import { EffectIfAsked, EffectOf } from '../parts/effect';
 import { NamesField, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Icon } from '../parts/icon';
 import { Expires, Name, Principal, PrincipalEntry, Resource } from '../parts/names';
-import { ScopeCell, ScopeField, ScopeFilter, useNewScope, useScopeFilter } from '../parts/scoped';
+import { ScopeCell, ScopeField, ScopeFilter, useScopeField, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
 import { UntilField } from '../parts/until';
 import { listOf, providerOf, usePages, useRead } from '../reading';
-import { canonical, fullName, isInReach, localName, scopeIn } from '../scopes';
+import { fullName, isInReach, localName, scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
 
 const path = (name: string) => `/access-service/v1/groups/${segment(name)}`;
@@ -92,9 +92,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
   const { go } = useAddress();
   const [began] = useState(group);
   const [name, setName] = useState(group ? localName(group) : '');
-  const newScope = useNewScope();
-  const [typedScope, setScope] = useState(group ? (group.scope ?? '') : newScope);
-  const scope = canonical(typedScope);
+  const { scope, field } = useScopeField(group);
   const [description, setDescription] = useState(group?.description ?? '');
   const [members, setMembers] = useState<string[]>([]);
   return (
@@ -127,7 +125,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
       {!group && (
         <TextField label="Name" required autofocus value={name} onInput={setName} hint="For example, finance" />
       )}
-      <ScopeField value={typedScope} onInput={setScope} isFixed={!!group} />
+      <ScopeField {...field} />
       <TextField label="Description" rows={2} value={description} onInput={setDescription} autofocus={!!group} />
       {!group && (
         <NamesField

@@ -12,10 +12,10 @@ import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } 
 import { Entity, Icon } from '../parts/icon';
 import { If, Link, Listed, Name, Names, PermissionName, Resource, RoleName } from '../parts/names';
 import { DeleteRecord, GrantCount } from '../parts/records';
-import { ScopeCell, ScopeField, ScopeFilter, useNewScope, useScopeFilter } from '../parts/scoped';
+import { ScopeCell, ScopeField, ScopeFilter, useScopeField, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
-import { canonical, fullName, isInReach, localName, startOf } from '../scopes';
+import { fullName, isInReach, localName, startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { inText } from '../words';
 
@@ -116,9 +116,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
   const { go } = useAddress();
   const [began] = useState(role);
   const [local, setLocal] = useState(role ? localName(role) : '');
-  const newScope = useNewScope();
-  const [typedScope, setScope] = useState(role ? (role.scope ?? '') : newScope);
-  const scope = canonical(typedScope);
+  const { scope, field } = useScopeField(role);
   const name = fullName(local, scope);
   const [description, setDescription] = useState(role?.description ?? '');
   const included = role?.included_roles?.roles ?? [];
@@ -173,7 +171,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
     >
       <TextField label="Name" required autofocus value={local} onInput={setLocal} hint="For example, document_editor" />
       {!role && <Resembles kinds={['roles']} name={local && name} />}
-      <ScopeField value={typedScope} onInput={setScope} isFixed={!!role} />
+      <ScopeField {...field} />
       <TextField label="Description" rows={2} value={description} onInput={setDescription} />
       <NamesField label="Permissions" kinds={['permissions']} values={permissions} onChange={setPermissions} />
       <NamesField
