@@ -1,8 +1,9 @@
 // Tenants with their own roles and groups: as the project's administrator sees them, and as one tenant does.
+import { execFileSync } from 'node:child_process';
 import type { Locator, Page } from '@playwright/test';
 import { expectAccessible } from './accessible';
 import { allowError, choose, expect, open, signIn, test as shared } from './fixtures';
-import { startNodes, type Node } from './node';
+import { remit, rootKey, startNodes, type Node } from './node';
 
 // Other tests look for principals in all projects of their node.
 const test = shared.extend({
@@ -43,20 +44,18 @@ const tenant = (scope: string) => [
 async function setUp(node: Node, more: object[] = []) {
   const { organisation } = await node.call('GET', '/organisation-service/v1/whoami');
   const project = `tenants-${crypto.randomUUID().slice(0, 8)}`;
-  const organisationPath = `/organisation-service/v1/organisation/${organisation.id}`;
-  await node.call('POST', `${organisationPath}/project`, { name: project });
-  const apply = (changes: object[], name = project) =>
-    node.call('POST', '/changes-service/v1/changes', { project_name: name, changes });
-  await apply([
+  await node.call('POST', `/organisation-service/v1/organisation/${organisation.id}/project`, { name: project });
+  const changes = [
     { create_permission: { name: 'doc.read' } },
     { create_role: { name: 'viewer', permissions: ['doc.read'] } },
     { create_group: { name: 'group:engagement' } },
     ...tenant('/ws/1'),
     ...tenant('/ws/10'),
     ...more,
-  ]);
+  ];
+  await node.call('POST', '/changes-service/v1/changes', { project_name: project, changes });
   const at = (path: string) => `${path}${path.includes('?') ? '&' : '?'}project=${project}`;
-  return { project, apply, at, organisationPath, admin: `/organisation/${organisation.id}` };
+  return { project, at };
 }
 
 test('scoped roles and groups are created, listed and edited', async ({ node, page }) => {
@@ -120,6 +119,9 @@ test('a grant is offered only what can be used on its resource', async ({ node, 
   const [principal, roles] = [dialog(page).getByLabel('Principal'), dialog(page).getByLabel('Roles')];
   await expectSuggestions(roles, 'view', ['reviewer@/ws/1', 'overviewer@/ws', 'viewer']);
   await expectSuggestions(principal, 'eng', ['group:eng@/ws/1', 'group:engagement']);
+  // These are not on the first page of their scope.
+  await expectSuggestions(roles, '1119', ['custom-1119@/ws/1']);
+  await expectSuggestions(principal, '1119', ['group:custom-1119@/ws/1']);
   await dialog(page).getByLabel('Resource').fill('/ws/*/docs');
   await expectSuggestions(roles, 'view', ['overviewer@/ws', 'viewer']);
   await expectSuggestions(principal, 'eng', ['group:engagement']);
@@ -145,7 +147,7 @@ test('a member is removed from one tenant, and a tenant with its roles and group
 
   await choose(page, 'Remove all grants');
   const doomed = dialog(page).getByRole('region', { name: 'Roles and groups to delete' });
-  await expect(doomed).toContainText('This also deletes 1 role and 1 group.');
+  await expect(dialog(page)).toContainText('This also deletes 1 role and 1 group:');
   await expect(doomed.getByRole('listitem')).toHaveText(['reviewer@/ws/1', 'group:eng@/ws/1']);
   await expectAccessible(page, 'removing a tenant');
   await submit(page, 'Remove all grants');
@@ -201,20 +203,16 @@ test('no page reads all roles, groups or closed resources', async ({ node, page 
 });
 
 test('a tenant manages itself with its own key', async ({ node, page }) => {
-  const { project, apply, at, organisationPath, admin } = await setUp(node);
-  const { api_key: key } = await node.call('POST', `${organisationPath}/api-key`, {
-    project_name: project,
-    name: 'tenant',
+  const { project, at } = await setUp(node, [
+    { grant: { user_id: 'group:engagement', resource_uri: '/ws/1', roles: ['viewer'] } },
+  ]);
+  const env = { ...process.env, REMIT_ADDR: node.grpc, REMIT_KEY: rootKey };
+  const key = execFileSync(remit, ['key', 'create', 'acme', '--scope', '/ws/1', '--project', project], {
+    env,
+    stdio: 'pipe',
   });
-  const grant = (uri: string, role: string) => ({
-    grant: { user_id: `key:${key.id}`, resource_uri: admin + uri, roles: [role] },
-  });
-  await apply(
-    [grant(`/project/${project}/resource/ws/1`, 'editor'), grant('/permission', 'viewer'), grant('/role', 'viewer')],
-    'remit',
-  );
   allowError(/status of 404/); // a denied request would fail this test
-  await signIn(page, node, at('/console/'), key.key);
+  await signIn(page, node, at('/console/'), String(key).trim());
   await expect(page.getByRole('region', { name: 'Your resources' }).getByRole('link')).toHaveText(['/ws/1']);
   const menu = (name: string) => page.locator('#menu').getByRole('link', { name, exact: true });
   await expect(menu('Principals')).toHaveCount(0);
@@ -256,7 +254,8 @@ test('a tenant manages itself with its own key', async ({ node, page }) => {
   await dialog(page).getByLabel('Roles').fill('guest@/ws/1');
   await dialog(page).getByLabel('Roles').press('Enter');
   await submit(page, 'Grant');
-  await expect(rows(page)).toHaveText(['dora', 'ben', 'carl']);
+  await expect(rows(page)).toHaveText(['dora', 'ben', 'carl', 'group:engagement']);
+  await expect(page.getByText('stores no members')).toHaveCount(0); // they are only hidden from this key
   await page.getByRole('button', { name: 'Revoke on /ws/1 from dora' }).click();
   await expect(page.getByRole('region', { name: 'Preview' })).toContainText('dora loses doc.read on /ws/1');
   await submit(page, 'Revoke');

@@ -4,6 +4,7 @@ import { segment, type Api, type Motive, type Values } from '../api';
 import type { GrantDescriptions, GrantName, Holder, Named, Source } from '../messages';
 import { everyone } from '../everyone';
 import { listOf, useRead } from '../reading';
+import { isInReach, scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { day, inText } from '../words';
 import { ChangeDialog } from './dialog';
@@ -249,8 +250,11 @@ export const unresolvedOf = (holders: Holder[]) => [
 ];
 
 /** Unresolved says that others have access, too, through groups that an identity provider knows. */
-export const Unresolved = ({ groups }: { groups: string[] }) =>
-  groups.length === 0 ? null : (
+export function Unresolved({ groups: all }: { groups: string[] }) {
+  const { tenants } = useSession();
+  // A tenant gets the groups of the whole project unexpanded, whether or not they have members.
+  const groups = all.filter((group) => isInReach(tenants, scopeIn(group)));
+  return groups.length === 0 ? null : (
     <p class="muted">
       remit stores no members for{' '}
       <Listed>
@@ -262,6 +266,7 @@ export const Unresolved = ({ groups }: { groups: string[] }) =>
       a check.
     </p>
   );
+}
 
 interface TableProps {
   holders: Holder[];

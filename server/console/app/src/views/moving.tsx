@@ -40,9 +40,9 @@ export function RemoveGrants({ uri, onClose }: Props) {
         This revokes every grant on <Resource uri={uri} /> and below it, and deletes the roles and groups whose scope is
         there. Grants on parent resources are not affected.
       </p>
+      {!!scoped.data?.length && <p class="warning">This also deletes {countOfScoped(scoped.data)}:</p>}
       {!!scoped.data?.length && (
         <section class="preview" aria-label="Roles and groups to delete" tabIndex={0}>
-          <p class="warning">This also deletes {countOfScoped(scoped.data)}. One undo restores them with the grants.</p>
           <Unlinking>
             <ScopedNames uri={uri} all={scoped.data} />
           </Unlinking>
