@@ -114,7 +114,8 @@ func listScoped[T any](scope string, read func(*paginationv1.PaginationRequest) 
 }
 
 func scopesUnsupported() *Error {
-	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported, Message: "the node runs an older release that does not support scopes: upgrade every node"}
+	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported,
+		Message: "the node runs an older release that does not support scopes: upgrade every node"}
 }
 
 // explainOlderNode replaces the error of a node that does not know a scoped change, and so reports it as empty.

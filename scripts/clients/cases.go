@@ -219,7 +219,8 @@ func largeTenant() testCase {
 		role, group := fmt.Sprintf("role-%03d", i), fmt.Sprintf("group:%03d", i)
 		roles = append(roles, record{"name": role + "@/ws/1", "local_name": role, "scope": "/ws/1"})
 		groups = append(groups, record{"name": group + "@/ws/1", "local_name": group, "scope": "/ws/1"})
-		c.Given = append(c.Given, change{Kind: "create_scoped_role", Name: role, Scope: "/ws/1"}, change{Kind: "create_scoped_group", Name: group, Scope: "/ws/1"})
+		c.Given = append(c.Given, change{Kind: "create_scoped_role", Name: role, Scope: "/ws/1"})
+		c.Given = append(c.Given, change{Kind: "create_scoped_group", Name: group, Scope: "/ws/1"})
 	}
 	for i := range 1050 {
 		for _, principal := range []string{"anna", "ben"} {

@@ -125,7 +125,9 @@ func (s *state) createRole(name string, r roleDefinition) error {
 		return refuse(codes.FailedPrecondition, "ROLE_IN_ITSELF", "role %q cannot include itself, directly or through another role", name)
 	}
 	// What comes from included roles does not become its own.
-	own := slices.DeleteFunc(slices.Clone(r.GetPermissions()), func(p string) bool { return s.rolesHave(includes, p) && !slices.Contains(old.permissions, p) })
+	own := slices.DeleteFunc(slices.Clone(r.GetPermissions()), func(p string) bool {
+		return s.rolesHave(includes, p) && !slices.Contains(old.permissions, p)
+	})
 	s.roles[name] = role{own, includes, old.conditions, r.GetDescription()}
 	return nil
 }

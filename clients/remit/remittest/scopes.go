@@ -77,7 +77,8 @@ func (s *state) createScoped(name, scope string, create func(fullName string) er
 	}
 	if !s.usesScopes {
 		if taken := s.ambiguousName(); taken != "" {
-			return refuse(codes.FailedPrecondition, "SCOPED_NAME_IN_USE", "cannot start to use scopes, because the unscoped %q has the form of a scoped name", taken)
+			return refuse(codes.FailedPrecondition, "SCOPED_NAME_IN_USE",
+				"cannot start to use scopes, because the unscoped %q has the form of a scoped name", taken)
 		}
 	}
 	s.usesScopes = true

@@ -180,7 +180,9 @@ func (c *fields) changes() (all []remit.Change) {
 			"stop_principal":      remit.StopPrincipal{Principal: c.Principal},
 			"start_principal":     remit.StartPrincipal{Principal: c.Principal},
 
-			"create_scoped_role":             remit.CreateScopedRole{Scope: c.Scope, Name: c.Name, Description: c.Description, Permissions: c.Permissions, Roles: c.Roles},
+			"create_scoped_role": remit.CreateScopedRole{
+				Scope: c.Scope, Name: c.Name, Description: c.Description, Permissions: c.Permissions, Roles: c.Roles,
+			},
 			"create_scoped_group":            remit.CreateScopedGroup{Scope: c.Scope, Name: c.Name, Description: c.Description},
 			"remove_principal_from_resource": remit.RemovePrincipalFromResource{Principal: c.Principal, Resource: c.Resource},
 		}[c.Kind])
