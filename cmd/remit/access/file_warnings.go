@@ -14,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/server/lookalike"
@@ -50,6 +51,8 @@ const (
 	maxWarnings = 20
 	// maxListed is how many principals and groups of the project are read, and maxSiblings how many children of a resource.
 	maxListed, maxSiblings = 10_000, 1000
+	// listedPerUse keeps these lists in proportion to the file. Names that are not listed are looked up singly.
+	listedPerUse = 10
 )
 
 // A budget is how many more calls a review may make for one purpose. Each has its own, so that ordinary names cannot use up the
@@ -71,6 +74,7 @@ type review struct {
 	permissions permissionsv1.PermissionsServiceClient
 	access      accessv1.AccessServiceClient
 	warnings    []Warning
+	listed      int // how many names a list has at most
 }
 
 // Warnings returns what remit grant and remit group add would warn about. It leaves out what exists already, so that a file can be
@@ -79,6 +83,12 @@ func (f File) Warnings(ctx context.Context, c *api.Connection, node grpc.ClientC
 	ctx, cancel := api.Aside(ctx)
 	defer cancel()
 	r := &review{File: f, ctx: ctx, c: c, permissions: permissionsv1.NewPermissionsServiceClient(node), access: accessv1.NewAccessServiceClient(node)}
+	for range f.Uses {
+		if r.listed += listedPerUse; r.listed >= maxListed {
+			break
+		}
+	}
+	r.listed = max(r.listed, api.MaxPage)
 	r.holders()
 	if c.Output != cli.AsJSON {
 		r.principals()
@@ -109,7 +119,7 @@ func (r *review) uses(yield func(Use) bool) {
 
 // list reads up to so many names, and reports whether they are all.
 func (r *review) list(most int, search NameSearch) (names []string, isAll bool, err error) {
-	next, err := (&api.Paging{Limit: most}).Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+	next, err := (&api.Paging{Limit: min(most, r.listed)}).Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		found, next, err := search(r.ctx, "", page)
 		names = append(names, found...)
 		return len(found), next, err
@@ -129,16 +139,23 @@ func (r *review) holders() {
 		for _, name := range slices.Concat(names, r.Groups) {
 			groups[strings.TrimPrefix(name, groupPrefix)] = true
 		}
-		checksGroups, isAll = err == nil, all
+		checksGroups, isAll = err == nil || api.IsDenied(err), all // a tenant's key can get its own
 	}
-	var near *lookalike.Index
-	calls, done := budget(100), map[string]bool{}
+	var near *catalogue.Suggestions
+	calls, unlisted, done, asked := budget(100), budget(maxWarned), map[string]bool{}, map[string]bool{}
 	for use := range r.uses {
 		who := use.Principal.Name
 		if who == "" || who == fsm.Everyone || done[who] {
 			continue
 		}
 		short, isGroup := strings.CutPrefix(who, groupPrefix)
+		isListed := isAll && api.ScopeInName(who) == catalogue.Unscoped // the list has no scoped groups
+		if checksGroups && !isGroup && !groups[short] && !isListed && !asked[who] && unlisted.spend() {
+			asked[who] = true
+			if exists, _ := r.hasGroup(groupPrefix + who); exists { // a warning is optional
+				groups[short] = true
+			}
+		}
 		warning := ""
 		if use.Resource.Name != "" {
 			warning = keyWarning(r.ctx, r.c, who)
@@ -152,12 +169,12 @@ func (r *review) holders() {
 		if done[who] = true; !calls.spend() {
 			return
 		}
-		if checksGroups && isGroup && !isAll && !r.lacksGroup(who) || !r.isNew(use) {
+		if checksGroups && isGroup && !isListed && !r.lacksGroup(who) || !r.isNew(use) {
 			continue
 		}
 		if checksGroups && isGroup {
 			if near == nil {
-				near = lookalike.NewIndex(maps.Keys(groups))
+				near = catalogue.NewSuggestions(maps.Keys(groups))
 			}
 			if meant := near.Nearest(short); meant != "" {
 				warning += "; did you mean " + cli.Apart(groupPrefix+meant, who) + "?"
@@ -167,9 +184,13 @@ func (r *review) holders() {
 	}
 }
 
-func (r *review) lacksGroup(name string) bool {
+func (r *review) hasGroup(name string) (bool, error) {
 	_, err := r.access.GetGroup(r.ctx, &accessv1.GetGroupRequest{ProjectName: r.c.Project, Name: name})
-	found, err := cli.Exists(err)
+	return cli.Exists(err)
+}
+
+func (r *review) lacksGroup(name string) bool {
+	found, err := r.hasGroup(name)
 	return err == nil && !found
 }
 
@@ -361,6 +382,10 @@ func (t *tree) lacks(parent, path string) (isNew bool, alike string) {
 	}
 	if _, isSettled := s.exists[path]; !isSettled && !s.isAll {
 		if *calls <= 0 {
+			return false, ""
+		}
+		if below, _, _ := t.list(1, t.childrenOf(path, "", &t.lists)); len(below) > 0 { // which saves a search through all its siblings
+			s.exists[path] = true
 			return false, ""
 		}
 		paths, isAll, _ := t.list(maxSiblings, t.childrenOf(parent, path[strings.LastIndexByte(path, '/')+1:], calls))

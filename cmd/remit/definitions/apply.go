@@ -8,6 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -35,7 +38,8 @@ func NewApplyCommand(c *api.Connection) *cobra.Command {
 the project already matches, nothing changes.
 
 Everything that the file declares is set to exactly what the file says. Anything else is kept,
-unless the file owns it and you use --prune.
+unless the file owns it and you use --prune. Scoped roles and groups are pruned only if the file has
+a scopes section and owns their scope.
 
 PLAN is a plan saved by remit diff --out. The command then applies exactly that plan. It applies
 nothing if anything in the plan, or the plan's effect on access, has changed since it was saved.
@@ -151,6 +155,9 @@ func (m *maker) apply() error {
 	parts, operation := m.parts(), ""
 	if len(parts) > 1 {
 		operation = seed.NewID().String()
+		if err := m.requireScopes(); err != nil {
+			return err
+		}
 	}
 	for i, part := range parts {
 		send := func(conditions ...*changesv1.Change) (*changesv1.ApplyResponse, error) {
@@ -175,6 +182,25 @@ func (m *maker) apply() error {
 			return m.explain(err, parts[:i], parts[i:])
 		}
 		m.tokens = append(m.tokens, m.last.GetToken())
+	}
+	return nil
+}
+
+// requireScopes fails if the changes need scopes, and the project cannot use them. Otherwise an apply in several calls would stop halfway.
+func (m *maker) requireScopes() error {
+	i := slices.IndexFunc(m.changes, func(c *changesv1.Change) bool {
+		return c.GetCreateScopedRole() != nil || c.GetCreateScopedGroup() != nil
+	})
+	if i < 0 {
+		return nil
+	}
+	probe := proto.CloneOf(m.changes[i])
+	if role := probe.GetCreateScopedRole(); role != nil { // whose content may not exist yet
+		role.Permissions, role.IncludedRoles = nil, nil
+	}
+	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: []*changesv1.Change{probe}, DryRun: true})
+	if api.IsTooOld(err) || status.Code(err) == codes.FailedPrecondition {
+		return err
 	}
 	return nil
 }

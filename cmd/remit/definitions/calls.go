@@ -50,6 +50,7 @@ func calls(changes []*changesv1.Change) (count int) {
 // namesIn counts the permissions, roles and members that a change names.
 func namesIn(c *changesv1.Change) int {
 	return len(c.GetCreateRole().GetPermissions()) + len(c.GetCreateRole().GetIncludedRoles().GetRoles()) +
+		len(c.GetCreateScopedRole().GetPermissions()) + len(c.GetCreateScopedRole().GetIncludedRoles().GetRoles()) +
 		len(c.GetGrant().GetPermissions()) + len(c.GetGrant().GetRoles()) +
 		len(c.GetRevoke().GetPermissions()) + len(c.GetRevoke().GetRoles()) +
 		len(c.GetAddMembers().GetMembers()) + len(c.GetRemoveMembers().GetMembers())

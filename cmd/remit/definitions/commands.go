@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -98,10 +99,11 @@ func makePlan(ctx context.Context, c *api.Connection, cmd *cobra.Command, node g
 	if err := wrong.failure(cmd, f.path); err != nil {
 		return nil, err
 	}
-	now, err := look(ctx, node, c.Project, f, prune)
-	if err != nil {
+	l := newLooker(ctx, node, c.Project)
+	if err := l.lookAndCheck(cmd, f, prune); err != nil {
 		return nil, err
 	}
+	now := l.project
 	if err := f.resolve("project "+cli.Name(c.Project), now).failure(cmd, f.path); err != nil {
 		return nil, err
 	}
@@ -115,12 +117,38 @@ func makePlan(ctx context.Context, c *api.Connection, cmd *cobra.Command, node g
 	p.project = c.Project
 	if calls(p.changes[:p.strays]) > 1 { // an interruption would lose grants that the file cannot give again
 		return nil, &cli.Failure{
-			Message: fmt.Sprintf("the file owns all groups but does not define %s, which is too much to delete in one request",
+			Message: fmt.Sprintf("the file owns but does not define %s, which is too much to delete in one request",
 				cli.NameList(f.strayGroups(now))),
 			Hint: "define each under groups: {} keeps its members, and [] removes them",
 		}
 	}
-	return p, nil
+	if c.Output == cli.AsJSON {
+		return p, nil
+	}
+	notes, err := l.includerNotes(f, p)
+	for _, note := range notes {
+		cmd.PrintErrln("note: " + note)
+	}
+	return p, err
+}
+
+// lookAndCheck reads what a file is about, and fails if the scopes of the project rule the file out.
+func (l looker) lookAndCheck(cmd *cobra.Command, f *file, prune bool) error {
+	looked := l.look(f, prune)
+	if looked != nil && !api.IsDenied(looked) { // a denial may be about a name from another scope
+		return looked
+	}
+	wrong, err := l.scopeMistakes(f)
+	if len(wrong) == 0 && err == nil && looked == nil {
+		wrong, err = l.scopeConflicts(f)
+	}
+	if err == nil {
+		err = cmp.Or(wrong.failure(cmd, f.path), looked)
+	}
+	if err != nil {
+		return err
+	}
+	return l.lookAround(f)
 }
 
 const pruneUsage = "also delete everything that the file owns but does not declare, regardless of who created it"

@@ -36,8 +36,12 @@ func TestManyQuestions(t *testing.T) {
 
 func TestOwnedResources(t *testing.T) {
 	f, wrong := read("f", []byte("owns: [/z, /a/b/c, /a-b, /a/b, {exactly: [/e, /a/b/*, /m/*/x]}]"))
-	if top := f.topResources(); len(wrong) > 0 || !slices.Equal(top, []string{"/a-b", "/a/b", "/e", "/m", "/z"}) {
-		t.Errorf("%v, %v", top, wrong)
+	spans := f.spans()
+	if len(wrong) > 0 || !slices.Equal(spans, []span{{"/a-b", ""}, {"/a/b", ""}, {"/e", "/e"}, {"/m", "/m/*/x"}, {"/z", ""}}) {
+		t.Errorf("%v, %v", spans, wrong)
+	}
+	if got := spansWith(namesOf([]string{"/m/*/x", "/a/b/*/d", "/a/b"}), spans); !slices.Equal(got, []span{spans[1], spans[3]}) || commonTop(spans) != "/" {
+		t.Errorf("%v", got)
 	}
 	for resource, want := range map[string]bool{
 		"/z": true, "/z/1/2": true, "/a/b/*/d": true, "/e": true, "/m/*/x": true, "/": false, "/a": false, "/a/bc": false, "/e/1": false, "/m/1/x": false,

@@ -1,17 +1,17 @@
 package definitions
 
 import (
+	"cmp"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // deletions are what the changes of a plan delete.
@@ -22,6 +22,8 @@ type deletions struct {
 	stored map[stored]bool
 	// grants and memberships count those that are gone in the end, also with a deleted role, permission or group.
 	grants, memberships int
+	// isPartial is whether counting stopped early, with more than enough.
+	isPartial bool
 }
 
 // stored is one role or permission of a grant or, without a right, a membership in the group that stands in place of the resource.
@@ -33,10 +35,10 @@ type stored struct {
 // limitDeletions fails if a plan deletes more than most things. It counts from the changes, so it works for saved plans too.
 func (p *plan) limitDeletions(l looker, most uint) error {
 	d := deletionsOf(p.changes)
-	if err := d.addDependents(l); err != nil {
+	if err := d.addDependents(l, most); err != nil {
 		return err
 	}
-	total, kinds := 0, []string{}
+	total, kinds := d.total(), []string{}
 	for _, kind := range []struct {
 		count int
 		name  string
@@ -44,18 +46,26 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 		{d.grants, "grant"}, {d.memberships, "membership"}, {len(d.roles), "role"}, {len(d.groups), "group"}, {len(d.permissions), "permission"},
 		{d.opened, "closed mark"},
 	} {
-		if total += kind.count; kind.count > 0 {
+		if kind.count > 0 {
 			kinds = append(kinds, cli.Count(kind.count, kind.name))
 		}
 	}
 	if uint(total) <= most {
 		return nil
 	}
+	count := cli.Count(total, "deletion")
+	if d.isPartial {
+		count = "at least " + count
+	}
 	return &cli.Failure{
-		Message: fmt.Sprintf("nothing was changed: %s, more than --max-deletions %d: %s", cli.Count(total, "deletion"), most, strings.Join(kinds, ", ")),
+		Message: fmt.Sprintf("nothing was changed: %s, more than --max-deletions %d: %s", count, most, strings.Join(kinds, ", ")),
 		Hint: "remit diff --prune shows the changes; deleting a role, permission or group also deletes its grants\n" +
 			"if others created them, narrow owns in the file; raise --max-deletions only if you intend to delete all of them",
 	}
+}
+
+func (d *deletions) total() int {
+	return d.grants + d.memberships + len(d.roles) + len(d.groups) + len(d.permissions) + d.opened
 }
 
 // deletionsOf counts what changes name. Its roles are ids. An expiry that comes sooner deletes nothing yet.
@@ -119,39 +129,65 @@ func rightsOf(permissions, roles []string) (all []rightKey) {
 	return all
 }
 
-// addDependents counts the grants and memberships that deleted roles, permissions and groups take with them, anywhere in the project.
-func (d *deletions) addDependents(l looker) error {
-	if len(d.permissions)+len(d.roles)+len(d.groups) == 0 {
-		return nil
+// addDependents counts the grants and memberships that deleted roles, permissions and groups take with them. In a large project, it
+// stops once there are more deletions than most.
+func (d *deletions) addDependents(l looker, most uint) error {
+	spans, err := d.spans(l)
+	seen, pages := map[stored]bool{}, 0
+	count := func(what stored, into *int) {
+		if !seen[what] {
+			seen[what] = true
+			*into++
+		}
 	}
-	if err := l.lookAtRoles(); err != nil {
-		return err
-	}
-	isDeleted := func(r rightKey) bool {
-		return r.isRole && d.roles[l.roles[r.name].GetId()] || !r.isRole && d.permissions[r.name]
-	}
-	err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		page.Limit = proto.Int32(exportPage)
-		answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
-			ProjectName: l.name, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token,
-			GrantsOnly: len(d.groups) == 0,
-		})
+	take := func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 		for _, row := range answer.GetRows() {
 			holder := cli.HolderOf(row)
-			if group := row.GetGroup(); group != "" && (d.groups[group] || d.groups[holder]) && !d.stored[stored{grantKey: grantKey{holder, group}}] {
-				d.memberships++
+			if what := (stored{grantKey: grantKey{holder, row.GetGroup()}}); what.resource != "" && (d.groups[what.resource] || d.groups[holder]) && !d.stored[what] {
+				count(what, &d.memberships)
 			}
 			for _, right := range rightsOf(row.GetPermissions(), row.GetRoles()) {
-				isGone, isNamed := d.stored[stored{grantKey{holder, row.GetResourceUri()}, right}]
-				if !isGone && (isDeleted(right) || d.groups[holder] && !isNamed) {
-					d.grants++
+				what := stored{grantKey{holder, row.GetResourceUri()}, right}
+				isGone, isNamed := d.stored[what]
+				isDeleted := right.isRole && d.roles[l.roles[right.name].GetId()] || !right.isRole && d.permissions[right.name]
+				if !isGone && (isDeleted || d.groups[holder] && !isNamed) {
+					count(what, &d.grants)
 				}
 			}
 		}
-		return answer.GetPagination(), err
-	})
-	if api.IsDenied(err) {
-		return api.ExplainLook(err, "--max-deletions reads all grants in the project, to count those that are deleted with a role, permission or group")
+		pages++
+		d.isPartial = pages >= catalogue.SamplePages && uint(d.total()) > most && answer.GetPagination().GetNextCursor() != ""
+		return d.isPartial, nil
 	}
-	return err
+	for i := 0; i < len(spans) && err == nil && !d.isPartial; i++ {
+		top, hasGroups := spans[i].top, len(d.groups) > 0
+		_, err = l.export(&changesv1.ExportRequest{ResourceUri: top, GrantsOnly: !hasGroups, NeededOnly: hasGroups && top != "/"}, math.MaxInt, take)
+	}
+	return api.ExplainLook(err, "--max-deletions counts the grants that are deleted with a role, permission or group: "+
+		"it reads all grants in their scope or, if they have none, in the project")
+}
+
+// spans returns where the deleted roles, permissions and groups can have grants: in their scopes, or else anywhere.
+func (d *deletions) spans(l looker) ([]span, error) {
+	var scopes []string
+	if len(d.permissions) > 0 {
+		scopes = []string{"/"}
+	}
+	for _, id := range sorted(d.roles) {
+		role, err := l.names.Roles.Find(id)
+		if err != nil {
+			return nil, err
+		}
+		if role != "" {
+			scopes = append(scopes, cmp.Or(l.roles[role].GetScope(), "/"))
+		}
+	}
+	if err := l.names.Groups.FindAll(sorted(d.groups)); err != nil {
+		return nil, err
+	}
+	for group := range d.groups {
+		scopes = append(scopes, cmp.Or(l.groups[group].GetScope(), "/"))
+	}
+	slices.Sort(scopes)
+	return subtrees(scopes), nil
 }

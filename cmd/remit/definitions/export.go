@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -22,7 +23,7 @@ type Export struct {
 }
 
 // NewExport returns a file of a whole project or, unless below is the root, of the grants on a resource and below it. Then it has only
-// the permissions, roles and groups that these need, and does not own them.
+// the roles and groups that are scoped there, and the other definitions that are needed, which it does not own.
 func NewExport(below string) *Export {
 	isWhole := below == "/"
 	return &Export{members: map[string][]member{}, file: file{
@@ -37,13 +38,19 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 		e.permissions = append(e.permissions, permission{name{text: p.Name}, p.Description, p.GetSensitive()})
 	}
 	for _, r := range page.GetDefinitions().GetRoles() {
-		e.addRole(r, nil)
+		e.addRole(r, "", nil)
 	}
 	for _, r := range page.GetDefinitions().GetConditionalRoles() {
-		e.addRole(r.GetRole(), r.Conditions)
+		e.addRole(r.GetRole(), "", r.Conditions)
+	}
+	for _, r := range page.GetDefinitions().GetScopedRoles() {
+		e.addRole(r.GetRole(), r.Scope, r.Conditions)
 	}
 	for _, g := range page.GetDefinitions().GetGroups() {
-		e.groups = append(e.groups, group{name: name{text: g.Name}, description: g.Description, hasMembers: true})
+		e.addGroup(g, "")
+	}
+	for _, g := range page.GetDefinitions().GetScopedGroups() {
+		e.addGroup(g.GetGroup(), g.Scope)
 	}
 	for _, uri := range page.GetDefinitions().GetClosedResources() {
 		e.closed = append(e.closed, name{text: uri})
@@ -69,13 +76,18 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 	}
 }
 
-func (e *Export) addRole(r *permissionsv1.CreateRoleRequest, conditions []string) {
-	e.roles = append(e.roles, role{name{text: r.Name}, r.Description, namesOf(r.Permissions), namesOf(r.GetIncludedRoles().GetRoles()), namesOf(conditions)})
+func (e *Export) addRole(r *permissionsv1.CreateRoleRequest, scope string, conditions []string) {
+	e.roles = append(e.roles, role{name{text: r.Name}, scope, r.Description, namesOf(r.Permissions), namesOf(r.GetIncludedRoles().GetRoles()), namesOf(conditions)})
+}
+
+func (e *Export) addGroup(g *accessv1.CreateGroupRequest, scope string) {
+	e.groups = append(e.groups, group{name: name{text: g.Name}, scope: scope, description: g.Description, hasMembers: true})
 }
 
 // Write writes the file, and returns what people should know about it. The same content is always the same text.
 func (e *Export) Write(to io.Writer) (notes []string, err error) {
 	slices.SortFunc(e.roles, func(a, b role) int { return strings.Compare(a.text, b.text) }) // those with conditions came by themselves
+	slices.SortFunc(e.groups, func(a, b group) int { return strings.Compare(a.text, b.text) })
 	for i, g := range e.groups {
 		e.groups[i].members = e.members[g.text]
 	}
@@ -114,7 +126,7 @@ func (r right) compare(other right) int {
 	return 1
 }
 
-// keepWhatIsUsed drops the definitions that no grant needs.
+// keepWhatIsUsed drops the definitions that the file does not own, and that nothing in it needs.
 func (e *Export) keepWhatIsUsed() {
 	permissions, roles, groups := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	includes, members := map[string][]name{}, map[string][]name{}
@@ -124,6 +136,16 @@ func (e *Export) keepWhatIsUsed() {
 	for _, g := range e.groups {
 		for _, m := range g.members {
 			members[g.text] = append(members[g.text], m.name)
+		}
+	}
+	for _, r := range e.roles {
+		if r.scope != "" && e.owns(r.scope) {
+			follow(r.name, includes, roles)
+		}
+	}
+	for _, g := range e.groups {
+		if g.scope != "" && e.owns(g.scope) {
+			follow(g.name, members, groups)
 		}
 	}
 	for _, g := range e.grants {
@@ -163,9 +185,9 @@ func (e *Export) leaveOutInherited() (notes []string) {
 	for _, r := range e.roles {
 		contents[r.text] = roleContent{setOfNames(r.permissions), setOfNames(r.includes)}
 	}
+	inheritedBy := contents.inheritance()
 	for i, r := range e.roles {
-		inherited := map[string]bool{}
-		contents.inherited(r.text, map[string]bool{}, inherited)
+		inherited := inheritedBy(r.text)
 		e.roles[i].permissions = slices.DeleteFunc(r.permissions, func(p name) bool {
 			if inherited[p.text] {
 				notes = append(notes, fmt.Sprintf("role %s has %s both directly and through an included role: the file keeps only the latter", cli.Name(r.text), cli.Name(p.text)))

@@ -24,6 +24,8 @@ type file struct {
 	closed      []name
 	// hasClosed is whether the file says which resources are closed. Otherwise others do.
 	hasClosed bool
+	// hasScopes is whether the file says which roles and groups the scopes that it owns have. Otherwise others do.
+	hasScopes bool
 	tests     []test
 	doubts    []doubt
 }
@@ -46,14 +48,16 @@ type permission struct {
 }
 
 type role struct {
-	name
+	name                  // the full name
+	scope                 string
 	description           string
 	permissions, includes []name
 	conditions            []name // as nodes store them
 }
 
 type group struct {
-	name        // with group: in front
+	name        // the full name, with group: in front
+	scope       string
 	description string
 	members     []member
 	// hasMembers is whether the file says who the members are. Otherwise others do.

@@ -9,9 +9,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/server/lookalike"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -26,6 +27,7 @@ type model struct {
 
 	permissions, roles map[string]fsm.ID
 	keys               map[fsm.ID]bool
+	usesScopes         bool
 }
 
 const modelProject = "file"
@@ -35,6 +37,7 @@ func newModel(f *file, now time.Time) *model {
 	m := &model{scope: fsm.Scope{Organisation: seed.NewID(), Project: seed.NewID()}, state: &fsm.State{},
 		permissions: map[string]fsm.ID{}, roles: map[string]fsm.ID{}, keys: map[fsm.ID]bool{},
 	}
+	_, m.usesScopes = f.firstScoped()
 	m.try(place{}, &fsm.Init{Cluster: seed.NewID(), Epoch: seed.NewID(), Level: fsm.MaxLevel, CreateOrganisation: fsm.CreateOrganisation{
 		Organisation: m.scope.Organisation, Name: modelProject, BuiltIn: seed.NewID(), Project: m.scope.Project, ProjectName: modelProject,
 		Key: seed.NewID(), KeyName: modelProject,
@@ -50,7 +53,7 @@ func newModel(f *file, now time.Time) *model {
 		m.putRole(role, "", nil, nil)
 	}
 	for _, group := range outside.groups {
-		m.try(group.at, &fsm.PutGroup{Scope: m.scope, Name: group.text})
+		m.putGroup(group, "")
 	}
 	for _, r := range f.rolesInOrder(&m.mistakes) {
 		m.putRole(r.name, r.description, r.permissions, r.includes)
@@ -59,7 +62,7 @@ func newModel(f *file, now time.Time) *model {
 		}
 	}
 	for _, g := range f.groups {
-		m.try(g.at, &fsm.PutGroup{Scope: m.scope, Name: g.text, Description: g.description})
+		m.putGroup(g.name, g.description)
 	}
 	for _, g := range f.groups {
 		for _, member := range g.members {
@@ -131,8 +134,23 @@ func (m *model) putRole(n name, description string, permissions, includes []name
 	for _, r := range includes {
 		put.Includes.Roles = append(put.Includes.Roles, m.roles[r.text])
 	}
-	m.try(n.at, put)
+	if m.isScoped(n) {
+		m.try(n.at, (*fsm.PutScopedRole)(put))
+	} else {
+		m.try(n.at, put)
+	}
 }
+
+func (m *model) putGroup(n name, description string) {
+	put := &fsm.PutGroup{Scope: m.scope, Name: n.text, Description: description}
+	if m.isScoped(n) {
+		m.try(n.at, (*fsm.PutScopedGroup)(put))
+	} else {
+		m.try(n.at, put)
+	}
+}
+
+func (m *model) isScoped(n name) bool { return m.usesScopes && api.ScopeInName(n.text) != "" }
 
 // mostTried is how many commands one trial takes. It has a limit for what they change together, and a file has none.
 const mostTried = 1000
@@ -262,7 +280,7 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 	permissions, roles, groups := lazyIndex(knownPermissions), lazyIndex(knownRoles), lazyIndex(knownGroups)
 	for _, p := range missing.permissions {
 		if !knownPermissions[p.text] && !wrong.isFull() {
-			advice := didYouMean(p.text, permissions())
+			advice := suggest(p.text, permissions())
 			if advice == "" && strings.ContainsAny(p.text, ",; ") {
 				advice = ": write multiple permissions as a list such as [a, b]"
 			}
@@ -271,7 +289,7 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 	}
 	for _, g := range missing.groups {
 		if !knownGroups[g.text] && !wrong.isFull() {
-			wrong.add(g.at, "%s has no %s%s", where, cli.Name(g.text), didYouMean(g.text, groups()))
+			wrong.add(g.at, "%s has no %s%s", where, cli.Name(g.text), suggest(g.text, groups()))
 		}
 	}
 	for _, r := range missing.roles {
@@ -282,15 +300,26 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 		case separated.MatchString(r.text):
 			wrong.add(r.at, "%s has no role %s: write multiple roles as a list such as [a, b]", where, cli.Name(r.text))
 		default:
-			wrong.add(r.at, "%s has no role %s%s", where, cli.Name(r.text), didYouMean(r.text, roles()))
+			wrong.add(r.at, "%s has no role %s%s", where, cli.Name(r.text), suggest(r.text, roles()))
 		}
 	}
 	return wrong
 }
 
 // lazyIndex indexes names once a mistake needs them.
-func lazyIndex(names map[string]bool) func() *lookalike.Index {
-	return sync.OnceValue(func() *lookalike.Index { return lookalike.NewIndex(maps.Keys(names)) })
+func lazyIndex(names map[string]bool) func() *catalogue.Suggestions {
+	return sync.OnceValue(func() *catalogue.Suggestions { return catalogue.NewSuggestions(maps.Keys(names)) })
+}
+
+// suggest continues an error about a permission, role or group that does not exist.
+func suggest(wrong string, others *catalogue.Suggestions) string {
+	if full := others.Scoped(wrong); full != "" {
+		return ": refer to a scoped one by its full name, such as " + cli.Name(full)
+	}
+	if best := others.Nearest(wrong); best != "" {
+		return ": did you mean " + cli.Apart(best, wrong) + "?"
+	}
+	return ""
 }
 
 func textsOf(names []name) (texts []string) {

@@ -26,13 +26,16 @@ func TestPage(t *testing.T) {
 	s := newSession(t)
 	files := yamlBlock.FindAllStringSubmatch(page, -1)
 	path := s.write(files[0][1])
+	if err := os.WriteFile(s.dir+"/tenant.yaml", []byte(files[2][1]), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	arguments := func(command string) (args []string) {
 		for _, arg := range argument.FindAllString(command, -1) {
 			switch arg = strings.Trim(arg, `"`); arg {
 			case "rights.yaml":
 				arg = path
-			case "plan.json":
-				arg = s.dir + "/plan.json"
+			case "plan.json", "tenant.yaml":
+				arg = s.dir + "/" + arg
 			}
 			args = append(args, arg)
 		}

@@ -23,8 +23,10 @@ type plan struct {
 	// staged are the same changes in an order that is safe to interrupt, if one call has no room for them.
 	staged []*changesv1.Change
 	// strays is how many of the first changes delete stray groups.
-	strays  int
-	isSaved bool // whether it comes from a file that remit diff --out wrote
+	strays int
+	// edited and deleted are the existing roles whose permissions change, and those that are deleted.
+	edited, deleted []string
+	isSaved         bool // whether it comes from a file that remit diff --out wrote
 }
 
 func (p *plan) say(format string, args ...any) {
@@ -107,9 +109,7 @@ func (p *plan) group(wanted group, now *project, today time.Time) (joining []*ch
 		p.say("~ %s: description", cli.Name(wanted.text))
 	}
 	if exists == nil || exists.GetDescription() != wanted.description {
-		p.change(&changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{
-			Name: wanted.text, Description: wanted.description,
-		}}})
+		p.change(wanted.put())
 	}
 	if !wanted.hasMembers {
 		return nil
@@ -121,6 +121,16 @@ func (p *plan) group(wanted group, now *project, today time.Time) (joining []*ch
 		}
 	}
 	return p.members(wanted.text, now.members[wanted.text], ends)
+}
+
+// put returns the change that creates a group, or replaces its description.
+func (g group) put() *changesv1.Change {
+	if g.scope != "" {
+		return &changesv1.Change{Change: &changesv1.Change_CreateScopedGroup{CreateScopedGroup: &accessv1.CreateScopedGroupRequest{
+			Scope: g.scope, Name: shortName(g.text, g.scope), Description: g.description,
+		}}}
+	}
+	return &changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{Name: g.text, Description: g.description}}}
 }
 
 // members compares the members of a group. It returns the changes that add some.

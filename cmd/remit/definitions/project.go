@@ -3,6 +3,7 @@ package definitions
 import (
 	"cmp"
 	"context"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -21,7 +23,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// A project is what a node says that a project has, as far as a file is about it.
+// A project is what a node says that a project has, as far as a file is about it. It can have more permissions, roles and groups.
 type project struct {
 	// token is of the first answer. What changed after it may or may not be here, so changes are made only if nothing has that
 	// they are about.
@@ -32,6 +34,8 @@ type project struct {
 	members     map[string]map[string]time.Time // by group; zero if it does not end
 	grants      map[grantKey]map[rightKey]time.Time
 	closed      map[string]bool // of those that the file owns
+	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
+	leftScoped string
 	// strays has all grants of each stray group, also those that the file does not own. See file.strayGroups.
 	strays map[string]map[grantKey]map[rightKey]time.Time
 }
@@ -54,36 +58,44 @@ type looker struct {
 	access      accessv1.AccessServiceClient
 	changes     changesv1.ChangesServiceClient
 	name        string // of the project
+	names       *catalogue.Catalogue
 	*project
 }
 
 func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) looker {
-	return looker{ctx, permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node), changesv1.NewChangesServiceClient(node), name, &project{
-		permissions: map[string]*permissionsv1.Permission{}, roles: map[string]*permissionsv1.Role{}, groups: map[string]*accessv1.Group{},
+	names := catalogue.New(ctx, node, name)
+	return looker{ctx, permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node), changesv1.NewChangesServiceClient(node), name, names, &project{
+		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
 		members: map[string]map[string]time.Time{}, grants: map[grantKey]map[rightKey]time.Time{}, closed: map[string]bool{},
 		strays: map[string]map[grantKey]map[rightKey]time.Time{},
 	}}
 }
 
 // look reads what a file is about. With prune, that is all that it owns.
-func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *file, prune bool) (*project, error) {
-	l := newLooker(ctx, node, name)
-	steps := []func() error{l.lookAtPermissions, l.lookAtRoles}
-	if len(f.groups) > 0 || f.ownsGroups && prune {
-		steps = append(steps, l.lookAtGroups)
+func (l looker) look(f *file, prune bool) error {
+	owned, granted := f.spans(), []name{}
+	for _, g := range f.grants {
+		granted = append(granted, g.resource)
 	}
-	below := func() error { return l.lookBelow(f) }
-	principals := f.principals()
-	switch isLarge := prune || len(principals) > few; {
-	case slices.Contains(f.topResources(), "/") && (isLarge || len(f.groups) > few):
-		steps = append(steps, below) // which has the members, too
+	withGrants, withClosed := owned, owned
+	if !prune {
+		withGrants, withClosed = spansWith(granted, owned), spansWith(f.closed, owned)
+	}
+	steps := []func() error{func() error { return l.lookAtDefinitions(f, prune) }}
+	members, below := func() error { return l.lookAtMembers(f) }, func() error { return l.lookBelow(f, withGrants) }
+	switch isLarge := prune || len(f.principals()) > few; {
+	case slices.Contains(f.ownsResources, "/") && (isLarge || len(f.groups) > few):
+		steps = append(steps, func() error {
+			_, err := l.readRows(f, span{top: "/"}, math.MaxInt, true)
+			return err
+		})
 	case isLarge:
-		steps = append(steps, func() error { return l.lookAtMembers(f) }, below)
+		steps = append(steps, members, below)
 	default:
-		steps = append(steps, func() error { return l.lookAtMembers(f) }, func() error { return l.lookAtPrincipals(f, principals) })
+		steps = append(steps, members, func() error { return l.lookAtPrincipals(f, withGrants) })
 	}
 	if f.hasClosed {
-		steps = append(steps, func() error { return l.lookAtClosed(f) })
+		steps = append(steps, func() error { return l.lookAtClosed(f, withClosed) })
 	}
 	if prune {
 		steps = append(steps, func() error { return l.lookAtStrays(f) })
@@ -91,10 +103,10 @@ func look(ctx context.Context, node grpc.ClientConnInterface, name string, f *fi
 	steps = append(steps, func() error { return l.lookAtUncompared(f, prune) })
 	for _, step := range steps {
 		if err := step(); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return l.project, nil
+	return nil
 }
 
 // freshness is that of an answer: the first one has all changes that were confirmed before.
@@ -105,47 +117,24 @@ func (l looker) freshness() permissionsv1.Consistency {
 	return permissionsv1.Consistency_AT_LEAST_AS_FRESH
 }
 
-func (l looker) lookAtPermissions() error {
-	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		answer, err := l.permissions.ListPermissions(l.ctx, &permissionsv1.ListPermissionsRequest{
-			ProjectName: l.name, Pagination: page, Consistency: l.freshness(), Token: l.token,
-		})
-		for _, p := range answer.GetPermissions() {
-			l.project.permissions[p.GetName()] = p
-		}
-		if l.token == "" {
-			l.token = answer.GetToken()
-		}
-		return answer.GetPagination(), err
-	})
-}
-
-func (l looker) lookAtRoles() error {
-	all, err := api.Collect(l.ctx, api.All(), l.permissions.ListRoles, &permissionsv1.ListRolesRequest{
-		ProjectName: l.name, Consistency: l.freshness(), Token: l.token,
-	})
-	for _, r := range all.Roles {
-		l.roles[r.GetName()] = r
-	}
-	return err
-}
-
-func (l looker) lookAtGroups() error {
-	all, err := api.Collect(l.ctx, api.All(), l.access.ListGroups, &accessv1.ListGroupsRequest{
-		ProjectName: l.name, Consistency: l.freshness(), Token: l.token,
-	})
-	for _, g := range all.Groups {
-		l.groups[g.GetName()] = g
-	}
-	return err
-}
-
+// lookAtMembers reads the members of the groups that list theirs.
 func (l looker) lookAtMembers(f *file) error {
+	var groups []string
+	var scopes []span
 	for _, g := range f.groups {
-		if g.hasMembers && l.groups[g.text] != nil {
-			if err := l.lookAtGroup(g.text); err != nil {
-				return err
-			}
+		if now := l.groups[g.text]; g.hasMembers && now != nil {
+			groups, scopes = append(groups, g.text), append(scopes, span{top: cmp.Or(now.GetScope(), "/")})
+		}
+	}
+	if len(groups) > few {
+		isComplete, err := l.readRows(newFile(""), span{top: commonTop(scopes)}, len(groups)/requestsPerPage, true)
+		if isComplete || err != nil && !api.IsDenied(err) {
+			return err
+		}
+	}
+	for _, group := range groups {
+		if err := l.lookAtGroup(group); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -197,6 +186,9 @@ const few = 50
 // exportPage is how many grants a node returns at a time.
 const exportPage = 1000
 
+// requestsPerPage is about how many small requests cost as much as a page of an export.
+const requestsPerPage = 10
+
 // principals returns those that have grants in the file.
 func (f *file) principals() map[string]bool {
 	all := map[string]bool{}
@@ -206,40 +198,28 @@ func (f *file) principals() map[string]bool {
 	return all
 }
 
-func (l looker) lookAtPrincipals(f *file, principals map[string]bool) error {
-	for principal := range principals {
-		if err := l.lookAtPrincipal(f, principal); err != nil {
+// lookAtPrincipals reads what each principal of a file has in the spans where the file grants to it.
+func (l looker) lookAtPrincipals(f *file, spans []span) error {
+	pairs := map[grantKey]bool{}
+	for _, g := range f.grants {
+		pairs[grantKey{g.principal.text, spanOf(g.resource.text, spans).top}] = true
+	}
+	if len(pairs) > few {
+		if err := l.lookBelow(f, spans); !api.IsDenied(err) {
 			return err
 		}
 	}
-	return nil
-}
-
-// lookBelow reads all grants on the resources of a file and below them and, if it owns the root, all memberships.
-func (l looker) lookBelow(f *file) error {
-	for _, owned := range f.topResources() {
-		err := api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-			page.Limit = proto.Int32(exportPage)
-			answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
-				ProjectName: l.name, ResourceUri: owned, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token,
-				GrantsOnly: owned != "/",
-			})
-			for _, row := range answer.GetRows() {
-				switch {
-				case row.GetGroup() != "":
-					l.membersOf(row.GetGroup())[row.GetPrincipalId()] = endOf(row.GetUntil())
-				case f.owns(row.GetResourceUri()):
-					held := l.held(cli.HolderOf(row), row.GetResourceUri())
-					for _, p := range row.GetPermissions() {
-						held[rightKey{p, false}] = endOf(row.GetUntil())
-					}
-					for _, r := range row.GetRoles() {
-						held[rightKey{r, true}] = endOf(row.GetUntil())
-					}
-				}
+	for pair := range pairs {
+		err := l.eachAssignment(pair.principal, pair.resource, func(resource string, rights map[rightKey]time.Time) {
+			if f.owns(resource) {
+				l.grants[grantKey{pair.principal, resource}] = rights
 			}
-			return answer.GetPagination(), err
 		})
+		if api.IsDenied(err) { // a tenant's key may read the grants on its resources instead
+			if other := l.lookBelow(f, spans); !api.IsDenied(other) {
+				return other
+			}
+		}
 		if err != nil {
 			return err
 		}
@@ -247,29 +227,88 @@ func (l looker) lookBelow(f *file) error {
 	return nil
 }
 
-// lookAtClosed reads the closed resources that a file owns. They stand in an export before all grants.
-func (l looker) lookAtClosed(f *file) error {
-	top, below := f.topResources(), "/" // each export repeats all definitions, so one serves for several resources
-	switch len(top) {
-	case 0:
-		return nil
-	case 1:
-		below = top[0]
-	}
-	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		page.Limit = proto.Int32(exportPage)
-		answer, err := l.changes.Export(l.ctx, &changesv1.ExportRequest{
-			ProjectName: l.name, ResourceUri: below, Pagination: page, Consistency: organisationv1.Consistency(l.freshness()), Token: l.token, WithDefinitions: true,
-		})
-		for _, uri := range answer.GetDefinitions().GetClosedResources() {
-			if f.owns(uri) {
-				l.closed[uri] = true
-			}
+// eachSpan reads spans. If they are many, it first tries the subtree that has them all, for about as long as a request for each would take.
+func eachSpan(spans []span, read func(s span, pages int) (isComplete bool, err error)) error {
+	if pages := len(spans) / requestsPerPage; pages > 0 {
+		if isComplete, err := read(span{top: commonTop(spans)}, pages); isComplete || err != nil && !api.IsDenied(err) {
+			return err
 		}
-		if len(answer.GetRows()) > 0 {
-			return &paginationv1.PaginationResponse{}, err
+	}
+	for _, s := range spans {
+		if _, err := read(s, math.MaxInt); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// export reads up to so many pages of an export, until take says that it has all that it needs. A page can come twice.
+func (l looker) export(request *changesv1.ExportRequest, pages int, take func(*changesv1.ExportResponse) (isDone bool, err error)) (isComplete bool, err error) {
+	request.ProjectName, request.Consistency, request.Token = l.name, organisationv1.Consistency(l.freshness()), l.token
+	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+		page.Limit, request.Pagination = proto.Int32(exportPage), page
+		answer, err := l.changes.Export(l.ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		isDone, err := take(answer)
+		isComplete = err == nil && (isDone || answer.GetPagination().GetNextCursor() == "")
+		if pages--; isDone || pages == 0 {
+			return nil, err
 		}
 		return answer.GetPagination(), err
+	})
+	return isComplete, err
+}
+
+// lookBelow reads the grants that a file owns in some spans.
+func (l looker) lookBelow(f *file, spans []span) error {
+	return eachSpan(spans, func(s span, pages int) (bool, error) { return l.readRows(f, s, pages, false) })
+}
+
+// readRows reads the grants that a file owns in a span and, if asked, the memberships that its export has.
+func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComplete bool, err error) {
+	request := &changesv1.ExportRequest{ResourceUri: s.top, GrantsOnly: !withMembers, NeededOnly: withMembers && s.top != "/"}
+	return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+		for _, row := range answer.GetRows() {
+			switch isDone = s.isPast(row.GetResourceUri()); {
+			case row.GetGroup() != "":
+				l.membersOf(row.GetGroup())[row.GetPrincipalId()] = endOf(row.GetUntil())
+			case f.owns(row.GetResourceUri()):
+				held := l.held(cli.HolderOf(row), row.GetResourceUri())
+				for _, right := range rightsOf(row.GetPermissions(), row.GetRoles()) {
+					held[right] = endOf(row.GetUntil())
+				}
+			}
+		}
+		if !isDone || answer.GetPagination().GetNextCursor() == "" {
+			return false, nil
+		}
+		return l.names.NodeSupportsScopes() // an older node may ignore grants_only, and sort by principal
+	})
+}
+
+// lookAtClosed reads the closed resources that a file owns in some spans.
+func (l looker) lookAtClosed(f *file, spans []span) error {
+	if len(spans) > 1 {
+		isNew, err := l.names.NodeSupportsScopes()
+		if err != nil {
+			return err
+		}
+		if !isNew { // it ignores closed_only, and sends all definitions each time
+			spans = []span{{top: commonTop(spans)}}
+		}
+	}
+	return eachSpan(spans, func(s span, pages int) (bool, error) {
+		request := &changesv1.ExportRequest{ResourceUri: s.top, WithDefinitions: true, ClosedOnly: true}
+		return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+			for _, uri := range answer.GetDefinitions().GetClosedResources() {
+				if isDone = s.isPast(uri); f.owns(uri) {
+					l.closed[uri] = true
+				}
+			}
+			return isDone || len(answer.GetRows()) > 0, nil // closed resources come before all grants
+		})
 	})
 }
 
@@ -288,21 +327,6 @@ func (l looker) held(principal, resource string) map[rightKey]time.Time {
 		l.grants[key] = map[rightKey]time.Time{}
 	}
 	return l.grants[key]
-}
-
-// lookAtPrincipal reads what one principal has on the resources of a file.
-func (l looker) lookAtPrincipal(f *file, principal string) error {
-	for _, owned := range f.topResources() {
-		err := l.eachAssignment(principal, owned, func(resource string, rights map[rightKey]time.Time) {
-			if f.owns(resource) {
-				l.grants[grantKey{principal, resource}] = rights
-			}
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // eachAssignment reads the stored grants of a principal below a resource, or all of them if that is empty.

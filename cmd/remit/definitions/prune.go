@@ -30,20 +30,17 @@ func (p *plan) prune(f *file, now *project, today time.Time) {
 		}
 	}
 	p.open(f, now)
-	if f.ownsRoles {
-		for _, role := range slices.Sorted(maps.Keys(now.roles)) {
-			if !roles[role] {
-				p.say("- role %s", cli.Name(role))
-				p.change(&changesv1.Change{Change: &changesv1.Change_DeleteRole{DeleteRole: &permissionsv1.DeleteRoleRequest{Id: now.roles[role].GetId()}}})
-			}
+	for _, role := range slices.Sorted(maps.Keys(now.roles)) {
+		if !roles[role] && f.ownsRole(now, role) {
+			p.say("- role %s", cli.Name(role))
+			p.change(&changesv1.Change{Change: &changesv1.Change_DeleteRole{DeleteRole: &permissionsv1.DeleteRoleRequest{Id: now.roles[role].GetId()}}})
+			p.deleted = append(p.deleted, role)
 		}
 	}
-	if f.ownsGroups {
-		for _, group := range slices.Sorted(maps.Keys(now.groups)) {
-			if !groups[group] {
-				p.say("- %s", cli.Name(group))
-				p.change(&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: group}}})
-			}
+	for _, group := range slices.Sorted(maps.Keys(now.groups)) {
+		if !groups[group] && f.ownsGroup(now, group) {
+			p.say("- %s", cli.Name(group))
+			p.change(&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: group}}})
 		}
 	}
 	if f.ownsPermissions {
@@ -56,16 +53,16 @@ func (p *plan) prune(f *file, now *project, today time.Time) {
 	}
 }
 
-// strayGroups returns the groups of the project that a file only grants to, although it owns all groups. The file means a name that
+// strayGroups returns the groups of the project that a file only grants to, although it owns them. The file means a name that
 // callers pass with a check. Whoever creates a group of that name gives its members the grants.
 func (f *file) strayGroups(now *project) (strays []string) {
-	if !f.ownsGroups {
+	if !f.ownsGroups && !f.hasScopes {
 		return nil
 	}
 	_, _, defined := f.defined()
 	maps.Copy(defined, setOfNames(f.references().groups))
 	for _, principal := range sorted(f.principals()) {
-		if now.groups[principal] != nil && !defined[principal] {
+		if now.groups[principal] != nil && !defined[principal] && f.ownsGroup(now, principal) {
 			strays = append(strays, principal)
 		}
 	}

@@ -81,7 +81,7 @@ func (f *file) ask(m *model, now time.Time) (asked, failed int, wrong mistakes) 
 			}
 			// A wrong name would be denied, as many a question expects.
 			if _, ok := project.Permission(q.permission.text); !ok {
-				wrong.add(q.permission.at, "the file has no permission %s%s", cli.Name(q.permission.text), didYouMean(q.permission.text, permissions()))
+				wrong.add(q.permission.at, "the file has no permission %s%s", cli.Name(q.permission.text), suggest(q.permission.text, permissions()))
 			} else if isSurprise, err := q.surprises(project); err != nil {
 				wrong.add(q.at, "%v", err)
 			} else if isSurprise {

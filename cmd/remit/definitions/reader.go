@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -53,6 +52,10 @@ func read(path string, text []byte) (*file, mistakes) {
 			r.notOwned(g.resource)
 		}
 	}
+	if _, ok := f.firstScoped(); ok && !r.isFull() {
+		r.mistakes = slices.Concat(r.mistakes, f.misplaced(), f.outsideScopes())
+		r.doubtShortGroups()
+	}
 	if len(r.mistakes) > 0 {
 		lines := map[int]bool{}
 		for _, m := range r.mistakes {
@@ -74,8 +77,9 @@ func (r *reader) root(root *yaml.Node) {
 		field{"project", func(n *yaml.Node) { f.project, _ = r.text(n, "a project name") }},
 		field{"owns", r.owns},
 		field{"permissions", r.permissions},
-		field{"roles", r.roles},
-		field{"groups", r.groups},
+		field{"roles", func(n *yaml.Node) { r.roles(n, "") }},
+		field{"groups", func(n *yaml.Node) { r.groups(n, "") }},
+		field{"scopes", r.scopes},
 		field{"closed", r.closed},
 		field{"grants", func(n *yaml.Node) { f.grants = append(f.grants, r.grants(n)...) }},
 		field{"everyone", func(n *yaml.Node) { f.grants = append(f.grants, r.everyone(n)...) }},
@@ -160,24 +164,8 @@ func isAtOrBelow(resource string, sorted []string) bool {
 		if _, found := slices.BinarySearch(sorted, resource); found || len(resource) <= 1 {
 			return found
 		}
-		resource = resource[:max(1, strings.LastIndexByte(resource, '/'))]
+		resource = parentOf(resource)
 	}
-}
-
-// topResources returns the resources to read: all that the file owns is on them or below them, and none is below another.
-func (f *file) topResources() (top []string) {
-	all := slices.Clone(f.ownsResources)
-	for pattern := range f.ownsExactly {
-		plain, _, _ := strings.Cut(pattern, "/"+index.Wildcard)
-		all = append(all, cmp.Or(plain, "/"))
-	}
-	slices.Sort(all) // what is above comes first
-	for _, resource := range all {
-		if !isAtOrBelow(resource, top) {
-			top = append(top, resource)
-		}
-	}
-	return top
 }
 
 func (r *reader) permissions(n *yaml.Node) {
@@ -195,9 +183,13 @@ func (r *reader) permissions(n *yaml.Node) {
 	})
 }
 
-func (r *reader) roles(n *yaml.Node) {
+func (r *reader) roles(n *yaml.Node, scope string) {
 	r.entries(n, "role names to permissions", func(key name, value *yaml.Node) {
-		a := role{name: key}
+		full, ok := r.fullName(key, scope)
+		if !ok {
+			return
+		}
+		a := role{name: full, scope: scope}
 		permissions := func(n *yaml.Node) {
 			if !isNothing(n) {
 				a.permissions = r.texts(n, "a permission name")
@@ -258,10 +250,14 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 	return all
 }
 
-func (r *reader) groups(n *yaml.Node) {
+func (r *reader) groups(n *yaml.Node, scope string) {
 	lines := map[string]int{}
 	r.entries(n, "group names to members", func(key name, value *yaml.Node) {
-		g := group{name: name{access.GroupName(key.text), key.at}, isBare: isNothing(value)}
+		full, ok := r.fullName(name{access.GroupName(key.text), key.at}, scope)
+		if !ok {
+			return
+		}
+		g := group{name: full, scope: scope, isBare: isNothing(value)}
 		if before := lines[g.text]; before > 0 {
 			r.add(key.at, "%s is already defined on line %d: merge the two", g.text, before)
 			return

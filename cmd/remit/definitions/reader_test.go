@@ -36,6 +36,15 @@ groups:
     description: Everybody
     members: [group:design, emil]
   directory: {}
+scopes:
+  /workspace/acme/:
+    roles:
+      editor: {includes: editor, permissions: [payroll.read]}
+    groups:
+      design: [group:design, hugo]
+  /workspace/beta:
+    roles: {editor: [document.read]}
+  /workspace/empty:
 closed: [/workspace/acme/payroll, /workspace/board/]
 grants:
   /workspace:
@@ -44,12 +53,15 @@ grants:
     group:design: [editor, {permission: payroll.read, until: 2099-01-31T17:00Z}]
     frank: []
     gina: {role: reader, until: 2099-01-31}
+  /workspace/acme/bonus:
+    group:design@/workspace/acme: editor@/workspace/acme
 everyone:
   /workspace/press: reader
 tests:
   - anna may document.write on /workspace/acme/designs/logo
   - emil may not document.write on /workspace/acme/designs/logo
   - {who: [anna, emil], may: document.read, may not: [payroll.read], on: [/workspace, /workspace/handbook]}
+  - hugo may payroll.read on /workspace/acme/bonus
   - everyone may document.read on /workspace/press/1
   - emil may not document.read on /workspace/acme/payroll
   - {who: emil, may not: payroll.read, on: /workspace, as: agent:pay, values: {amount: 300, region: eu}}
@@ -87,7 +99,7 @@ func TestRead(t *testing.T) {
 	}
 	m := newModel(f, time.Now())
 	asked, surprises, wrong := f.ask(m, time.Now())
-	if asked != 16 || surprises > 0 || len(wrong)+len(m.mistakes) > 0 {
+	if asked != 17 || surprises > 0 || len(wrong)+len(m.mistakes) > 0 {
 		t.Errorf("%d questions: %v, %v, %v", asked, surprises, wrong, m.mistakes)
 	}
 }
@@ -133,9 +145,9 @@ var wrongFiles = []struct {
 	{"permissions: {}\n---\nroles: {}", "f: the file contains multiple YAML documents: merge them into one, without --- separators", false},
 	{"roles: [a\nb: c", "f:2:2: invalid YAML: did not find expected ',' or ']'", false},
 	{"roles:\n\ta: []", "f:2:1: invalid YAML: found character that cannot start any token; indent with spaces, and quote strings that contain special characters", false},
-	{"- a", "f:1:1: expected a mapping from project, owns, permissions, roles, groups, closed, grants, everyone, tests, but found a list", true},
+	{"- a", "f:1:1: expected a mapping from project, owns, permissions, roles, groups, scopes, closed, grants, everyone, tests, but found a list", true},
 	{"permisions: {}", "f:1:1: unknown key permisions: did you mean permissions?", true},
-	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, permissions, roles, groups, closed, grants, everyone, tests", true},
+	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, permissions, roles, groups, scopes, closed, grants, everyone, tests", true},
 	{"permissions: {a: {sensitve: true}}", "f:1:19: unknown key sensitve: did you mean sensitive?", true},
 	{"permissions: {a: {sensitive: yes}}", "f:1:30: expected true or false, but found yes", true},
 	{"permissions: {a: 1, b: 2, a: 3}", "f:1:27: a is already defined on line 1: merge the two", false},
@@ -184,6 +196,25 @@ var wrongFiles = []struct {
 	{"permissions: {read: }\nroles: {r: [raed]}", "f:2:13: the file has no permission raed: did you mean read?", false},
 	{"permissions: {read: }\nowns: /\ngrants: {/a: {x: read}}", "f:3:18: read is a permission: write {permission: read}", false},
 	{"groups: {team: [anna], all: [group:taem]}", "f:1:30: the file has no group:taem: did you mean group:team?", false},
+	{"scopes:", "f:1:8: expected a mapping from scopes to their roles and groups: write {} for none, so that --prune deletes all that the file owns, or omit scopes", true},
+	{"scopes: {/: }", "f:1:10: / cannot be a scope: define the roles and groups of the whole project at the top level of the file", true},
+	{"scopes: {/a: , /a/: }", "f:1:16: /a is already defined on line 1: merge the two", false},
+	{"scopes: {/a: {roles: {r@/a: }}}", "f:1:23: r@/a contains a slash: in a scope, write the short name, such as reviewer for reviewer@/a", true},
+	{"scopes: {/a: {groups: {g: , group:g: }}}", "f:1:29: group:g@/a is already defined on line 1: merge the two", false},
+	{"scopes: {/" + strings.Repeat("a", 254) + ": {roles: {r: }}}",
+		"f:1:276: the full name r@/" + strings.Repeat("a", 254) + " has 257 bytes, but the limit is 256: shorten the name or the scope", false},
+	{"roles: {q@/b: }\nscopes: {/a: {roles: {r: }}}", "f:1:9: q@/b is the name of a scoped role or group: define it as q under scopes, in /b", false},
+	{"owns: /\nscopes: {/a: {roles: {r: }, groups: {g: }}}\ngrants:\n  /ab: {x: r@/a}\n  /*: {group:g@/a: r@/a}",
+		"f:4:12: role r@/a cannot be granted on /ab: grant it on or below its scope, /a\n" +
+			"f:5:8: group:g@/a cannot have a grant on /*: grant to it on or below its scope, /a\n" +
+			"f:5:20: role r@/a cannot be granted on /*: grant it on or below its scope, /a", false},
+	{"roles: {q: {includes: r@/a}}\nscopes: {/a: {roles: {r: }}}", "f:1:23: role q cannot include r@/a: only roles scoped on or below /a can", false},
+	{"scopes: {/a: {groups: {g: [group:h@/a/b]}}, /a/b: {groups: {h: }}}",
+		"f:1:28: group:h@/a/b cannot be a member of group:g@/a: it can join only groups scoped on or below /a/b", false},
+	{"scopes: {/a: {roles: {r: }}}\ntests: [{given: {/b: {x: r@/a}}, then: [x may p on /b]}]",
+		"f:2:26: role r@/a cannot be granted on /b: grant it on or below its scope, /a", false},
+	{"owns: /a\nscopes: {/a: {roles: {r: }}}\ngrants: {/a: {x: r}}", "f:3:18: the file has no role r: refer to a scoped one by its full name, such as r@/a", false},
+	{"owns: /ws\nscopes: {/ws/1: {roles: {reviewer: }}}\ngrants: {/ws/2: {x: reviewer@/ws/2}}", "f:3:21: the file has no role reviewer@/ws/2", false},
 	{"permissions: {read: }\ntests: [x may not raed on /a]", "f:2:9: the file has no permission raed: did you mean read?", false},
 }
 
@@ -246,7 +277,8 @@ func TestSchemaIsInStep(t *testing.T) {
 	}
 	// The reader says which keys there are in each of its forms, and the schema has them.
 	for _, form := range []string{
-		"%s", "owns: %s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
+		"%s", "owns: %s", "permissions: {a: %s}", "roles: {a: %s}", "groups: {a: %s}", "groups: {a: [%s]}", "scopes: {/a: %s}",
+		"grants: {/a: {b: %s}}", "tests: [%s]", "tests: [{then: [], %s}]",
 	} {
 		text := fmt.Sprintf(form, "{xxxxxxxxxxxxxxxx: 1}")
 		if strings.HasSuffix(form, "%s}]") {

@@ -33,15 +33,24 @@ func contentsOf(now *project) roleContents {
 	return all
 }
 
-// inherited adds the permissions that a role has from those that it includes. Each of these is looked at once.
-func (all roleContents) inherited(name string, seen, into map[string]bool) {
-	for included := range all[name].includes {
-		if !seen[included] {
-			seen[included] = true
-			maps.Copy(into, all[included].own)
-			all.inherited(included, seen, into)
+// inheritance returns a function that finds the permissions that a role has from those that it includes. It works out each included
+// role once, however many roles include it.
+func (all roleContents) inheritance() (inheritedBy func(role string) map[string]bool) {
+	known := map[string]map[string]bool{}
+	inheritedBy = func(role string) map[string]bool {
+		inherited := map[string]bool{}
+		for included := range all[role].includes {
+			if _, ok := known[included]; !ok {
+				known[included] = nil // which ends a cycle; the node rejects it
+				gives := inheritedBy(included)
+				maps.Copy(gives, all[included].own)
+				known[included] = gives
+			}
+			maps.Copy(inherited, known[included])
 		}
+		return inherited
 	}
+	return inheritedBy
 }
 
 // A comparedRole is a role as the file wants it, beside what it is now.
@@ -55,7 +64,8 @@ type comparedRole struct {
 // compareRoles returns the roles of a file, each behind those that it includes. What a role has from these does not become its own,
 // whatever the file says. So only the rest of its permissions is compared.
 func compareRoles(f *file, now *project) (compared []comparedRole) {
-	before, after := contentsOf(now), contentsOf(now)
+	before := contentsOf(now)
+	after := maps.Clone(before)
 	ordered := f.rolesInOrder(new(mistakes))
 	isIncluded := map[string]bool{}
 	for _, c := range before {
@@ -64,9 +74,9 @@ func compareRoles(f *file, now *project) (compared []comparedRole) {
 	for _, r := range ordered {
 		after[r.text] = roleContent{setOfNames(r.permissions), setOfNames(r.includes)}
 	}
+	inheritedBy := after.inheritance()
 	for _, r := range ordered {
-		inherited := map[string]bool{}
-		after.inherited(r.text, map[string]bool{}, inherited)
+		inherited := inheritedBy(r.text)
 		without := func(own map[string]bool) map[string]bool {
 			own = maps.Clone(own)
 			maps.DeleteFunc(own, func(permission string, _ bool) bool { return inherited[permission] })
@@ -88,6 +98,9 @@ func (p *plan) role(r comparedRole) (limiting []*changesv1.Change) {
 	mark := "+"
 	if r.now != nil {
 		mark = "~"
+		if len(content) > 0 {
+			p.edited = append(p.edited, r.text)
+		}
 		if r.now.GetDescription() != r.description {
 			content = append(content, "description")
 			differs = append(differs, "description")
@@ -117,9 +130,14 @@ func (p *plan) role(r comparedRole) (limiting []*changesv1.Change) {
 
 // put returns the change that gives a role this content.
 func (r role) put(content roleContent) *changesv1.Change {
+	includes := &permissionsv1.IncludedRoles{Roles: sorted(content.includes)} // also if there are none, so that others go
+	if r.scope != "" {
+		return &changesv1.Change{Change: &changesv1.Change_CreateScopedRole{CreateScopedRole: &accessv1.CreateScopedRoleRequest{
+			Scope: r.scope, Name: shortName(r.text, r.scope), Description: r.description, Permissions: sorted(content.own), IncludedRoles: includes,
+		}}}
+	}
 	return &changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{
-		Name: r.text, Description: r.description, Permissions: sorted(content.own),
-		IncludedRoles: &permissionsv1.IncludedRoles{Roles: sorted(content.includes)}, // also if there are none, so that others go
+		Name: r.text, Description: r.description, Permissions: sorted(content.own), IncludedRoles: includes,
 	}}}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -27,9 +28,11 @@ func (p *plan) inStages(roles []comparedRole, definesAll bool) []*changesv1.Chan
 			permissions = append(permissions, c)
 		case *changesv1.Change_CreateRole:
 			changedRoles[change.CreateRole.Name] = true
+		case *changesv1.Change_CreateScopedRole:
+			changedRoles[index.ScopedName(change.CreateScopedRole.Name, change.CreateScopedRole.Scope)] = true
 		case *changesv1.Change_SetRoleConditions:
 			changedRoles[change.SetRoleConditions.Role] = true
-		case *changesv1.Change_CreateGroup, *changesv1.Change_RemoveMembers, *changesv1.Change_CloseResource:
+		case *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup, *changesv1.Change_RemoveMembers, *changesv1.Change_CloseResource:
 			narrowing = append(narrowing, c)
 		case *changesv1.Change_Grant:
 			grants = append(grants, c)

@@ -17,7 +17,8 @@ import (
 func (s testProject) applyInSteps(text string) {
 	s.Helper()
 	f, wrong := read("f", []byte(text))
-	now, err := look(s.context(), s.conn, s.project, f, true)
+	l := newLooker(s.context(), s.conn, s.project)
+	now, err := l.project, l.look(f, true)
 	if err != nil || len(wrong) > 0 {
 		s.Fatal(wrong, err)
 	}

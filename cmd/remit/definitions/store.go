@@ -165,10 +165,11 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 	for _, g := range s.groups {
 		wanted.groups = append(wanted.groups, group{name: g.name})
 	}
-	now, err := look(ctx, node, c.Project, wanted, false)
-	if err != nil {
+	l := newLooker(ctx, node, c.Project)
+	if err := l.look(wanted, false); err != nil {
 		return nil, err
 	}
+	now := l.project
 	wanted.permissions = slices.DeleteFunc(wanted.permissions, func(p permission) bool { return now.permissions[p.text] != nil })
 	wanted.groups = slices.DeleteFunc(wanted.groups, func(g group) bool { return now.groups[g.text] != nil })
 	for i, r := range wanted.roles {

@@ -22,11 +22,18 @@ func (l looker) lookAtUncompared(f *file, prune bool) error {
 		}
 	}
 	if prune && !f.hasClosed {
-		if err := l.lookAtClosed(f); err != nil && !api.IsDenied(err) {
+		if err := l.lookAtClosed(f, f.spans()); err != nil && !api.IsDenied(err) {
 			return err
 		}
 	}
-	return nil
+	if !prune || f.hasScopes {
+		return nil
+	}
+	var err error
+	if l.leftScoped, err = sampleOwned(l.names.Roles, f); l.leftScoped == "" && err == nil {
+		l.leftScoped, err = sampleOwned(l.names.Groups, f)
+	}
+	return err
 }
 
 // uncompared returns the warnings about what is not compared.
@@ -44,18 +51,22 @@ func (f *file) uncompared(now *project, prune bool) (warnings mistakes) {
 		warnings.add(place{}, "the file has no closed list, so --prune leaves %s closed, such as %s: list them under closed to compare them",
 			cli.Count(len(now.closed), "resource"), cli.Name(firstKey(now.closed)))
 	}
-	undefined := func(isOwned bool, kind, what string, names []name) {
+	if now.leftScoped != "" {
+		warnings.add(place{}, "the file has no scopes, so --prune keeps the scoped roles and groups on its resources, such as %s: "+
+			"define them under scopes to compare them", cli.Name(now.leftScoped))
+	}
+	undefined := func(owns func(*project, string) bool, kind, what string, names []name) {
 		for _, n := range names {
-			if isOwned {
+			if owns(now, n.text) {
 				warnings.add(n.at, "the file uses %s%s without defining it, so it is kept and %s not compared: define it, or remove its uses",
 					kind, cli.Name(n.text), what)
 			}
 		}
 	}
 	used := f.references()
-	undefined(f.ownsPermissions, "permission ", "its description and sensitivity are", used.permissions)
-	undefined(f.ownsRoles, "role ", "its permissions are", used.roles)
-	undefined(f.ownsGroups, "", "its members are", used.groups)
+	undefined(f.ownsPermission, "permission ", "its description and sensitivity are", used.permissions)
+	undefined(f.ownsRole, "role ", "its permissions are", used.roles)
+	undefined(f.ownsGroup, "", "its members are", used.groups)
 	return warnings
 }
 

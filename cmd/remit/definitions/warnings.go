@@ -40,10 +40,13 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 	if c.Output != cli.AsJSON {
 		all = f.openDoubts(now)
 		definedPermissions, definedRoles, definedGroups := f.defined()
+		isPruned := func(defined map[string]bool, owns func(*project, string) bool) func(string) bool {
+			return func(name string) bool { return prune && !defined[name] && owns(now, name) }
+		}
 		found = slices.Concat(found,
-			added.DefinitionWarnings("permission", staying(now.permissions, definedPermissions, prune && f.ownsPermissions), permissions),
-			added.DefinitionWarnings("role", staying(now.roles, definedRoles, prune && f.ownsRoles), roles),
-			added.DefinitionWarnings("group", staying(now.groups, definedGroups, prune && f.ownsGroups), groups))
+			added.DefinitionWarnings("permission", staying(now.permissions, isPruned(definedPermissions, f.ownsPermission)), permissions),
+			added.DefinitionWarnings("role", staying(now.roles, isPruned(definedRoles, f.ownsRole)), roles),
+			added.DefinitionWarnings("group", staying(now.groups, isPruned(definedGroups, f.ownsGroup)), groups))
 	}
 	for _, w := range found {
 		if at := (place{w.Line, w.Column}); !all.has(at) {
@@ -54,8 +57,8 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 }
 
 // staying returns the names that the project keeps. One that is pruned may well be replaced by one that looks like it.
-func staying[V any](existing map[string]V, defined map[string]bool, isPruned bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(existing)), func(name string) bool { return isPruned && !defined[name] })
+func staying[V any](existing map[string]V, isPruned func(name string) bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(existing)), isPruned)
 }
 
 func (n name) mention() access.Mention {

@@ -24,14 +24,7 @@ func (f *file) write(to io.Writer) error {
 	for _, p := range f.permissions {
 		w.permission(p)
 	}
-	w.section("roles", len(f.roles))
-	for _, r := range f.roles {
-		w.role(r)
-	}
-	w.section("groups", len(f.groups))
-	for _, g := range f.groups {
-		w.group(g)
-	}
+	w.definitions(f)
 	if f.hasClosed || len(f.closed) > 0 {
 		w.list(0, "\nclosed:", written(f.closed))
 	}
@@ -90,6 +83,42 @@ func (w writer) section(name string, entries int) {
 	}
 }
 
+// definitions writes the roles and groups: first the unscoped ones, then those of each scope.
+func (w writer) definitions(f *file) {
+	roles, groups, scopes := map[string][]role{}, map[string][]group{}, map[string]bool{}
+	for _, r := range f.roles {
+		roles[r.scope], scopes[r.scope] = append(roles[r.scope], r), true
+	}
+	for _, g := range f.groups {
+		groups[g.scope], scopes[g.scope] = append(groups[g.scope], g), true
+	}
+	w.section("roles", len(roles[""]))
+	for _, r := range roles[""] {
+		w.role(1, r)
+	}
+	w.section("groups", len(groups[""]))
+	for _, g := range groups[""] {
+		w.group(1, g)
+	}
+	delete(scopes, "")
+	w.section("scopes", len(scopes))
+	for _, scope := range sorted(scopes) {
+		w.line(1, key(1, scope))
+		for i, r := range roles[scope] {
+			if i == 0 {
+				w.line(2, "roles:")
+			}
+			w.role(3, r)
+		}
+		for i, g := range groups[scope] {
+			if i == 0 {
+				w.line(2, "groups:")
+			}
+			w.group(3, g)
+		}
+	}
+}
+
 func (w writer) rights(depth int, of string, all []right) {
 	rights := make([]string, len(all))
 	for i, r := range all {
@@ -130,34 +159,35 @@ func (w writer) permission(p permission) {
 	w.line(1, text)
 }
 
-func (w writer) role(r role) {
+func (w writer) role(depth int, r role) {
+	short := shortName(r.text, r.scope)
 	if r.description == "" && len(r.includes)+len(r.conditions) == 0 {
-		w.list(1, key(1, r.text), written(r.permissions))
+		w.list(depth, key(depth, short), written(r.permissions))
 		return
 	}
-	w.line(1, key(1, r.text))
+	w.line(depth, key(depth, short))
 	if r.description != "" {
-		w.line(2, "description: "+scalar(r.description))
+		w.line(depth+1, "description: "+scalar(r.description))
 	}
 	if len(r.includes) > 0 {
-		w.line(2, "includes: "+inBrackets(written(r.includes)))
+		w.line(depth+1, "includes: "+inBrackets(written(r.includes)))
 	}
 	if len(r.includes) == 0 || len(r.permissions) > 0 {
-		w.list(2, "permissions:", written(r.permissions))
+		w.list(depth+1, "permissions:", written(r.permissions))
 	}
 	if len(r.conditions) > 0 {
 		all := make([]string, len(r.conditions))
 		for i, c := range r.conditions {
 			all[i] = scalar(conditions.Format(c.text))
 		}
-		w.list(2, "if:", all)
+		w.list(depth+1, "if:", all)
 	}
 }
 
-func (w writer) group(g group) {
-	short := strings.TrimPrefix(g.text, fsm.GroupPrefix)
+func (w writer) group(depth int, g group) {
+	short := strings.TrimPrefix(shortName(g.text, g.scope), fsm.GroupPrefix)
 	if fsm.IsGroup(short) { // which would be another one
-		short = g.text
+		short = fsm.GroupPrefix + short
 	}
 	members := make([]string, len(g.members))
 	for i, m := range g.members {
@@ -165,14 +195,14 @@ func (w writer) group(g group) {
 	}
 	switch {
 	case g.description == "" && !g.hasMembers:
-		w.line(1, key(1, short))
+		w.line(depth, key(depth, short))
 	case g.description == "":
-		w.list(1, key(1, short), members)
+		w.list(depth, key(depth, short), members)
 	default:
-		w.line(1, key(1, short))
-		w.line(2, "description: "+scalar(g.description))
+		w.line(depth, key(depth, short))
+		w.line(depth+1, "description: "+scalar(g.description))
 		if g.hasMembers {
-			w.list(2, "members:", members)
+			w.list(depth+1, "members:", members)
 		}
 	}
 }

@@ -51,6 +51,22 @@ groups:
       - emil
   directory:
 
+scopes:
+  /workspace/acme:
+    roles:
+      editor:
+        includes: [editor]
+        permissions:
+          - payroll.read
+    groups:
+      design:
+        - group:design
+        - hugo
+  /workspace/beta:
+    roles:
+      editor:
+        - document.read
+
 closed:
   - /workspace/acme/payroll
   - /workspace/board
@@ -62,6 +78,8 @@ grants:
     group:design: [editor, {permission: payroll.read, until: 2099-01-31T17:00:00Z}]
     frank: []
     gina: {role: reader, until: 2099-02-01T00:00:00Z}
+  /workspace/acme/bonus:
+    group:design@/workspace/acme: editor@/workspace/acme
 
 everyone:
   /workspace/press: reader
@@ -77,6 +95,7 @@ tests:
   - emil may not payroll.read on /workspace
   - emil may document.read on /workspace/handbook
   - emil may not payroll.read on /workspace/handbook
+  - hugo may payroll.read on /workspace/acme/bonus
   - everyone may document.read on /workspace/press/1
   - emil may not document.read on /workspace/acme/payroll
   - {who: emil, may not: payroll.read, on: /workspace, as: agent:pay, values: {amount: "300", region: eu}}

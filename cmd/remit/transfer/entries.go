@@ -279,5 +279,12 @@ func (r *reader) checkNames(e *entry) error {
 			toGroup = e.principal
 		}
 	}
-	return errors.Join(r.names.find(&e.role, role), r.names.find(&e.permission, permission), r.names.find(&e.group, group), r.names.find(&toGroup, group))
+	if err := r.names.checkScopes(*e); err != nil { // first, since the key may not be allowed to read another scope
+		return err
+	}
+	err := errors.Join(r.names.find(&e.role, role), r.names.find(&e.permission, permission), r.names.find(&e.group, group), r.names.find(&toGroup, group))
+	if err != nil {
+		return err
+	}
+	return r.names.checkScopes(*e) // again, since an id has become a name
 }

@@ -53,7 +53,8 @@ func NewExportCommand(c *api.Connection) *cobra.Command {
 that remit import can read. Each row has one role or permission.
 
 --format yaml writes a policy file for remit apply, which also contains the permissions, roles and
-groups. Use it to start managing a project in Git, or to recreate the project elsewhere.
+groups. Use it to start managing a project in Git, or to recreate the project elsewhere. The tabular
+formats have only the full names of scoped roles and groups, such as reviewer@/ws/1.
 
 --backup reads from a snapshot file instead of a node (see remit snapshot save). Use it to restore
 one project, or part of one, from a backup without affecting the others. Provisioned users and
@@ -81,7 +82,7 @@ remit import removes.`,
 			below = canonical
 		}
 		return write(cmd, format, below, exported(cmd, client, &changesv1.ExportRequest{
-			ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML, AcceptRestrictions: true,
+			ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML, AcceptRestrictions: true, NeededOnly: below != "/",
 		}), func(string) {})
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -107,7 +108,7 @@ remit import removes.`,
 	}
 	c.AddFlags(cmd)
 	cmd.Flags().StringVar(&format, "format", asCSV, "export format: csv, jsonl (one JSON object per line) or yaml (a policy file for remit apply)")
-	cmd.Flags().Var(&on, "on", "export only grants on this resource and below it; yaml includes the roles and groups that they need")
+	cmd.Flags().Var(&on, "on", "export only grants on this resource and below it, and what is scoped there; yaml includes the roles and groups that they need")
 	cmd.Flags().StringVar(&backup, "backup", "", "read from this snapshot `file` instead of a node")
 	cmd.Flags().StringVar(&organisation, "organisation", "", "with --backup, the organisation's `name` or ID, if several have a project with this name")
 	cli.MarkFiles(cmd.Flags(), "backup")
@@ -150,7 +151,7 @@ func saved(p *fsm.Project, below string, withDefinitions bool) pages {
 	}
 	return func(yield func(*changesv1.ExportResponse, error) bool) {
 		newPage := func() *changesv1.ExportResponse {
-			return &changesv1.ExportResponse{Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}}
+			return &changesv1.ExportResponse{Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}, UsesScopes: new(p.UsesScopes())}
 		}
 		page := newPage()
 		for e := range rows.WithRestrictions(all, withDefinitions)(p, below, "") {
@@ -191,7 +192,10 @@ func write(cmd *cobra.Command, format, below string, all pages, named func(princ
 	if format == asYAML {
 		notes, err = writePolicy(out, below, all, &left, named)
 	} else {
-		err = writeRows(out, format, naming(left.of(all), named))
+		if err = writeRows(out, format, naming(left.of(all), named)); left.scoped != "" {
+			notes = append(notes, fmt.Sprintf("a table has only the names of scoped roles and groups, such as %s: create them with --scope in the copy, "+
+				"or use --format yaml, which includes them", cli.Name(left.scoped)))
+		}
 	}
 	if err != nil {
 		return err

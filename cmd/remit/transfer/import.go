@@ -82,6 +82,9 @@ maps any others. An expiry column, such as until, is optional. If the table has 
 --resource sets one resource for all rows, or builds it from other columns. --group, --role and
 --permission work the same way.
 
+Refer to scoped roles and groups by their full names, such as reviewer@/ws/1. A row that uses one
+outside its scope is invalid.
+
 Only rows that grant access now are imported. Rows that are disabled or start in the future are
 skipped with a note. Deny rules are rejected, and so are rows in which an unused column appears to
 hold an expiry or a status. --ignore-column turns off that check for a column.
@@ -199,11 +202,11 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if o.columns.ofRoles {
 		return o.createRoles(c, cmd, client, addresses, path, content)
 	}
-	source := &source{noun: "row", place: "line"}
+	source := &source{noun: "row", place: "line", names: newNames(cmd.Context(), c, client)}
 	if o.isStore(content) {
 		err = o.readStore(c, cmd, client, path, string(content), source)
 	} else {
-		err = o.readTable(c, cmd, client, path, content, source)
+		err = o.readTable(c, cmd, path, content, source)
 	}
 	if err != nil {
 		return err
@@ -211,6 +214,9 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	entries := source.entries
 	now, about := time.Now(), string(o.below)+source.model+o.columns.given() // which say what the content means
 	operations := []string{operationOf(content, c.Project, about, now), operationOf(content, c.Project, about, now.AddDate(0, 0, -1))}
+	if err := source.warnOfUnscoped(cmd); err != nil {
+		return err
+	}
 	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, source.definitions...) {
 		cmd.PrintErrln("warning: " + warning)
 	}
@@ -269,6 +275,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 // A source is what a file comes to.
 type source struct {
 	entries     []entry
+	names       *names
 	definitions [][]*changesv1.Change // of what the entries need, by call
 	model       string                // of a store, as far as it matters for the entries
 	rows, bad   int

@@ -79,11 +79,3 @@ func ignoring(column string) string { return "--ignore-column " + cli.ShellWord(
 
 // has reports whether a column or a flag gives a field.
 func (l *layout) has(f field) bool { return len(l.places[f]) > 0 || l.templates[f] != nil }
-
-// mayNameGroups reports whether a column may say that a principal is a group.
-func (l *layout) mayNameGroups(t *table.Table) bool {
-	return slices.ContainsFunc(l.others, func(place int) bool {
-		return kindName.MatchString(bare(l.header[place])) &&
-			slices.ContainsFunc(t.Rows, func(row table.Row) bool { return row.Problem == "" && isOneOf(row.Cells[place], groupWords) })
-	})
-}

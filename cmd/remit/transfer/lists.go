@@ -114,7 +114,9 @@ func (n *names) several(text string, f field, split string) []string {
 	}
 	usual := ",;|\n" + split
 	separators := usual + "+"
-	if f == group {
+	if f != permission && strings.Contains(text, "@/") { // a scope is a path, in which + and / separate nothing
+		separators = usual
+	} else if f == group {
 		if provider, err := n.providerOf(access.GroupName(text)); provider != "" || err != nil {
 			return []string{text} // corp/security is one group
 		}

@@ -1,109 +1,93 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"sync"
 
 	"golang.org/x/text/unicode/norm"
 
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/server/lookalike"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 )
 
-// names are those of the roles, permissions and groups of the project. A file may also have ids.
+// names are those of the roles, permissions, groups and principals of the project, looked up as the file needs them. A file may also have ids.
 type names struct {
-	known map[field]map[string]string // the name, by name and by id
-	near  map[field]*lookalike.Index  // made when a name does not exist
-	// holds has the permissions of each role, with those of the roles that it includes.
-	holds map[string][]string
+	of map[field]nameSource
+	// holds returns the permissions of a role that was found, with those of the roles that it includes.
+	holds func(role string) []string
 	// providerOf returns the identity provider that a group belongs to, or nothing. No list has such groups.
 	providerOf func(group string) (string, error)
-	// principals returns some that exist, and nothing if the key may not list them.
-	principals func() []string
+	usesScopes func(resources ...string) (bool, error)
 
+	failed      error  // the first lookup that got no answer, which ends the import
 	lacksOne    bool   // whether a name does not exist that is like no other
+	lacksScoped string // the command that creates the first such name with a scope in it
 	unknownList string // the first cell that is read as a list although none of its items exists
 }
 
-// maxListed is how many principals of the project are read, to tell a name from a list.
-const maxListed = 100_000
-
-// readNames reads all names of the kinds that the file has.
-func readNames(ctx context.Context, c *api.Connection, client clients, has func(field) bool) (*names, error) {
-	n := &names{known: map[field]map[string]string{}, near: map[field]*lookalike.Index{}, holds: map[string][]string{}}
-	n.providerOf = func(group string) (string, error) { return c.ProviderOf(ctx, group) }
-	n.principals = sync.OnceValue(func() []string {
-		all, _ := api.Collect(ctx, api.First(maxListed), client.ListPrincipals, &permissionsv1.ListPrincipalsRequest{ProjectName: c.Project})
-		return slices.Sorted(slices.Values(all.Principals))
-	})
-	lookFailed := func(f field, err error) error {
-		return api.ExplainLook(err, fmt.Sprintf("an import first checks whether each %s exists", f))
-	}
-	fresh := permissionsv1.Consistency_FULLY_CONSISTENT
-	if has(role) {
-		all, err := api.Collect(ctx, api.All(), client.ListRoles, &permissionsv1.ListRolesRequest{ProjectName: c.Project, Consistency: fresh})
-		if n.known[role] = byNameAndID(all.Roles); err != nil {
-			return nil, lookFailed(role, err)
-		}
-		for _, r := range all.Roles {
-			n.holds[r.GetName()] = append(cli.Names(r.GetPermissions()), r.GetIncludedRoles().GetPermissions()...)
-		}
-	}
-	if has(permission) {
-		all, err := api.Collect(ctx, api.All(), client.ListPermissions, &permissionsv1.ListPermissionsRequest{ProjectName: c.Project, Consistency: fresh})
-		if n.known[permission] = byNameAndID(all.Permissions); err != nil {
-			return nil, lookFailed(permission, err)
-		}
-	}
-	if !has(group) {
-		return n, nil
-	}
-	all, err := api.Collect(ctx, api.All(), client.ListGroups, &accessv1.ListGroupsRequest{ProjectName: c.Project, Consistency: fresh})
-	n.known[group] = byNameAndID(all.Groups)
-	return n, lookFailed(group, err)
+// A nameSource has the names of one kind.
+type nameSource interface {
+	// Find returns the name for a name or an id, or nothing.
+	Find(text string) (string, error)
+	Nearest(name string) string
 }
 
-// byNameAndID maps the names of things, and their ids if they have any, to their names.
-func byNameAndID[T interface{ GetName() string }](things []T) map[string]string {
-	names := map[string]string{}
-	for _, thing := range things {
-		names[thing.GetName()] = thing.GetName()
-		if withID, ok := any(thing).(interface{ GetId() string }); ok {
-			names[withID.GetId()] = thing.GetName()
-		}
+func newNames(ctx context.Context, c *api.Connection, client clients) *names {
+	all := catalogue.New(ctx, client.node, c.Project)
+	return &names{
+		of: map[field]nameSource{role: all.Roles, permission: all.Permissions, group: all.Groups, principal: all.Principals},
+		holds: func(role string) []string {
+			r := all.Roles.Known[role]
+			return append(cli.Names(r.GetPermissions()), r.GetIncludedRoles().GetPermissions()...)
+		},
+		providerOf: func(group string) (string, error) { return c.ProviderOf(ctx, group) },
+		usesScopes: all.UsesScopes,
 	}
-	return names
 }
 
-// lookUp returns the name of the role, permission or group that a text stands for, or nothing.
-func (n *names) lookUp(text string, f field) string {
-	switch f {
-	case group:
+func (n *names) fail(err error) {
+	if n.failed == nil {
+		n.failed = err
+	}
+}
+
+// search returns the name of the role, permission, group or principal that a text stands for, or nothing.
+func (n *names) search(text string, f field) (string, error) {
+	switch {
+	case n.of[f] == nil || n.failed != nil:
+		return "", nil
+	case f == group:
 		text = access.GroupName(text)
-	case permission:
+	case f == permission:
 		text = nameFromWords(text)
 	}
-	if name, ok := n.known[f][text]; ok {
-		return name
+	name, err := n.of[f].Find(text)
+	if name == "" && err == nil && f != principal {
+		name, err = n.of[f].Find(norm.NFC.String(text)) // Macs write accents as letters of their own
 	}
-	return n.known[f][norm.NFC.String(text)] // Macs write accents as letters of their own
+	return name, err
 }
 
-// exists reports whether the project has something with exactly this name.
-func (n *names) exists(text string, f field) bool {
-	if f == principal {
-		_, found := slices.BinarySearch(n.principals(), text)
-		return found
+// lookUp is search for a name that the import needs to know about.
+func (n *names) lookUp(text string, f field) string {
+	name, err := n.search(text, f)
+	if err != nil && n.failed == nil {
+		n.failed = api.ExplainLook(err, fmt.Sprintf("an import first checks whether each %s exists", f))
 	}
-	return n.lookUp(text, f) != ""
+	return name
+}
+
+// exists reports whether the project has something with this name. The text may well be no name, so the key need not be allowed to read it.
+func (n *names) exists(text string, f field) bool {
+	name, err := n.search(text, f)
+	if !api.IsDenied(err) {
+		n.fail(err)
+	}
+	return name != ""
 }
 
 // find replaces an id by the name. It is an error if there is neither.
@@ -125,32 +109,20 @@ func (n *names) find(text *string, f field) error {
 		} else if provider != "" {
 			return fmt.Errorf("the members of %s are managed by the identity provider %s: change them there", quoted(*text), provider)
 		}
-		if strings.Contains(*text, "/") {
+		if strings.Contains(*text, "/") && api.ScopeInName(*text) == catalogue.Unscoped {
 			return fmt.Errorf("%w: a path is read as one name; create that group, or separate multiple groups with commas", missing)
 		}
 	}
 	if near := n.nearest(*text, f); near != "" {
 		return fmt.Errorf("%w: did you mean %s?", missing, cli.Apart(near, *text))
 	}
+	if f != permission && api.ScopeInName(*text) != catalogue.Unscoped {
+		n.lacksScoped = cmp.Or(n.lacksScoped, creating(*text, f))
+		return fmt.Errorf("%w: create it in its scope first", missing)
+	}
 	n.lacksOne = true
 	return fmt.Errorf("%w: create it first", missing)
 }
 
 // nearest returns the name that is most like a text, or nothing if none is.
-func (n *names) nearest(text string, f field) string {
-	prefix := ""
-	if f == group { // which would make all groups look alike
-		prefix = access.GroupName("")
-	}
-	if n.near[f] == nil {
-		all := slices.Compact(slices.Sorted(maps.Values(n.known[f])))
-		for i := range all {
-			all[i] = strings.TrimPrefix(all[i], prefix)
-		}
-		n.near[f] = lookalike.NewIndex(slices.Values(all))
-	}
-	if near := n.near[f].Nearest(strings.TrimPrefix(text, prefix)); near != "" {
-		return prefix + near
-	}
-	return ""
-}
+func (n *names) nearest(text string, f field) string { return n.of[f].Nearest(text) }

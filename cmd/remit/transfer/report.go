@@ -60,7 +60,8 @@ func (o *options) report(c *api.Connection, cmd *cobra.Command, w *writer, s *so
 // try shows what the entries would come to, without making them true. It reports whether anybody may gain or lose something.
 func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entries []entry) (differs bool, err error) {
 	all := &changesv1.ApplyResponse{Effect: &changesv1.Effect{}}
-	if len(entries)+len(definitions) == 0 {
+	needed := prerequisitesOf(definitions)
+	if len(entries)+len(needed.others) == 0 {
 		return false, w.c.Print(cmd, all, func() error { return cli.WriteLines(cmd, []string{"nothing would change"}) })
 	}
 	// One call has all of a principal, so it says what the principal gains and loses in the end.
@@ -71,7 +72,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		w.bar.show(done)
 		n := wholePrincipals(entries[done:], w.most)
 		tried, err := w.client.Apply(cmd.Context(), &changesv1.ApplyRequest{
-			ProjectName: w.c.Project, Changes: append(slices.Concat(definitions...), changesFor(entries[done:done+n])...), DryRun: true, Pagination: w.c.DifferencePage(),
+			ProjectName: w.c.Project, Changes: needed.before(entries[done : done+n]), DryRun: true, Pagination: w.c.DifferencePage(),
 		})
 		if isTooLarge(err) && n > 1 {
 			w.most = n / 2
@@ -99,6 +100,37 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		}
 		return cli.WriteLines(cmd, lines)
 	})
+}
+
+// prerequisites are the definitions that a dry run has to repeat in each call. There can be more groups than one call has room for.
+type prerequisites struct {
+	groups map[string]*changesv1.Change
+	others []*changesv1.Change
+}
+
+func prerequisitesOf(definitions [][]*changesv1.Change) prerequisites {
+	p := prerequisites{groups: map[string]*changesv1.Change{}}
+	for _, change := range slices.Concat(definitions...) {
+		if group := change.GetCreateGroup(); group != nil {
+			p.groups[group.Name] = change
+		} else {
+			p.others = append(p.others, change)
+		}
+	}
+	return p
+}
+
+// before returns the changes for some entries, after the definitions that they need.
+func (p prerequisites) before(entries []entry) []*changesv1.Change {
+	changes, seen := slices.Clone(p.others), map[string]bool{}
+	for _, e := range entries {
+		for _, name := range [...]string{e.group, e.principal} {
+			if create := p.groups[name]; create != nil && !seen[name] {
+				changes, seen[name] = append(changes, create), true
+			}
+		}
+	}
+	return append(changes, changesFor(entries)...)
 }
 
 // lines names the stored grants that differ from the file. The effect leaves out those that change nobody's access now, such as the grants

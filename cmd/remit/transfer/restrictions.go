@@ -16,6 +16,7 @@ import (
 type dropped struct {
 	restrictions *changesv1.Restrictions // nil if the node is too old to report them
 	granted      map[string]bool         // for each role with conditions, whether a row has it
+	scoped       string                  // the first scoped role or group that a row names
 }
 
 // of yields the same pages, and collects what they say.
@@ -36,6 +37,11 @@ func (d *dropped) add(page *changesv1.ExportResponse) {
 	}
 	if d.restrictions == nil {
 		d.restrictions, d.granted = &changesv1.Restrictions{}, map[string]bool{}
+	}
+	for _, row := range page.Rows {
+		if d.scoped == "" && page.GetUsesScopes() {
+			d.scoped, _ = scopedName(row.PrincipalId, row.Group, row.Roles...)
+		}
 	}
 	proto.Merge(d.restrictions, page.Restrictions)
 	for _, role := range page.Restrictions.ConditionalRoles {

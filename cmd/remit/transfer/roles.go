@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/definitions"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/cmd/remit/table"
 	"github.com/remit-io/remit/cmd/remit/zanzibar"
 	"github.com/remit-io/remit/fsm"
@@ -51,10 +52,7 @@ func (o *options) createRoles(c *api.Connection, cmd *cobra.Command, client clie
 	if err != nil {
 		return err
 	}
-	known, err := readNames(cmd.Context(), c, client, func(f field) bool { return f != group })
-	if err != nil {
-		return err
-	}
+	known := newNames(cmd.Context(), c, client)
 	set, err := newRoleSet(t, l, known)
 	if err != nil {
 		return err
@@ -67,7 +65,11 @@ func (o *options) createRoles(c *api.Connection, cmd *cobra.Command, client clie
 		return err
 	}
 	wanted, conflicts := set.missing()
-	for _, line := range slices.Concat(set.warnings(t.Columns, wanted), conflicts) {
+	warnings := set.warnings(t.Columns, wanted)
+	if known.failed != nil {
+		return known.failed
+	}
+	for _, line := range slices.Concat(warnings, conflicts) {
 		cmd.PrintErrln(cli.Printable(line))
 	}
 	if len(conflicts) > 0 && !o.skipBad {
@@ -304,7 +306,7 @@ func (set *roleSet) missing() (wanted *zanzibar.Rights, conflicts []string) {
 			maps.Copy(needed, set.roles[name])
 			continue
 		}
-		has := slices.Compact(slices.Sorted(slices.Values(set.known.holds[name])))
+		has := slices.Compact(slices.Sorted(slices.Values(set.known.holds(name))))
 		var differences []string
 		if lacks := slices.DeleteFunc(permissions, func(p string) bool { _, found := slices.BinarySearch(has, p); return found }); len(lacks) > 0 {
 			differences = append(differences, "lacks "+someNames(lacks))
@@ -335,6 +337,11 @@ func (set *roleSet) warnings(header []string, wanted *zanzibar.Rights) (lines []
 	}
 	for _, p := range wanted.Permissions {
 		compare(p, permission)
+	}
+	if i := slices.IndexFunc(wanted.Roles, func(r zanzibar.Role) bool { return api.ScopeInName(r.Name) != catalogue.Unscoped }); i >= 0 {
+		if name := wanted.Roles[i].Name; !set.known.hasScopes(api.ScopeInName(name)) {
+			lines = append(lines, unscopedWarning(name, role))
+		}
 	}
 	for _, place := range set.marks {
 		if name := header[place]; set.axis == permission && set.roles[cmp.Or(set.known.lookUp(name, role), name)] == nil {

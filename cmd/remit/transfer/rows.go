@@ -20,17 +20,13 @@ import (
 const maxEntries = 4_000_000
 
 // readTable reads a table of grants and memberships.
-func (o *options) readTable(c *api.Connection, cmd *cobra.Command, client clients, path string, content []byte, s *source) error {
+func (o *options) readTable(c *api.Connection, cmd *cobra.Command, path string, content []byte, s *source) error {
 	t, l, err := o.open(cmd, content)
 	if err != nil {
 		return err
 	}
-	known, err := readNames(cmd.Context(), c, client, func(f field) bool { return l.has(f) || f == group && l.mayNameGroups(t) })
-	if err != nil {
-		return err
-	}
 	s.entries = make([]entry, 0, len(t.Rows))
-	return o.eachRow(c, cmd, path, t, l, known, s, func(r *reader, row table.Row) ([]string, error) {
+	return o.eachRow(c, cmd, path, t, l, s.names, s, func(r *reader, row table.Row) ([]string, error) {
 		all, causes := r.readAll(row)
 		if len(causes) > 0 {
 			return causes, nil
@@ -112,6 +108,9 @@ func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t 
 			if causes, err = take(r, row); err != nil {
 				return err
 			}
+		}
+		if known.failed != nil {
+			return known.failed
 		}
 		if len(causes) > 0 {
 			bad = append(bad, rejected{row, causes})
@@ -198,6 +197,10 @@ func (o *options) tell(cmd *cobra.Command, path string, t *table.Table, bad []re
 func (r *reader) advice(t *table.Table) (hints []string) {
 	if r.names.lacksOne {
 		hints = append(hints, "create what is missing with remit role create, remit permission create or remit group create; --create-roles reads roles from a table")
+	}
+	if command := r.names.lacksScoped; command != "" {
+		hints = append(hints, "a table has only the names of scoped roles and groups: create each with --scope, as in "+command+
+			", or copy them with remit export --format yaml and remit apply")
 	}
 	if cell := r.names.unknownList; cell != "" {
 		hints = append(hints, fmt.Sprintf("cells such as %s are read as lists; if that is one name, create it, or use --split %s", quoted(cell), noSplit))

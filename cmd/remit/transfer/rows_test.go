@@ -209,6 +209,26 @@ func TestListsInCells(t *testing.T) {
 	})
 }
 
+func TestScopedNames(t *testing.T) {
+	trySamples(t, []sample{
+		{"user;role;path\na;reviewer@/ws/1;/ws/1/*/x", "", "a reviewer@/ws/1 /ws/1/*/x"},
+		{"user;role;path\na;reviewer@/ws/1, editor;/ws/1", "", "a reviewer@/ws/1 /ws/1\na editor /ws/1"},
+		{"user;group\na;eng@/ws/1, ops@/ws/1/a+b", "", "a group:eng@/ws/1\na group:ops@/ws/1/a+b"},
+		{"user;group\ngroup:eng@/ws/1;ops@/ws/1/a+b\ngroup:admins;eng@/ws/1\nmail@/ws/2;admins", "",
+			"group:eng@/ws/1 group:ops@/ws/1/a+b\ngroup:admins group:eng@/ws/1\nmail@/ws/2 group:admins"},
+		{"user,ws,role\na,1,reviewer", "--role|{role}@/ws/{ws}|--resource|/ws/{ws}", "a reviewer@/ws/1 /ws/1"},
+
+		{"user;role;path\na;reviewer@/ws/1;/ws/10\na;reviewer@/ws/1;/ws/*", "",
+			"wrong: role reviewer@/ws/1 cannot be granted on /ws/10: grant it on or below its scope, /ws/1\nwrong: role reviewer@/ws/1 cannot be granted on…"},
+		{"user;role;path\ngroup:eng@/ws/1;editor;/ws", "", "wrong: group:eng@/ws/1 cannot have a grant on /ws…"},
+		{"user;group\ngroup:eng@/ws/1;admins\ngroup:ops@/ws/1/a+b;eng@/ws/1", "",
+			"wrong: group:eng@/ws/1 cannot be a member of group:admins…\nwrong: group:ops@/ws/1/a+b cannot be a member of group:eng@/ws/1…"},
+		// Neither the role ws nor another tenant's reviewer is meant.
+		{"user;role;path\na;reviewer@/ws/2;/ws/2", "", "wrong: role reviewer@/ws/2 does not exist: create it in its scope first"},
+		{"user;role;path\na;reveiwer@/ws/1;/ws/1", "", "wrong: role reveiwer@/ws/1 does not exist: did you mean reviewer@/ws/1?"},
+	})
+}
+
 func TestTablesWithoutPaths(t *testing.T) {
 	trySamples(t, []sample{
 		{"user,role\na,editor", "", "refused: the table has no resource column; its columns are user, role; set one resource for all rows…"},

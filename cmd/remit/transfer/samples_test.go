@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,8 +15,8 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/cmd/remit/table"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // clean is what all samples say.
@@ -79,20 +80,24 @@ func meaning(t testing.TB, saved []byte, o options, c columns) string {
 
 // sampleNames are those of the project that the samples are for.
 func sampleNames() *names {
-	known := func(all ...string) map[string]string {
-		m := map[string]string{}
-		for _, name := range all {
-			m[name] = name
-		}
-		return m
+	return &names{providerOf: noProvider, usesScopes: func(...string) (bool, error) { return true, nil }, of: map[field]nameSource{
+		principal: listedNames{"Berg, Dora", "Emil", "Fay", "doe, john"}, permission: listedNames{"document.read", "document.write"},
+		role:  listedNames{"editor", "viewer", "Prüfer", "reviewer@/ws/1", "ws"},
+		group: listedNames{"group:engineering", "group:admins", "group:r+d", "group:/eu/sales", "group:eng@/ws/1", "group:ops@/ws/1/a+b"},
+	}}
+}
+
+type listedNames []string
+
+func (l listedNames) Find(text string) (string, error) {
+	if !slices.Contains(l, text) {
+		return "", nil
 	}
-	return &names{
-		providerOf: noProvider, near: map[field]*lookalike.Index{}, principals: func() []string { return []string{"Berg, Dora", "Emil", "Fay", "doe, john"} },
-		known: map[field]map[string]string{
-			role: known("editor", "viewer", "Prüfer"), permission: known("document.read", "document.write"),
-			group: known("group:engineering", "group:admins", "group:r+d", "group:/eu/sales"),
-		},
-	}
+	return text, nil
+}
+
+func (l listedNames) Nearest(name string) string {
+	return catalogue.NewSuggestions(slices.Values(l)).Nearest(name)
 }
 
 func sheet(t testing.TB, format string, above int, rows ...[]any) []byte {

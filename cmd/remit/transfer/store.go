@@ -55,7 +55,12 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 	for _, g := range rights.Grants {
 		s.entries = append(s.entries, entry{line: g.Line, principal: g.Principal, role: g.Role, permission: g.Permission, resource: g.Resource, until: g.Until})
 	}
-	return nil
+	for _, e := range s.entries { // an ID such as eng@/ws/1 becomes a name with a scope in it
+		if err := s.names.checkScopes(e); err != nil {
+			return &cli.Failure{Message: fmt.Sprintf("nothing changed: line %d: %v", e.line, err), Hint: "rename the object so that its ID does not contain @/"}
+		}
+	}
+	return s.names.failed
 }
 
 // translate says what a store comes to in remit.

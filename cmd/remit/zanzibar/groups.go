@@ -34,8 +34,11 @@ func (g *group) final() *group {
 	return g
 }
 
-// maxGroups is how many groups are looked at. Many can be empty, or the same as others.
-const maxGroups = 20 * fsm.MaxGroups
+// These bound the memory and the stack of a translation. They count groups that turn out to be empty, or the same as others, too.
+const (
+	maxGroups = maxTuples
+	maxChain  = 200_000 // groups that each refer to the next
+)
 
 // makeGroups finds the groups that the tuples need.
 func (t *translator) makeGroups() error {
@@ -47,6 +50,13 @@ func (t *translator) makeGroups() error {
 		if t.uses[i]&asLink != 0 && t.covers(tuple) == 0 {
 			t.eachThrough(t.model.relation(tuple.typ, tuple.relation), tuple, func(_ *relation, holders subject) { t.group(holders) })
 		}
+	}
+	switch {
+	case t.isTooDeep:
+		return t.model.at.errorf("more than %d objects each refer to the next, but groups can be nested at most %d levels deep", maxChain, fsm.MaxGroupDepth)
+	case len(t.groups) > maxGroups:
+		return t.model.at.errorf("this needs more than %d groups, which is the limit for one import: "+
+			"the subjects of a relation to an object become a group if a tuple refers to them, or if the object has several parents", maxGroups)
 	}
 	in := map[string]int{} // how many groups a member is in
 	for _, who := range t.named {
@@ -66,10 +76,6 @@ func (t *translator) makeGroups() error {
 			t.Members = append(t.Members, Member{g.name, m.name, m.until, m.at.line})
 		}
 	}
-	if len(t.Groups) > fsm.MaxGroups || len(t.groups) > maxGroups {
-		return t.model.at.errorf("this needs more than %d groups, which is the limit for a project: "+
-			"the subjects of a relation to an object become a group if a tuple refers to them, or if the object has several parents", fsm.MaxGroups)
-	}
 	return nil
 }
 
@@ -82,9 +88,10 @@ func (t *translator) group(who subject) *group {
 	g := &group{name: groupName(who), isOpen: true, isComputed: len(r.direct) == 0}
 	t.groups[who] = g
 	t.named = append(t.named, who)
-	if len(t.groups) > maxGroups {
+	if t.isTooDeep = t.isTooDeep || t.chain == maxChain; t.isTooDeep || len(t.groups) > maxGroups {
 		return g
 	}
+	t.chain++
 	for _, i := range t.tuplesOf(who.object) {
 		tuple := &t.tuples[i]
 		if tuple.relation == who.relation && t.uses[i]&asRight != 0 {
@@ -110,6 +117,7 @@ func (t *translator) group(who subject) *group {
 		t.nest(g, t.group(subject{who.object, source}), r.at, time.Time{})
 	}
 	g.isOpen = false
+	t.chain--
 	return g
 }
 

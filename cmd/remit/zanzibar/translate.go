@@ -37,6 +37,8 @@ type translator struct {
 	order      []*shape
 	groups     map[subject]*group
 	named      []subject // the keys of groups, in their order
+	chain      int       // groups that are being built, each for the one before
+	isTooDeep  bool      // whether those were too many
 	granted    []granted
 	given      map[*relation]map[*relation]bool // what follows from relations
 	lost       map[*relation]int                // tuples of relations that do not fit

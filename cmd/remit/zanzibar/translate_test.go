@@ -100,7 +100,7 @@ func TestTranslate(t *testing.T) {
 	}
 }
 
-// What files can say is bounded: deep chains of objects and of groups, and too many groups.
+// What files can say is bounded: deep chains of objects and of groups, and the groups of one member.
 func TestBounds_Long(t *testing.T) {
 	t.Parallel()
 	const schema = "definition user {}\ndefinition team { relation member: user | team#member }\n" +
@@ -108,18 +108,21 @@ func TestBounds_Long(t *testing.T) {
 	var folders, teams, many strings.Builder
 	for i := range 100_000 {
 		fmt.Fprintf(&folders, "folder:%d#up@folder:%d\n", i, i+1)
+	}
+	for i := range maxChain + 1 {
 		fmt.Fprintf(&teams, "team:%d#member@team:%d#member\n", i, i+1)
 	}
-	for i := range fsm.MaxGroups + 1 {
-		fmt.Fprintf(&many, "folder:%d#up@folder:x\nteam:x#member@team:%d#member\n", i, i)
+	for i := range 20_000 {
+		fmt.Fprintf(&many, "team:x#member@team:%d#member\nteam:%d#member@user:%d\n", i, i, i)
 	}
 	if got, err := translate(folders.String()+"folder:100000#owner@user:x\n", schema); err != nil || !strings.Contains(got, "user:x") {
 		t.Errorf("a chain of folders: %v, %.200s", err, got)
 	}
-	for name, text := range map[string]string{"a chain of teams": teams.String(), "many teams": many.String()} {
-		if _, err := translate(text, schema); err == nil || !strings.Contains(err.Error(), "more than 10000 groups") {
-			t.Errorf("%s: %v", name, err)
-		}
+	if _, err := translate(teams.String(), schema); err == nil || !strings.Contains(err.Error(), "more than 200000 objects each refer to the next") {
+		t.Errorf("a chain of teams: %v", err)
+	}
+	if got, err := translate(many.String(), schema); err != nil || !strings.Contains(got, "group:team:19999") {
+		t.Errorf("many teams: %v, %.200s", err, got)
 	}
 	var busy strings.Builder
 	for i := range fsm.MaxMemberships + 1 {

@@ -1,0 +1,125 @@
+package definitions
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+)
+
+// lookAtDefinitions reads the permissions, roles and groups that a file names and, with prune, those that it owns.
+func (l looker) lookAtDefinitions(f *file, prune bool) error {
+	if err := l.names.Pin(); err != nil {
+		return err
+	}
+	l.token = l.names.Token()
+	permissions, roles, groups := f.defined()
+	outside := f.references()
+	var scopes []span
+	if prune && f.hasScopes {
+		scopes = f.scopeSpans()
+	}
+	if err := lookUp(l.names.Permissions, prune && f.ownsPermissions, nil, permissions, outside.permissions); err != nil {
+		return err
+	}
+	if err := lookUp(l.names.Roles, prune && f.ownsRoles, scopes, roles, outside.roles); err != nil {
+		return err
+	}
+	if err := lookUp(l.names.Groups, prune && f.ownsGroups, scopes, groups, outside.groups); err != nil {
+		return err
+	}
+	return l.lookAtIncluded(f)
+}
+
+// lookUp reads the records of one kind: all unscoped ones if they are owned, all in the scopes, and those with these names.
+func lookUp[T catalogue.Record](all *catalogue.Names[T], ownsUnscoped bool, scopes []span, defined map[string]bool, used []name) error {
+	if ownsUnscoped {
+		if err := all.ReadAll(catalogue.Unscoped); err != nil {
+			return err
+		}
+	}
+	if err := all.Expect(len(scopes)); err != nil {
+		return err
+	}
+	for _, s := range scopes {
+		read := all.ReadAll
+		if s.last != "" {
+			read = all.ReadScope
+		}
+		if err := read(s.top); err != nil {
+			return err
+		}
+	}
+	return all.FindAll(append(sorted(defined), textsOf(used)...))
+}
+
+// scopeSpans returns the spans in which the file owns scopes.
+func (f *file) scopeSpans() []span {
+	return slices.DeleteFunc(f.spans(), func(s span) bool { return s.last != "" && (s.top == "/" || !f.ownsExactly[s.top]) })
+}
+
+// lookAtIncluded reads the roles that those of the file will include indirectly: what they inherit does not become their own.
+func (l looker) lookAtIncluded(f *file) error {
+	_, seen, _ := f.defined()
+	var next []string
+	for _, r := range f.roles {
+		next = append(next, textsOf(r.includes)...)
+	}
+	for len(next) > 0 {
+		role := next[0]
+		if next = next[1:]; seen[role] {
+			continue
+		}
+		if _, err := l.names.Roles.Find(role); err != nil {
+			return err
+		}
+		seen[role], next = true, append(next, l.roles[role].GetIncludedRoles().GetRoles()...)
+	}
+	return nil
+}
+
+// lookAround reads more of the unscoped names, for suggestions and warnings, if the file has one that the project lacks.
+func (l looker) lookAround(f *file) error {
+	permissions, roles, groups := f.defined()
+	outside := f.references()
+	if err := sampleIfNew(l.names.Permissions, permissions, outside.permissions); err != nil {
+		return err
+	}
+	if err := sampleIfNew(l.names.Roles, roles, outside.roles); err != nil {
+		return err
+	}
+	return sampleIfNew(l.names.Groups, groups, outside.groups)
+}
+
+func sampleIfNew[T catalogue.Record](all *catalogue.Names[T], defined map[string]bool, used []name) error {
+	for _, text := range append(sorted(defined), textsOf(used)...) {
+		if _, exists := all.Known[text]; !exists && api.ScopeInName(text) == catalogue.Unscoped {
+			_, err := all.Sample(catalogue.Unscoped, catalogue.SamplePages)
+			return err
+		}
+	}
+	return nil
+}
+
+// sampleOwned reads some of the records in the scopes that a file owns, and returns one of them.
+func sampleOwned[T interface {
+	catalogue.Record
+	GetScope() string
+}](all *catalogue.Names[T], f *file) (first string, err error) {
+	scopes := f.scopeSpans()
+	if err := all.Expect(min(len(scopes), few)); err != nil {
+		return "", err
+	}
+	for _, s := range scopes[:min(len(scopes), few)] {
+		if _, err := all.Sample(s.top, 1); err != nil {
+			return "", err
+		}
+	}
+	_, roles, groups := f.defined()
+	for text, record := range all.Known {
+		if scope := record.GetScope(); scope != "" && f.owns(scope) && !roles[text] && !groups[text] && (first == "" || text < first) {
+			first = text
+		}
+	}
+	return first, nil
+}

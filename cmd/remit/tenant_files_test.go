@@ -1,0 +1,275 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+const standardPolicy = `permissions: {doc.read: , doc.write: , unused: }
+roles: {standard: [doc.read], spare: [unused]}
+groups: {support: [sam], others: [olga]}
+`
+
+// tenantsPolicy returns a file for some tenants below /ws. Each has scoped roles and groups and, as before scopes, an unscoped one of each.
+func tenantsPolicy(from, to int) string {
+	text := ""
+	for _, section := range [][2]string{
+		{"owns", "  - /ws/#\n"},
+		{"roles", "  plain-#: {includes: standard}\n"},
+		{"groups", "  plain-#: [paul-#]\n"},
+		{"scopes", `  /ws/#:
+    roles: {reviewer: {includes: standard, description: Reviews}, idle: {permissions: [doc.write], if: amount <= 5}}
+    groups: {eng: [anna-#, {member: ben-#, until: 2099-01-01}], idle: [group:eng@/ws/#]}
+`},
+		{"closed", "  - /ws/#/hr\n"},
+		{"grants", "  /ws/#: {group:eng@/ws/#: reviewer@/ws/#}\n  /ws/#/hr: {group:plain-#: plain-#, carl-#: standard}\n"},
+	} {
+		lines := []string{section[0] + ":\n"}
+		for i := from; i < to; i++ {
+			lines = append(lines, strings.ReplaceAll(section[1], "#", fmt.Sprintf("%04d", i)))
+		}
+		text += strings.Join(lines, "")
+	}
+	return text
+}
+
+func succeeds(t *testing.T, args ...string) outcome {
+	t.Helper()
+	got := remit(t, args...)
+	if got.code != cli.ExitOK {
+		t.Fatalf("remit %q: %+v", args, got)
+	}
+	return got
+}
+
+func applyPolicy(t *testing.T, text string, flags ...string) {
+	t.Helper()
+	succeeds(t, append([]string{"apply", "-f", saved(t, "a.yaml", text)}, flags...)...)
+}
+
+func TestExportsKeepScopes(t *testing.T) {
+	t.Parallel()
+	startEmptyNode(t)
+	applyPolicy(t, standardPolicy)
+	applyPolicy(t, tenantsPolicy(1, 3))
+	backup := saved(t, "backup", "")
+	succeeds(t, "snapshot", "save", backup+".snapshot")
+	for i, on := range []string{"/", "/ws/0001", "/ws/0001/hr"} {
+		policy := succeeds(t, "export", "--on", on, "--format", "yaml").stdout
+		if fromBackup := succeeds(t, "export", "--on", on, "--format", "yaml", "--backup", backup+".snapshot").stdout; fromBackup != policy {
+			t.Errorf("%s from a backup:\n%s\nwant:\n%s", on, fromBackup, policy)
+		}
+		if strings.Contains(policy, "\n  /ws/0001:\n    roles:\n      idle:\n") != (i < 2) || strings.Contains(policy, "0002") != (i == 0) || strings.Contains(policy, "olga") != (i == 0) {
+			t.Errorf("%s:\n%s", on, policy)
+		}
+		succeeds(t, "diff", "--prune", "-f", saved(t, "a.yaml", policy))
+		project := fmt.Sprint("--project=copy", i)
+		succeeds(t, "project", "create", fmt.Sprint("copy", i))
+		applyPolicy(t, policy, project)
+		if again := succeeds(t, "export", "--on", on, "--format", "yaml", project).stdout; again != policy {
+			t.Errorf("the copy of %s:\n%s\nwant:\n%s", on, again, policy)
+		}
+	}
+
+	for _, format := range []string{"csv", "jsonl"} {
+		table := succeeds(t, "export", "--on", "/ws/0001", "--format", format)
+		if !strings.Contains(table.stderr, "note: a table has only the names of scoped roles and groups") || !strings.Contains(table.stdout, "ben-0001") {
+			t.Errorf("%+v", table)
+		}
+		path, project := saved(t, "a."+format, table.stdout), "--project="+format
+		succeeds(t, "project", "create", format)
+		applyPolicy(t, standardPolicy, project)
+		if got := remit(t, "import", path, project); got.code != cli.ExitError || !strings.Contains(got.stderr, "remit role create reviewer --scope /ws/0001") {
+			t.Errorf("without the definitions: %+v", got)
+		}
+		applyPolicy(t, "roles: {plain-0001: }\nscopes: {/ws/0001: {roles: {reviewer: }, groups: {eng: , idle: }}}", project)
+		succeeds(t, "import", path, project)
+		if again := succeeds(t, "export", "--on", "/ws/0001", "--format", format, project).stdout; again != table.stdout {
+			t.Errorf("the copy:\n%s\nwant:\n%s", again, table.stdout)
+		}
+	}
+}
+
+func TestImportAndScopes(t *testing.T) {
+	t.Parallel()
+	startEmptyNode(t)
+	applyPolicy(t, standardPolicy)
+	outside := saved(t, "a.csv", "principal,role,resource\nanna,standard,/ws\ngroup:eng@/ws/1,standard,/ws/2\n")
+	roles := saved(t, "roles.csv", "role,permission\nauditor@/ws/1,doc.read\n")
+	for _, args := range [][]string{{outside}, {roles, "--create-roles"}} {
+		if got := succeeds(t, append([]string{"import", "--dry-run", "-o", "json"}, args...)...); !strings.Contains(got.stderr, "warning: the project does not use scopes") {
+			t.Errorf("%+v", got)
+		}
+	}
+	applyPolicy(t, "scopes: {/ws/1: {groups: {eng: }}}")
+	if got := remit(t, "import", outside); got.code != cli.ExitError || !strings.HasPrefix(got.stderr, "line 3: group:eng@/ws/1 cannot have a grant on /ws/2") {
+		t.Errorf("%+v", got)
+	}
+	prints(t, "created 1 role and 0 permissions\n  auditor@/ws/1: doc.read\n", "import", roles, "--create-roles")
+	if scope := field(t, "role get auditor@/ws/1", "scope"); scope != "/ws/1" {
+		t.Errorf("the scope is %q", scope)
+	}
+	id := field(t, "role get auditor@/ws/1", "id")
+	prints(t, "imported 1 row: 1 change\n", "import", saved(t, "a.csv", "principal,role,resource\ngroup:eng@/ws/1,"+id+",/ws/1\n"))
+	if got := remit(t, "import", saved(t, "a.csv", "principal,role,resource\nanna,"+id+",/ws/2\n")); !strings.HasPrefix(got.stderr, "line 2: role auditor@/ws/1 cannot") {
+		t.Errorf("%+v", got)
+	}
+}
+
+func TestFilesWithTenantKey(t *testing.T) {
+	t.Parallel()
+	startEmptyNode(t)
+	applyPolicy(t, standardPolicy)
+	applyPolicy(t, tenantsPolicy(1, 3))
+	_, secret := createKey(t, "key create tenant --scope /ws/7")
+	key := "--key=" + secret
+	const policy = `owns: /ws/7
+scopes: {/ws/7: {roles: {reviewer: {includes: standard, permissions: [doc.write]}}, groups: {eng: [anna]}}}
+closed: /ws/7/hr
+grants: {/ws/7: {group:eng@/ws/7: reviewer@/ws/7, ben: standard}}
+`
+	path := saved(t, "a.yaml", policy)
+	if got := remit(t, "diff", "-f", path, "--prune", "--out", path+".json", key); got.code != cli.ExitDenied || got.stderr != "" {
+		t.Errorf("%+v", got)
+	}
+	succeeds(t, "apply", path+".json", key)
+	for _, flags := range [][]string{{key}, {key, "--prune"}} {
+		prints(t, "project production matches the file: nothing to change\n", append([]string{"diff", "-f", path}, flags...)...)
+	}
+	succeeds(t, "diff", "--prune", "-f", saved(t, "b.yaml", succeeds(t, "export", "--on", "/ws/7", "--format", "yaml", key).stdout), key)
+
+	const header = "principal,role,resource,group\n"
+	prints(t, "imported 2 rows: 2 changes\n", "import", saved(t, "a.csv", header+"cleo,reviewer@/ws/7,/ws/7/a,\ncleo,,,eng@/ws/7\n"), key)
+	if got := remit(t, "import", saved(t, "a.csv", header+"cleo,reviewer@/ws/0001,/ws/7,\n"), key); !strings.HasPrefix(got.stderr, "line 2: role reviewer@/ws/0001 cannot") {
+		t.Errorf("%+v", got)
+	}
+	for _, text := range []string{"owns: /ws/0001\nscopes: {}", "scopes: {/ws/0001: {roles: {reviewer: }}}", "roles: {standard: [doc.write]}"} {
+		if got := remit(t, "apply", "--prune", "-f", saved(t, "a.yaml", text), key); got.code != cli.ExitError || strings.Contains(got.stdout, "anna-0001") {
+			t.Errorf("%s: %+v", text, got)
+		}
+	}
+	applyPolicy(t, "owns: /ws/7\nscopes: {}\nclosed: []", "--prune", "--max-deletions", "8", key)
+	prints(t, "principal,role,permission,resource,group,until\n", "export", "--on", "/ws/7")
+	succeeds(t, "diff", "--prune", "-f", saved(t, "a.yaml", tenantsPolicy(1, 3)))
+}
+
+func TestScopedFileOnOlderNode(t *testing.T) {
+	t.Parallel()
+	p := startProxy(t)
+	unknown := status.Error(codes.Unimplemented, "unknown method")
+	respond[*accessv1.ListScopedRolesResponse](p, unknown)
+	respond[*accessv1.ListScopedGroupsResponse](p, unknown)
+	applyPolicy(t, "owns: [roles, /a, /b]\nscopes: {}\nroles: {r@/a: }\nclosed: /b/c\ngrants: {/b: {anna: r@/a}}", "--prune")
+	applies := len(recorded[*changesv1.ApplyRequest](p))
+	got := remit(t, "apply", "-f", saved(t, "a.yaml", "scopes: {/a: {groups: {g: }}}"))
+	if !strings.Contains(got.stderr, "a.yaml:1:24: group:g@/a is scoped, but this node is too old for scopes") || len(recorded[*changesv1.ApplyRequest](p)) != applies {
+		t.Errorf("%+v", got)
+	}
+}
+
+// Names beyond the first page are found singly or, by a key that may only list them, on later pages.
+func TestFilesFindNamesInLongLists(t *testing.T) {
+	t.Parallel()
+	startEmptyNode(t)
+	var roles []string
+	for i := range 250 {
+		roles = append(roles, fmt.Sprintf("r%03d: ", i))
+	}
+	const last = "z: [read], z@/a: [read], writer: {includes: z}"
+	applyPolicy(t, "permissions: {read: }\nroles: {"+strings.Join(roles, ", ")+", "+last+"}")
+	// What top inherits through two roles outside the file is not its own.
+	path := saved(t, "a.yaml", "roles: {z@/a: [read], top: {includes: writer, permissions: [read]}}")
+	succeeds(t, "apply", "-f", path)
+	for _, key := range []string{"--key=" + testKey, narrowKey(t, "role.list /", "permission.list /"), narrowKey(t, "role.get /role", "permission.get /permission")} {
+		prints(t, "project production matches the file: nothing to change\n", "diff", "-f", path, key)
+	}
+	if got := remit(t, "diff", "-f", path, narrowKey(t)); got.code != cli.ExitError || !strings.Contains(got.stderr, "permission.get") {
+		t.Errorf("without access: %+v", got)
+	}
+	if got := remit(t, "import", saved(t, "a.csv", "principal,role,resource\nanna,wrtier,/a\n")); !strings.Contains(got.stderr, "did you mean writer?") {
+		t.Errorf("%+v", got)
+	}
+}
+
+// traffic runs a command, and returns how many requests it makes, and the size of the responses.
+func (p *proxy) traffic(t *testing.T, args ...string) (requests, bytes int) {
+	t.Helper()
+	p.mu.Lock()
+	p.requests, p.responses = nil, nil
+	p.mu.Unlock()
+	if got := remit(t, args...); got.code == cli.ExitError {
+		t.Fatalf("remit %q: %+v", args, got)
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, response := range p.responses {
+		bytes += proto.Size(response.(proto.Message))
+	}
+	return len(p.requests), bytes
+}
+
+func TestFilesCostWhatTheyHold_Long(t *testing.T) {
+	p := startProxy(t)
+	applyPolicy(t, standardPolicy)
+	// The smaller project fills the samples that warnings read.
+	const small, large = 1100, 2200
+	applyPolicy(t, tenantsPolicy(0, small), "-o", "json")
+	tenant := tenantsPolicy(1050, 1051)
+	own, empty := saved(t, "a.yaml", tenant), saved(t, "b.yaml", "owns: /ws/1050\nscopes: {}\nclosed: []")
+	edited := saved(t, "c.yaml", strings.NewReplacer("anna", "Zoe", "idle", "busy", "carl", "cleo", "/hr", "/Legal").Replace(tenant))
+	table := saved(t, "a.csv", "principal,role,resource,group\nzoe,reviewer@/ws/1050,/ws/1050/new,\nzoe,plain-1050,/ws/1050,\nzoe,,,eng@/ws/1050\n\"Ott, Max\",,,plain-1050\n")
+	commands := [][]string{
+		{"export", "--on", "/ws/1050"}, {"export", "--on", "/ws/1050", "--format", "yaml"},
+		{"diff", "-f", own}, {"diff", "-f", own, "--prune"}, {"diff", "-f", edited, "--prune"}, {"apply", "-f", edited, "--prune", "--dry-run"},
+		{"apply", "-f", empty, "--prune", "--max-deletions", "100", "--dry-run"},
+		{"import", table, "--dry-run"}, {"import", table, "--dry-run", "--replace-below", "/ws/1050"},
+		{"diff", "--prune", "-f", saved(t, "d.yaml", "owns: [permissions, {exactly: [/, /ws, /ws/*/hr]}]\npermissions: {doc.read: , doc.write: , unused: }")},
+	}
+	stage(t, "grant anna --role standard --on /ws", "grant anna --role standard --on /ws/*/hr")
+	if got := remit(t, commands[len(commands)-1]...); !strings.HasPrefix(got.stdout, "- anna: role standard on /ws\n- anna: role standard on /ws/*/hr\n1 principal") {
+		t.Errorf("single resources above all tenants: %+v", got)
+	}
+	var before [][2]int
+	for _, command := range commands {
+		requests, bytes := p.traffic(t, command...)
+		before = append(before, [2]int{requests, bytes})
+	}
+	applyPolicy(t, tenantsPolicy(small, large), "-o", "json")
+	for i, command := range commands {
+		requests, bytes := p.traffic(t, command...)
+		if requests > before[i][0] || requests > 60 || bytes > before[i][1]*11/10 {
+			t.Errorf("%q: %d requests and %d bytes, but %v with half of the tenants", command, requests, bytes, before[i])
+		}
+	}
+
+	// A file for many tenants takes fewer requests than it has tenants, and linearly many if they are a small part of the project.
+	for tenants, most := range map[int]int{1900: 400, 60: 60 * 12} {
+		if requests, _ := p.traffic(t, "diff", "--prune", "-f", saved(t, "a.yaml", tenantsPolicy(300, 300+tenants))); requests > most {
+			t.Errorf("%d requests for %d tenants", requests, tenants)
+		}
+	}
+}
+
+func TestStoreWithManyGroups_Long(t *testing.T) {
+	startEmptyNode(t)
+	var tuples strings.Builder
+	for i := range 10_050 {
+		fmt.Fprintf(&tuples, "doc:%d#reader@team:%d#member\n", i, i)
+	}
+	tuples.WriteString("team:10049#member@user:anna\n")
+	model := saved(t, "a.zed", "definition user {}\ndefinition team { relation member: user }\ndefinition doc { relation reader: team#member }")
+	command := []string{"import", saved(t, "a.txt", tuples.String()), "--model", model}
+	succeeds(t, append(command, "--dry-run")...)
+	succeeds(t, command...)
+	prints(t, "allowed\n", "check", "user:anna", "doc.reader", "--on", "/doc/10049")
+}
