@@ -142,7 +142,8 @@ func (r *review) holders() {
 		checksGroups, isAll = err == nil || api.IsDenied(err), all // a tenant's key can get its own
 	}
 	var near *catalogue.Suggestions
-	calls, unlisted, done, asked := budget(100), budget(maxWarned), map[string]bool{}, map[string]bool{}
+	calls, unlistedGroups, unlistedNames := budget(100), budget(100), budget(maxWarned)
+	done, asked := map[string]bool{}, map[string]bool{}
 	for use := range r.uses {
 		who := use.Principal.Name
 		if who == "" || who == fsm.Everyone || done[who] {
@@ -150,7 +151,7 @@ func (r *review) holders() {
 		}
 		short, isGroup := strings.CutPrefix(who, groupPrefix)
 		isListed := isAll && api.ScopeInName(who) == catalogue.Unscoped // the list has no scoped groups
-		if checksGroups && !isGroup && !groups[short] && !isListed && !asked[who] && unlisted.spend() {
+		if checksGroups && !isGroup && !groups[short] && !isListed && !asked[who] && unlistedNames.spend() {
 			asked[who] = true
 			if exists, _ := r.hasGroup(groupPrefix + who); exists { // a warning is optional
 				groups[short] = true
@@ -166,10 +167,13 @@ func (r *review) holders() {
 		if warning == "" {
 			continue
 		}
-		if done[who] = true; !calls.spend() {
+		if done[who] = true; checksGroups && isGroup && !isListed && !(unlistedGroups.spend() && r.lacksGroup(who)) {
+			continue
+		}
+		if !calls.spend() {
 			return
 		}
-		if checksGroups && isGroup && !isListed && !r.lacksGroup(who) || !r.isNew(use) {
+		if !r.isNew(use) {
 			continue
 		}
 		if checksGroups && isGroup {

@@ -34,9 +34,30 @@ func (p *plan) parts() (all [][]*changesv1.Change) {
 	}
 	for len(left) > 0 {
 		part := firstCall(left)
+		if p.staged != nil {
+			part = withFewDefinitions(part)
+		}
 		all, left = append(all, part), left[len(part):]
 	}
 	return all
+}
+
+// maxDefined is how many roles and groups one of several calls creates. Each costs a node several times as much as a grant, so a call full
+// of them would come close to the time limit of a write.
+const maxDefined = 2000
+
+// withFewDefinitions returns the first changes, with at most maxDefined roles and groups.
+func withFewDefinitions(changes []*changesv1.Change) []*changesv1.Change {
+	defined := 0
+	for i, c := range changes {
+		switch c.Change.(type) {
+		case *changesv1.Change_CreateRole, *changesv1.Change_CreateScopedRole, *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup:
+			if defined++; defined > maxDefined {
+				return changes[:i]
+			}
+		}
+	}
+	return changes
 }
 
 // calls returns how many calls changes take.

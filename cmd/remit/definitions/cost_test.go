@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 )
 
 // numbered returns a list in brackets.
@@ -48,6 +49,19 @@ func TestOwnedResources(t *testing.T) {
 	} {
 		if f.owns(resource) != want {
 			t.Errorf("owns %s: %t", resource, !want)
+		}
+	}
+}
+
+// A plan that fits one call stays atomic. A larger one creates roles in smaller calls.
+func TestCallsWithManyRoles(t *testing.T) {
+	for roles, want := range map[int]int{maxChanges: 1, maxChanges + 1: 5} {
+		f := newFile("f")
+		for i := range roles {
+			f.roles = append(f.roles, role{name: name{text: fmt.Sprint("r@/", i)}, scope: fmt.Sprint("/", i)})
+		}
+		if parts := newPlan(f, &project{}, false, time.Now()).parts(); len(parts) != want || len(slices.Concat(parts...)) != roles {
+			t.Errorf("%d roles take %d calls", roles, len(parts))
 		}
 	}
 }
