@@ -145,7 +145,7 @@ func TestImportRefused_Long(t *testing.T) {
 			{"a group in itself, between others", "GROUP_IN_ITSELF", []*changesv1.Row{member("a", "group:team"), member("b", "group:team"), member("group:all", "group:team"), member("c", "group:team")}, "3"},
 			{"a role outside its scope", "OUTSIDE_SCOPE", []*changesv1.Row{granted("zoe", "/ws/1/a", "r@/ws/1"), granted("zoe", "/ws/10", "r@/ws/1")}, "2"},
 			{"a group outside its scope", "OUTSIDE_SCOPE", []*changesv1.Row{good, good, granted("group:eng@/ws/1", "/ws", "reader")}, "3"},
-			{"a member outside its scope", "OUTSIDE_SCOPE.MEMBER", []*changesv1.Row{member("a", "group:team"), member("group:eng@/ws/1", "group:team"), good}, "2"},
+			{"a member outside its scope", "OUTSIDE_SCOPE", []*changesv1.Row{member("a", "group:team"), member("group:eng@/ws/1", "group:team"), good}, "2"},
 			{"a wrong resource", "INVALID_RESOURCE_URI", []*changesv1.Row{good, granted("zoe", "new", "reader")}, "2"},
 			{"a grant and a membership", "INVALID_ROW", []*changesv1.Row{good, both}, "2"},
 			{"nothing", "INVALID_ROW", []*changesv1.Row{good, {}}, "2"},

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 const standardPolicy = `permissions: {doc.read: , doc.write: , unused: }
@@ -175,6 +177,27 @@ func TestScopedFileOnOlderNode(t *testing.T) {
 	if !strings.Contains(got.stderr, "a.yaml:1:24: group:g@/a is scoped, but this node is too old for scopes") || len(recorded[*changesv1.ApplyRequest](p)) != applies {
 		t.Errorf("%+v", got)
 	}
+}
+
+// A file that takes several calls changes nothing if its scoped definitions, which are not in the first call, would be rejected.
+func TestLargeScopedFileBelowItsLevel_Long(t *testing.T) {
+	p := startProxy(t)
+	p.rejects = func(request any) error {
+		r, _ := request.(*changesv1.ApplyRequest)
+		if slices.ContainsFunc(r.GetChanges(), func(c *changesv1.Change) bool { return c.GetCreateScopedGroup() != nil }) {
+			return reason.Error(codes.FailedPrecondition, "LEVEL_TOO_LOW", "this needs level 18", nil)
+		}
+		return nil
+	}
+	var text strings.Builder
+	text.WriteString("scopes: {/a: {groups: {g: }}}\npermissions:\n")
+	for i := range 10_000 {
+		fmt.Fprintf(&text, "  p%d:\n", i)
+	}
+	if got := remit(t, "apply", "-f", saved(t, "a.yaml", text.String()), "-o", "json"); got.code != cli.ExitError || !strings.Contains(got.stderr, "level") {
+		t.Errorf("%+v", got)
+	}
+	lists(t, 0, "permission list")
 }
 
 // Names beyond the first page are found singly or, by a key that may only list them, on later pages.

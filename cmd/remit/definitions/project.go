@@ -64,7 +64,8 @@ type looker struct {
 
 func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) looker {
 	names := catalogue.New(ctx, node, name)
-	return looker{ctx, permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node), changesv1.NewChangesServiceClient(node), name, names, &project{
+	permissions, access := permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node)
+	return looker{ctx, permissions, access, changesv1.NewChangesServiceClient(node), name, names, &project{
 		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
 		members: map[string]map[string]time.Time{}, grants: map[grantKey]map[rightKey]time.Time{}, closed: map[string]bool{},
 		strays: map[string]map[grantKey]map[rightKey]time.Time{},
