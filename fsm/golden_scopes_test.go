@@ -1,13 +1,24 @@
 package fsm
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 // goldenScopes use what level 18 adds. Below it, the commands of scopes fail. At it, only the last two do.
 func goldenScopes(round byte) (log []*Command) {
 	permission, standard, custom, gone := goldenID(0x7f), ID{0x1b, round, 1}, ID{0x1b, round, 2}, ID{0x1b, round, 3}
+	const uuid = "0f8fad5b-d9cb-469f-a165-70867728950e" // which the estimate of level 18 counts as shorter
+	swept, large := ID{0x1b, round, 4}, "group:large@/ws/1"
+	var members []string
+	for i := range maxRemovedAtOnce + 1 {
+		members = append(members, fmt.Sprint(i))
+	}
 	for i, body := range []Body{
 		&PutPermission{goldenScope, permission, "tenant.read", "", nil},
 		&PutRole{goldenScope, standard, "standard " + string('a'+round), "", nil, nil},
+		&PutGrant{goldenScope, uuid, "/uuids/" + uuid, nil, []ID{standard}},
+		&PutGroup{goldenScope, GroupPrefix + uuid, ""}, &AddMembers{goldenScope, GroupPrefix + uuid, []string{uuid}},
 		&PutScopedRole{goldenScope, custom, "prüfer@/ws/1", "Reviews", nil, &IncludedRoles{[]ID{standard}}},
 		&PutScopedRole{goldenScope, gone, "prüfer@/ws/1-b", "", []ID{permission}, &IncludedRoles{[]ID{standard}}},
 		&PutScopedGroup{goldenScope, "group:eng@/ws/1", "Engineers"},
@@ -20,7 +31,14 @@ func goldenScopes(round byte) (log []*Command) {
 		&CloseResource{goldenScope, "/ws/1/private", false},
 		&UpdateRole{goldenScope, standard, "", "", []ID{permission}, nil},
 		&RemovePrincipalFrom{goldenScope, "leaver", "/ws/1"},
+		&EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
+		// These leave a half-swept scope, a kept deletion and a half-swept group.
+		&PutScopedRole{goldenScope, swept, "swept@/ws/1", "", nil, nil},
+		&PutGrant{goldenScope, "a", "/ws/1/a", nil, []ID{swept}}, &PutGrant{goldenScope, "b", "/ws/1/b", nil, []ID{swept}},
+		&DeleteRole{goldenScope, swept}, &Sweep{goldenScope, 2, true},
 		&RemoveResource{goldenScope, "/ws/1-b"},
+		&PutScopedGroup{goldenScope, large, ""}, &AddMembers{goldenScope, large, members[:1]}, &AddMembers{goldenScope, large, members[1:]},
+		&DeleteGroup{goldenScope, large, false},
 		&PutGrant{goldenScope, "stayer", "/ws/2", nil, []ID{custom}},
 		&MoveResource{goldenScope, "/ws/1", "/ws/2"},
 	} {
@@ -47,6 +65,9 @@ func goldenStateOfLevel18(t testing.TB) *State {
 		if (r.Err != nil) != (i >= len(results)-2) {
 			t.Fatalf("command %d: %v", i, r.Err)
 		}
+	}
+	if p := m.store.State().projectIn(goldenScope); p.sweep.Scoped == nil || p.deletions.len() == 0 || !p.hasDeletedGroups() {
+		t.Fatalf("the sweep is %+v, with %d kept deletions", p.sweep, p.deletions.len())
 	}
 	return m.store.State()
 }
