@@ -260,13 +260,10 @@ func (b *snapshotLoader) addPermission(r *permissionRecord) error {
 		return fmt.Errorf("level %d does not support sensitive permissions", b.state.Level)
 	}
 	permission := &Permission{r.ID, r.Name, r.Description, r.Sensitive, r.Number}
-	if b.project.permissions.numbers == nil { // a project without any needs no trees
-		b.project.permissions = b.project.permissions.copy()
-	}
-	if err := unique(b.project.permissions, permission); err != nil {
+	if err := b.project.permissions.load(permission); err != nil {
 		return err
 	}
-	b.project.putPermission(permission)
+	b.project.sensitive = withNumber(b.project.sensitive, r.Number, r.Sensitive)
 	return nil
 }
 
@@ -308,23 +305,24 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 		return err
 	}
 	role.conditions = conditions
-	if b.project.roles.numbers == nil {
-		b.project.roles = b.project.roles.copy()
-	}
-	if err := unique(b.project.roles, role); err != nil {
+	if err := b.project.roles.load(role); err != nil {
 		return err
 	}
-	b.project.roles.put(role)
 	b.project.indexRole(role.number, &Role{}, role) // finishRoles flattens it
 	return nil
 }
 
-// unique fails if the id, name or number of a record is taken.
-func unique[T catalogueRecord](c catalogue[T], t T) error {
+// load is put for a record of a snapshot. It fails if the id, name or number is taken, and leaves the catalogue unusable then.
+func (c *catalogue[T]) load(t T) error {
+	if c.numbers == nil { // a project without records needs no trees
+		*c = c.copy()
+		c.nameCache = new(nameCache[T])
+	}
 	id, name, n := t.identity()
-	_, sameID := c.byID(id)
-	_, sameName := c.named(name)
-	_, sameNumber := c.byNumber(n)
+	_, sameID := c.ids.tree.Set(id.mapKey(), t)
+	_, sameName := c.names.tree.Set(c.order.key(name), t)
+	_, sameNumber := c.numbers.Set(n, t)
+	c.bytes += c.sizeOf(t)
 	if sameID || sameName || sameNumber {
 		return fmt.Errorf("%q has a duplicate ID, name or number", name)
 	}
