@@ -146,7 +146,7 @@ func (s *State) noConflictSince(since Since, of ID, budget *Budget, conflicts fu
 		if organisation := e.Organisation(); organisation != of && organisation != (ID{}) {
 			continue
 		}
-		if entry := e.Read(); isRestore(entry) || conflicts(entry) {
+		if entry := e.Read(); isRestore(entry) || (s.ignores == nil || !s.ignores(entry)) && conflicts(entry) {
 			return changedSince.with(since.Revision, entry.Revision)
 		}
 	}

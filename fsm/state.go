@@ -44,6 +44,8 @@ type State struct {
 	historyLimits HistoryLimits // 0 where the default applies
 	retention     retention     // from level 17 on
 	rateLimits    RateLimits    // of keys without others
+
+	ignores func(*Entry) bool // which writes conflict with nothing in one read; nil in a published state
 }
 
 // An Organisation has projects, API keys and quotas. It cannot see other organisations.

@@ -136,6 +136,21 @@ func TestTenantsUndoTheirOwnChanges(t *testing.T) {
 	w.expect(namesake, `HistoryService/ListEvents -> mine`, `HistoryService/ListEvents -> /ws/1/arrived`, `HistoryService/ListEvents -> !`+otherTenant)
 }
 
+// A precondition does not tell a tenant that another one has changed the same principal.
+func TestPreconditionsIgnoreOtherTenants(t *testing.T) {
+	for _, condition := range []string{"unchangedSince", "effectUnchangedSince"} {
+		for elsewhere, want := range map[string]string{otherTenant: "", ownTenant + "/a": " -> CHANGED_SINCE", "/ws/*/a": " -> CHANGED_SINCE"} {
+			w := newTenantWorld(t, project)
+			call := fmt.Sprintf(`ChangesService/Apply "changes": [{"require": {%q: %q}}, {"grant": {"userId": "anna", "resourceUri": "/ws/1", "roles": ["viewer"]}}]`,
+				condition, w.grant("ben", "/", []string{"read"}, nil))
+			w.grant("anna", elsewhere, []string{"write"}, nil)
+			w.setUp("ChangesService/RemovePrincipalFromResource", `"principalId": "anna", "resourceUri": "/ws/10"`)
+			w.expect(w.ctx, call+" -> CHANGED_SINCE")
+			w.expect(w.key, call+want)
+		}
+	}
+}
+
 func TestKindPathsCoverOnlyUnscopedRecords(t *testing.T) {
 	w := newTenantWorld(t, project)
 	key, principal := w.newKey()

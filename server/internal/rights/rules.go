@@ -93,7 +93,8 @@ var Rules = map[string]Rule{
 	"PermissionsService/BatchCheck": {Reach: InProject, Question: true},
 	"PermissionsService/ListAccess": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
 	"PermissionsService/ListPrincipalsWithAccess": {Reach: InProject, Rights: []Right{
-		{"permission.get", permissionAsked}, {"principal.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
+		{"permission.get", permissionAsked}, {"principal.list", allOrAsked},
+		{"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
 	}},
 	"PermissionsService/CreateGroup": {Reach: InProject, Rights: []Right{{"group.update", group}}},
 	"PermissionsService/GetGroup":    {Reach: InProject, Rights: []Right{{"principal.assignment.list", groupAsPrincipal}}},
@@ -102,8 +103,10 @@ var Rules = map[string]Rule{
 	"PermissionsService/ListGroups":  {Reach: InProject, Rights: []Right{{"principal.list", organisation}}},
 	"PermissionsService/AddGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}},
 		Note: "also the admin permissions to grant each new member what the group has"},
-	"PermissionsService/RemoveGroupMembers":                         {Reach: InProject, Rights: []Right{{"group.update", group}}},
-	"PermissionsService/ListGroupMembers":                           {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal}}},
+	"PermissionsService/RemoveGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}}},
+	"PermissionsService/ListGroupMembers": {Reach: InProject, Rights: []Right{
+		{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal},
+	}},
 	"PermissionsService/ListGroupsForPrincipal":                     {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", principal}}},
 	"PermissionsService/WhoAmI":                                     {Provisioning: true},
 	"PermissionsService/GetTotalRolesAndPermissionsForOrganisation": totals,
@@ -149,12 +152,17 @@ var Rules = map[string]Rule{
 		{"usage.get", organisation}, {"principal.list", organisation}, {"principal.assignment.list", organisation}, {"permission.list", organisation}, {"role.list", organisation},
 	}},
 
-	"AccessService/BatchCheck":          {Reach: InProject, Question: true},
-	"AccessService/Filter":              {Reach: InProject, Question: true},
-	"AccessService/Explain":             {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
-	"AccessService/ListHolders":         {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)}}},
-	"AccessService/ListResources":       {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
-	"AccessService/ListHeldPermissions": {Reach: InProject, Question: true, Rights: []Right{{"permission.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
+	"AccessService/BatchCheck": {Reach: InProject, Question: true},
+	"AccessService/Filter":     {Reach: InProject, Question: true},
+	"AccessService/Explain":    {Reach: InProject, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups}}},
+	"AccessService/ListHolders": {Reach: InProject, Rights: []Right{
+		{"permission.get", permissionAsked}, {"role.get", roleAsked}, {"principal.list", allOrAsked},
+		{"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
+	}},
+	"AccessService/ListResources": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
+	"AccessService/ListHeldPermissions": {Reach: InProject, Question: true, Rights: []Right{
+		{"permission.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups},
+	}},
 
 	"AccessService/DescribeGrants":     {Reach: InProject, Rights: []Right{{"principal.list", allOrAsked}, {"principal.assignment.list", allOrAsked}}},
 	"AccessService/Search":             {Reach: InProject, Note: "returns only what the caller can list; group members require `principal.assignment.list` on `/organisation/{org}/principal`"},
@@ -176,7 +184,10 @@ var Rules = map[string]Rule{
 	"AccessService/AddGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}},
 		Note: "also the admin permissions to grant each new member the access of the group and of the groups that contain it"},
 	"AccessService/RemoveGroupMembers": {Reach: InProject, Rights: []Right{{"group.update", group}}},
-	"AccessService/ListGroupMembers":   {Reach: InProject, Rights: []Right{{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal}, {"principal.assignment.list", allMembers.or(groupScope)}}},
+	"AccessService/ListGroupMembers": {Reach: InProject, Rights: []Right{
+		{"principal.list", organisation.or(groupScope)}, {"principal.assignment.list", groupAsPrincipal},
+		{"principal.assignment.list", allMembers.or(groupScope)},
+	}},
 
 	"AccessService/CreateScopedRole": {Reach: InProject, Rights: []Right{
 		{"role.create", scope}, {"permission.get", permissionsInBody}, {"role.get", includedRoles},

@@ -87,12 +87,14 @@ func (s *Service) requireUnchanged(ctx context.Context, c *rpc.Call, t *transact
 	c.ReleaseTurn() // with a turn of its own, this would wait for another
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
+	dryRun := *t.dryRun
+	dryRun.Before = dryRun.Before.IgnoringOtherTenants(c.Caller)
 	for _, before := range t.since {
 		var err error
 		if before.ofEffect {
-			err = t.dryRun.EffectUnchanged(before.Since, t.commands(), w.Budget)
+			err = dryRun.EffectUnchanged(before.Since, t.commands(), w.Budget)
 		} else {
-			err = c.State.Unchanged(before.Since, t.dryRun.Changes(), w.Budget)
+			err = dryRun.Before.Unchanged(before.Since, t.dryRun.Changes(), w.Budget)
 		}
 		if err != nil {
 			return err
