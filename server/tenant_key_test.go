@@ -96,6 +96,13 @@ func (w *tenantWorld) makeTenantAdmin(principal string) {
 	w.administer(principal, "/role", []string{"role.get"})
 }
 
+// permsKey returns the context of a tenant's key for the SDKs of perms.io, to which some calls respond differently.
+func (w *tenantWorld) permsKey() context.Context {
+	key := do(w.apiClient, w.CreateAPIKey, &organisationv1.CreateAPIKeyRequest{ProjectName: project, Name: "sdk", Format: "perms"}).ApiKey
+	w.makeTenantAdmin("key:" + key.Id)
+	return withSecret(w.t.Context(), key.Key)
+}
+
 // signIn returns the context of a user who administers the first tenant through a group.
 func (w *tenantWorld) signIn() context.Context {
 	c := newCompany(w.apiClient)
@@ -263,16 +270,14 @@ func (w *tenantWorld) outcome(ctx context.Context, f callForm) (text string, err
 
 // Every call about another tenant changes nothing, names nothing of it, and has the same outcome as where that tenant does not exist.
 func TestTenantsCannotReachEachOther(t *testing.T) {
-	t.Run("key", func(t *testing.T) { tryOtherTenant(t, false) })
-	t.Run("user", func(t *testing.T) { tryOtherTenant(t, true) })
+	t.Run("key", func(t *testing.T) { tryOtherTenant(t, false, func(w *tenantWorld) context.Context { return w.key }) })
+	t.Run("perms.io key", func(t *testing.T) { tryOtherTenant(t, false, (*tenantWorld).permsKey) })
+	t.Run("user", func(t *testing.T) { tryOtherTenant(t, true, (*tenantWorld).signIn) })
 }
 
-func tryOtherTenant(t *testing.T, signedIn bool) {
+func tryOtherTenant(t *testing.T, signedIn bool, caller func(*tenantWorld) context.Context) {
 	w, twin := newTenantWorld(t, project), newTenantWorld(t, "elsewhere")
-	ctx, twinCtx := w.key, twin.key
-	if signedIn {
-		ctx, twinCtx = w.signIn(), twin.signIn()
-	}
+	ctx, twinCtx := caller(w), caller(twin)
 	other, before, tried := w.names[otherTenant], w.changes(), map[string]bool{"require": true}
 	for _, m := range everyMethod() {
 		for _, call := range callsOf(t, m) {
@@ -316,16 +321,16 @@ func tryOtherTenant(t *testing.T, signedIn bool) {
 	}
 }
 
-// The same calls succeed in the caller's own tenant.
+// The same calls succeed in the caller's own tenant, and their outcome does not depend on the other one.
 func TestTenantsManageThemselves_Long(t *testing.T) {
 	computesLong(t)
-	var w *tenantWorld
+	var w, twin *tenantWorld
 	before := -1
 	for _, m := range everyMethod() {
 		for _, call := range callsOf(t, m) {
 			for i := 0; call.kind == forTenant || call.kind == checking; i++ {
 				if w == nil || w.changes() != before {
-					w = newTenantWorld(t, project)
+					w, twin = newTenantWorld(t, project), newTenantWorld(t, "elsewhere")
 					before = w.changes()
 				}
 				sent := strings.NewReplacer(w.names[ownTenant]...).Replace(call.request)
@@ -336,6 +341,10 @@ func TestTenantsManageThemselves_Long(t *testing.T) {
 				got, err := w.outcome(w.key, forms[i])
 				if err != nil || forms[i].name != "dry run" && !strings.Contains(got, call.shows) || strings.Contains(got, "secret") || strings.Contains(got, otherTenant) {
 					t.Errorf("%s (%s) %s: want %s, and nothing of others: %s", m.FullName(), forms[i].name, sent, call.shows, got)
+				}
+				same := formsOf(m, twin.parse(m, strings.NewReplacer(twin.names[ownTenant]...).Replace(call.request)))[i]
+				if without, _ := twin.outcome(twin.key, same); anyID.ReplaceAllString(got, "ID") != anyID.ReplaceAllString(without, "ID") {
+					t.Errorf("%s (%s) %s:\n%s\nbut without the other tenant:\n%s", m.FullName(), same.name, sent, got, without)
 				}
 			}
 		}
