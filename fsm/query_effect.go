@@ -38,6 +38,7 @@ type Effect struct {
 	concerned     map[number]bool
 	all           bool            // permissions are concerned
 	places        []string        // the patterns on which something may differ, in order; nil if that can be anywhere
+	region        string          // the lowest resource that has all places
 	wildCovers    map[string]bool // whether a pattern with wildcards covers one of them
 	closed        *eval.Closed    // resources that are closed on one side only
 	limits        limits
@@ -76,7 +77,9 @@ type granted struct {
 }
 
 func newEffect(before, after *Project) *Effect {
-	return &Effect{before: newSide(before), after: newSide(after), concerned: map[number]bool{}, wildCovers: map[string]bool{}, limits: newLimits()}
+	return &Effect{
+		before: newSide(before), after: newSide(after), region: "/", concerned: map[number]bool{}, wildCovers: map[string]bool{}, limits: newLimits(),
+	}
 }
 
 func newSide(p *Project) side {

@@ -81,7 +81,7 @@ func (e *Effect) grantsToCompare(s *side, principal string) iter.Seq2[string, st
 // readGrants yields the principal's grants after a pattern that cover one of the places. If there are places, it reads only so many, unless
 // that number is negative. It returns the last that it has read, and whether the caller has nothing more to do.
 func (e *Effect) readGrants(s *side, principal, after string, most int, yield func(pattern, value string) bool) (last string, isDone bool) {
-	for pattern, value := range s.project.grantsOf(principal).Held(principal, after) {
+	for pattern, value := range s.project.grantsOf(principal).HeldBelow(principal, e.region, nil, after) {
 		if most == 0 && e.places != nil {
 			return last, false
 		}

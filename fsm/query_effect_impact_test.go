@@ -75,7 +75,7 @@ func TestSharedImpactsAgainstThePlainComparison(t *testing.T) {
 			for _, principal := range everybody {
 				plain := EffectOf(before, m.project(), changes).WithExpiries()
 				if slices.Contains(plain.principals, principal) {
-					plain.principals, plain.places = []string{principal}, nil
+					plain.principals, plain.places, plain.region = []string{principal}, nil, "/"
 					want = slices.AppendSeq(want, plain.Differences(""))
 				}
 			}

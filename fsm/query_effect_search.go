@@ -80,8 +80,23 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 	if e.principals = s.principals(); s.found != nil && !e.isPartial && s.budget.Spend(sortSteps*len(s.found)) {
 		e.places = slices.AppendSeq(make([]string, 0, len(s.found)), maps.Keys(s.found))
 		slices.Sort(e.places)
+		e.region = commonAncestor(e.places)
 	}
 	return e
+}
+
+// commonAncestor returns the lowest resource that covers all of the patterns.
+func commonAncestor(patterns []string) string {
+	if len(patterns) == 0 {
+		return "/"
+	}
+	uri := eval.Plain(patterns[0])
+	for _, pattern := range patterns {
+		for !index.Covers(uri, pattern) {
+			uri = eval.Parent(uri)
+		}
+	}
+	return uri
 }
 
 // concern notes the permissions of a grant, and those of its roles before and after the changes.
@@ -215,6 +230,8 @@ func (s *effectSearch) addClosed() {
 			}
 			if pattern := g.Grant.Pattern; eval.Overlaps(pattern, uri) {
 				s.add(g.Principal, index.Narrow(pattern, uri))
+			} else if !s.before.project.UsesScopes() { // a neighbour gains and loses what everyone does; with scopes, it is another tenant
+				s.holders[g.Principal] = true
 			}
 		}
 	}

@@ -22,8 +22,12 @@ func usableOn[V any](records orderedMap[V], order nameOrder, uri, after string) 
 
 // withScope yields the records with exactly this scope, starting after the given key.
 func withScope[V any](records orderedMap[V], scope, after string) iter.Seq[V] {
+	return withKeyPrefix(records, scopeKey(scope)+scopedKeyName, after)
+}
+
+func withKeyPrefix[V any](records orderedMap[V], prefix, after string) iter.Seq[V] {
 	return func(yield func(V) bool) {
-		if prefix := scopeKey(scope) + scopedKeyName; records.tree != nil {
+		if records.tree != nil {
 			records.tree.Ascend(max(prefix, after), func(key string, v V) bool { return strings.HasPrefix(key, prefix) && (key == after || yield(v)) })
 		}
 	}
@@ -50,16 +54,30 @@ func (p *Project) ScopeAbove(uri string) string {
 	return ""
 }
 
-// maxSearchedRoles limits how many roles RolesGiving looks at.
-const maxSearchedRoles = 20_000
+// RolesByScopePrefix yields the roles whose scope begins with a text, such as /ws/1 and /ws/12, by scope and name.
+func (p *Project) RolesByScopePrefix(text string) iter.Seq[*Role] {
+	return withKeyPrefix(p.roles.names, scopePrefixKey(text), "")
+}
+
+// GroupsByScopePrefix is RolesByScopePrefix for groups.
+func (p *Project) GroupsByScopePrefix(text string) iter.Seq[*Group] {
+	return withKeyPrefix(p.groupRecords(), scopePrefixKey(text), "")
+}
+
+func scopePrefixKey(text string) string {
+	return scopedKeyStart + strings.ReplaceAll(text, "/", scopedKeySlash)
+}
+
+// suggestionSteps is how much of a budget RolesGiving takes at most: a few milliseconds.
+const suggestionSteps = 1 << 16
 
 // RolesGiving yields roles that have a permission and can be granted on the canonical URI, by scope and name. They are suggestions: among
 // very many roles, it does not find all.
 func (p *Project) RolesGiving(uri string, wanted *Permission) iter.Seq[*Role] {
 	return func(yield func(*Role) bool) {
-		looked := 0
+		last := p.budget.Used() + suggestionSteps
 		for role := range metered(p, 1, usableOn(p.roles.names, p.roles.order, uri, "")) {
-			if looked++; looked > maxSearchedRoles || p.RoleHas(role, wanted) && !yield(role) {
+			if p.RoleHas(role, wanted) && !yield(role) || p.budget.Used() > last {
 				return
 			}
 		}

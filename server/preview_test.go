@@ -68,7 +68,7 @@ func TestPreviewOfMove(t *testing.T) {
 		{[]*changesv1.Change{moving("/hr/pay", "/public/pay")}, []string{"+everyone /hr/pay /public/pay"}, 1, 0},
 		{[]*changesv1.Change{moving("/public/pay", "/hr/pay")}, []string{"-everyone /public/pay /hr/pay"}, 0, 1},
 		{[]*changesv1.Change{moving("/hr/pay", "/hr/wages")}, nil, 0, 0},
-		{[]*changesv1.Change{moving("/hr/secret", "/public/secret")}, nil, 1, 2}, // only the two paths are closed and opened
+		{[]*changesv1.Change{moving("/hr/secret", "/public/secret")}, nil, 1, 3}, // only the two paths are closed and opened
 		{[]*changesv1.Change{moving("/hr/pay", "/hr/secret/pay")}, []string{"-hanna /hr/pay /hr/secret/pay"}, 0, 1},
 		{[]*changesv1.Change{moving("/hr/plans", "/old")}, []string{"-hanna /hr/plans /old"}, 1, 2}, // paul's grant has another path
 		{[]*changesv1.Change{moving("/hr/pay", "/public/pay"), moving("/public/pay", "/hr/wages")}, nil, 0, 0},

@@ -37,8 +37,13 @@ func (b *Budget) refill() bool {
 // Left returns how many steps are left before the budget asks for more.
 func (b *Budget) Left() int { return b.left }
 
-// Used returns how many steps were spent.
-func (b *Budget) Used() int { return b.granted - b.left }
+// Used returns how many steps were spent. A nil Budget counts none.
+func (b *Budget) Used() int {
+	if b == nil {
+		return 0
+	}
+	return b.granted - b.left
+}
 
 // Err returns why the read had to end early, or nil. After an error, what the read found is
 // incomplete.

@@ -176,9 +176,10 @@ func similar(w *rpc.Work, name string, names iter.Seq[string]) []string {
 // these those with the fewest permissions.
 func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.NamedRecord {
 	all := []*historyv1.NamedRecord{{Id: wanted.ID.String(), Name: wanted.Name}}
-	roles, sizes := slices.Collect(v.Project.RolesGiving(uri, wanted)), map[*fsm.Role]int{}
-	for _, role := range roles {
-		sizes[role] = v.Project.RoleSize(role)
+	var roles []*fsm.Role
+	sizes := map[*fsm.Role]int{}
+	for role := range v.Project.RolesGiving(uri, wanted) { // whose limit covers this work too
+		roles, sizes[role] = append(roles, role), v.Project.RoleSize(role)
 	}
 	slices.SortStableFunc(roles, func(a, b *fsm.Role) int {
 		return cmp.Or(cmp.Compare(len(a.Conditions()), len(b.Conditions())), cmp.Compare(sizes[a], sizes[b]))

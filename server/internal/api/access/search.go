@@ -28,7 +28,9 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 		return resp, nil
 	}
 	f := finder{Work: w, match: w.Search(req.Search)}
-	all := func(string) bool { return true }
+	var scope string
+	f.path, scope = pathInScope(v.Project, req.Search)
+	f.onlyPrefix = scope != ""
 	if c.MaySee("principal.list") {
 		isPerson := func(name string) bool { return !fsm.IsGroup(name) }
 		resp.Principals = f.find(req.Search, v.Project.Principals, isPerson)
@@ -39,23 +41,20 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 				}
 			}
 		}
-		resp.Groups = f.find(fsm.GroupPrefix+req.Search, func(after string) iter.Seq[string] {
-			return rpc.Map(v.Project.Groups(after), func(g *fsm.Group) string { return g.Name })
-		}, all)
+		resp.Groups = f.findGroups(v.Project, req.Search)
 	}
 	if c.MaySee("role.list") {
-		resp.Roles = f.find(req.Search, func(after string) iter.Seq[string] {
-			return rpc.Map(v.Project.Roles(after), func(r *fsm.Role) string { return r.Name })
-		}, all)
+		resp.Roles = f.findRoles(v.Project, req.Search)
 	}
 	if c.MaySee("permission.list") {
 		resp.Permissions = f.find(req.Search, func(after string) iter.Seq[string] {
 			return rpc.Map(v.Project.Permissions(after), func(p *fsm.Permission) string { return p.Name })
-		}, all)
+		}, keepAll)
 	}
 	f.findInSubtrees(v, req.Search, resp)
 	typed, isPath := parentOf(req.Search)
 	if parent := rpc.AsGranted(v, w, c, typed); isPath && c.MayAskAbout(v.Project.Name, parent) {
+		f.onlyPrefix = f.onlyPrefix && f.path == scope // below the scope, the other children are the tenant's own
 		beginning := parent + req.Search[len(typed):]
 		resp.ResourceUris = f.find(beginning, func(after string) iter.Seq[string] { return v.Project.Children(parent, after) }, v.Project.IsGranted)
 	} else if !isPath && c.MayAskAbout(v.Project.Name, "/") {
@@ -88,6 +87,10 @@ type finder struct {
 	*rpc.Work
 	match func(name string) bool
 	more  bool // whether there may be more
+	// A text with a path in a scope is about that tenant. Then only names that begin with the text are searched, and roles and groups whose
+	// scope begins with the path.
+	path       string
+	onlyPrefix bool
 }
 
 // find returns names that match and are to be kept: first those that begin with the text, which are near each other, then
@@ -95,6 +98,9 @@ type finder struct {
 func (f *finder) find(text string, from func(after string) iter.Seq[string], keep func(name string) bool) (found []string) {
 	before := f.Used()
 	for _, after := range []string{justBefore(text), ""} {
+		if after == "" && text != "" && f.onlyPrefix {
+			break
+		}
 		for name := range from(after) {
 			if after != "" && !strings.HasPrefix(name, text) {
 				break

@@ -22,9 +22,8 @@ func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.Sear
 		}
 		return c.Caller.Subtrees(p, right)
 	}
-	all := func(string) bool { return true }
 	if uris := subtrees("principal.list"); len(uris) > 0 {
-		resp.Groups = f.findIn(uris, all, func(uri string) iter.Seq[string] {
+		resp.Groups = f.findIn(uris, keepAll, func(uri string) iter.Seq[string] {
 			return rpc.Map(p.GroupsIn(uri, ""), func(g *fsm.Group) string { return g.Name })
 		})
 		uris = slices.DeleteFunc(uris, func(uri string) bool { return !c.Caller.HoldsWithin(p, "principal.assignment.list", uri) })
