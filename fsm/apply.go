@@ -52,6 +52,7 @@ type batch struct {
 	unchanged  []Since  // since when nothing may have changed that matters to them
 	kept       int      // the bytes of deleted groups in them
 	entry      []byte   // the last entry of the history; its memory is used again
+	indexer    entryIndexer
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool

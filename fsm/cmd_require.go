@@ -122,20 +122,26 @@ type Since struct {
 // Unchanged fails if something was changed since then that the changes matter to, or that matters to them. It also fails if the
 // history does not have all since then, or if the budget does not last for it.
 func (s *State) Unchanged(since Since, changes []Change, budget *Budget) error {
-	return s.unchanged(since, changes, budget).orNil()
+	return s.unchanged(since, changes, true, budget).orNil()
 }
 
-func (s *State) unchanged(since Since, changes []Change, budget *Budget) *Error {
+// unchanged may use the index only outside apply, where the steps that it takes are part of the result.
+func (s *State) unchanged(since Since, changes []Change, indexed bool, budget *Budget) *Error {
 	if len(changes) == 0 {
 		return nil
 	}
-	own := footprintOf(changes)
-	return s.noConflictSince(since, changes[0].Organisation, budget, func(e *Entry) bool { return own.meets(footprintOf(e.Changes)) })
+	own, of := footprintOf(changes), changes[0].Organisation
+	var q *HistoryQuery
+	if indexed {
+		q = own.addTo(NewHistoryQuery(of))
+	}
+	return s.noConflictSince(since, of, q, budget, func(e *Entry) bool { return own.meets(footprintOf(e.Changes)) })
 }
 
 // noConflictSince fails if a later entry of the organisation conflicts, or if the history or the budget does not reach that far.
-func (s *State) noConflictSince(since Since, of ID, budget *Budget, conflicts func(*Entry) bool) *Error {
-	entries, complete := s.HistoryAfter(since.Epoch, since.Revision)
+// The query must find all changes that can conflict.
+func (s *State) noConflictSince(since Since, of ID, q *HistoryQuery, budget *Budget, conflicts func(*Entry) bool) *Error {
+	entries, complete := s.SearchAfter(q, since.Epoch, since.Revision, budget)
 	if !complete {
 		return changesNotKnown.with(since.Revision)
 	}
@@ -146,11 +152,23 @@ func (s *State) noConflictSince(since Since, of ID, budget *Budget, conflicts fu
 		if organisation := e.Organisation(); organisation != of && organisation != (ID{}) {
 			continue
 		}
-		if entry := e.Read(); isRestore(entry) || (s.ignores == nil || !s.ignores(entry)) && conflicts(entry) {
+		if entry := e.Read(); isRestore(entry) || conflicts(entry) && !s.isIgnored(e, entry, budget) {
 			return changedSince.with(since.Revision, entry.Revision)
 		}
 	}
+	if q != nil && budget.Err() != nil { // the search has ended early
+		return changesNotKnown.with(since.Revision)
+	}
 	return nil
+}
+
+// isIgnored reports whether a read skips an entry. That depends on all its changes, of which a search may have selected only some.
+func (s *State) isIgnored(stored StoredEntry, read *Entry, budget *Budget) bool {
+	if s.ignores == nil || !s.ignores(read) {
+		return false
+	}
+	_, narrowed := stored.Narrowed()
+	return !narrowed || budget.Spend(stored.Whole().Bytes()/entryStepBytes) && s.ignores(stored.Whole().Read())
 }
 
 func isRestore(e *Entry) bool {
@@ -171,7 +189,7 @@ const lateSteps = 1_000_000
 func (b *batch) requireUnchanged() *Error {
 	for _, since := range b.unchanged {
 		tooMuch := func() (int, error) { return 0, changesNotKnown.with(since.Revision) }
-		if err := b.state.unchanged(since, b.changes, NewBudget(lateSteps, tooMuch)); err != nil {
+		if err := b.state.unchanged(since, b.changes, false, NewBudget(lateSteps, tooMuch)); err != nil {
 			return changedMeanwhile.with()
 		}
 	}

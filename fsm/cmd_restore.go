@@ -1,19 +1,14 @@
 package fsm
 
 import (
-	"crypto/sha256"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io"
 	"slices"
-	"sync"
-	"sync/atomic"
 )
 
 const (
-	// MaxBackupBytes limits a backup that is restored. Every node holds it in memory until the
-	// commit.
+	// MaxBackupBytes limits a backup that is restored through the log. Every node holds it in memory until the
+	// commit. State.StartCluster has no limit.
 	MaxBackupBytes = 4 << 30
 	// MaxChunkBytes limits the part of a backup in one command.
 	MaxChunkBytes = 512 << 10
@@ -108,83 +103,6 @@ func (u *upload) chunks() [][]byte {
 	return all
 }
 
-// startParsing starts to parse a complete upload when a state with it is published. Parsing takes
-// seconds, and apply should not have to wait for it. It stops the parser of an earlier upload that
-// is no longer needed.
-func (u *upload) startParsing(before *upload) {
-	if before != nil && before.parser != nil && (u == nil || u.parser != before.parser) {
-		before.parser.abandoned.Store(true)
-	}
-	if u != nil && u.parser != nil {
-		u.parser.start()
-	}
-}
-
-// A backupParser reads a backup in the background, once for all states that share it. Its result
-// depends on the backup's bytes alone.
-type backupParser struct {
-	once      sync.Once
-	done      chan struct{}
-	abandoned atomic.Bool // the result is not needed any more
-	chunks    func() [][]byte
-
-	// These are valid once done is closed.
-	sum   [32]byte
-	level uint32
-	state *State
-	err   error
-}
-
-func (p *backupParser) start() {
-	p.once.Do(func() {
-		go func() {
-			defer close(p.done)
-			p.run()
-		}()
-	})
-}
-
-func (p *backupParser) wait() {
-	p.start()
-	<-p.done
-}
-
-var errAbandoned = errors.New("the backup is no longer needed")
-
-func (p *backupParser) run() {
-	chunks := p.chunks()
-	reader := func() io.Reader { return &chunkReader{p, slices.Clone(chunks)} }
-	var hashing sync.WaitGroup
-	hashing.Go(func() {
-		hash := sha256.New()
-		_, _ = io.Copy(hash, reader()) // fails only if nobody wants the sum
-		p.sum = [32]byte(hash.Sum(nil))
-	})
-	p.level = snapshotLevel(reader())
-	p.state, p.err = ReadSnapshot(reader())
-	hashing.Wait()
-}
-
-type chunkReader struct {
-	p    *backupParser
-	left [][]byte
-}
-
-// Read implements io.Reader.
-func (r *chunkReader) Read(to []byte) (int, error) {
-	switch {
-	case r.p.abandoned.Load():
-		return 0, errAbandoned
-	case len(r.left) == 0:
-		return 0, io.EOF
-	}
-	n := copy(to, r.left[0])
-	if r.left[0] = r.left[0][n:]; len(r.left[0]) == 0 {
-		r.left = r.left[1:]
-	}
-	return n, nil
-}
-
 func (c *BeginRestore) apply(b *batch) Result {
 	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfClusters)); err != nil {
 		return failed(err)
@@ -249,15 +167,17 @@ func (c *CommitRestore) apply(b *batch) Result {
 		// cluster's own and ends a restore that nobody continues.
 		return b.abortRestore(backupIncomplete.with(u.received, u.size))
 	}
-	u.parser.wait()
-	backup := u.parser.state
+	u.parser.hash()
 	b.failsInLog = true // sending more chunks cannot help any more
 	switch {
 	case u.parser.sum != c.SHA256:
 		return b.abortRestore(backupSumWrong.with(hex.EncodeToString(u.parser.sum[:]), hex.EncodeToString(c.SHA256[:])))
 	case u.parser.level > b.state.Level:
 		return b.abortRestore(levelTooLowOfBackup.with(u.parser.level, b.state.Level))
-	case u.parser.err != nil:
+	}
+	backup, damage := u.parser.wait()
+	switch {
+	case damage != nil:
 		return b.abortRestore(backupDamaged.with())
 	case !backup.hasValidOperator():
 		return b.abortRestore(backupNoOperator.with())
@@ -285,6 +205,7 @@ func (b *batch) replace(backup *State, epoch Epoch) {
 	b.state = state
 	if state.Level >= levelOfHistory {
 		b.beginHistory(b.revision - 1)
+		b.indexHistory()
 	}
 	b.drafts = map[ID]*organisationDraft{}
 	b.ownsOrganisations, b.ownsKeys, b.ownsSweeps, b.ownsExpiring = false, false, false, false

@@ -359,7 +359,7 @@ func TestParsing(t *testing.T) {
 
 	given := &backupParser{done: make(chan struct{}), chunks: func() [][]byte { return [][]byte{data} }}
 	given.abandoned.Store(true)
-	if given.wait(); !errors.Is(given.err, errAbandoned) || given.state != nil {
+	if state, err := given.wait(); !errors.Is(err, errAbandoned) || state != nil {
 		t.Errorf("a parse that was given up came to %v", given.err)
 	}
 	if _, err := (&chunkReader{given, [][]byte{data}}).Read(make([]byte, 10)); err != errAbandoned {

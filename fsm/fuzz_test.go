@@ -110,7 +110,7 @@ func FuzzCommand_Long(f *testing.F) {
 		}
 	}
 	restoring := fixture.store.State()
-	restoring.upload.parser.wait() // another store may stop its parser
+	_, _ = restoring.upload.parser.wait() // another store may stop its parser
 	old := *alive
 	old.Level, old.requests, old.sum = 1, idempotencyRecords{}, 0
 	states := []*State{{}, &old, alive, sweeping, arriving, restoring}

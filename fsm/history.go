@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"math"
+	"sync"
 
 	"github.com/remit-io/remit/fsm/history"
 )
@@ -114,6 +115,7 @@ func (b *batch) record(c *Command, changes []Change) {
 	b.state.history = b.state.history.Append(b.revision, e.Time, b.entry)
 	// A few at a time: a node whose clock is wrong cannot end the history at once.
 	b.trimHistory(2)
+	b.indexHistory()
 }
 
 // entryBytes is how many bytes changes and causes take in the history, if they are no table. So it adds up over parts of them.
@@ -166,7 +168,10 @@ func (s *State) OldestEntry() (*Entry, bool) {
 }
 
 // A StoredEntry is an entry as the state keeps it.
-type StoredEntry struct{ record history.Record }
+type StoredEntry struct {
+	record history.Record
+	marks  [][]byte // of the parts that a search has selected; nil for all changes
+}
 
 // Place returns the epoch and revision of the entry.
 func (e StoredEntry) Place() (Epoch, uint64) { return e.record.Epoch, e.record.Revision }
@@ -204,16 +209,35 @@ func (e StoredEntry) Header() *Entry {
 	return entry
 }
 
-// Bytes returns the size of the entry.
-func (e StoredEntry) Bytes() int { return len(e.record.Data) }
+// Bytes returns the size of the entry, without the changes that a search has left out.
+func (e StoredEntry) Bytes() int {
+	if e.marks == nil {
+		return len(e.record.Data)
+	}
+	size := len(e.record.Data) - len(e.table())
+	for _, mark := range e.marks {
+		_, n := markSize(mark)
+		size += n
+	}
+	return size
+}
 
 // Mentions reports whether the entry contains a text, or the 16 bytes of an id. It may be a part of a
-// longer one.
+// longer one. For principals, use MayName.
 func (e StoredEntry) Mentions(text string) bool { return bytes.Contains(e.record.Data, []byte(text)) }
+
+// MayName reports whether the entry can have a change of a principal. A table does not contain each name in full.
+func (e StoredEntry) MayName(principal string) bool { return e.table() != nil || e.Mentions(principal) }
 
 // Read returns what the entry says.
 func (e StoredEntry) Read() *Entry {
-	entry, err := parseEntry(e.record)
+	var entry *Entry
+	var err error
+	if e.marks == nil {
+		entry, err = parseEntry(e.record)
+	} else {
+		entry, err = e.readNarrowed()
+	}
 	if err != nil {
 		panic(err) // apply wrote it, or the snapshot that had it was checked
 	}
@@ -239,7 +263,7 @@ func (s *State) HistoryBefore(epoch Epoch, revision uint64, since int64) iter.Se
 func stored(records iter.Seq[history.Record]) iter.Seq[StoredEntry] {
 	return func(yield func(StoredEntry) bool) {
 		for r := range records {
-			if !yield(StoredEntry{r}) {
+			if !yield(StoredEntry{record: r}) {
 				return
 			}
 		}
@@ -309,12 +333,17 @@ func (b *snapshotLoader) finishHistory() error {
 	if b.history == nil {
 		return nil
 	}
-	var err error
-	b.state.history, err = history.Load(history.Position{Epoch: b.history.Epoch, Revision: b.history.Revision}, b.entries)
+	loaded, err := history.Load(history.Position{Epoch: b.history.Epoch, Revision: b.history.Revision}, b.entries)
 	if err != nil {
 		return err
 	}
-	for r := range b.state.history.Before(history.Position{}, math.MinInt64) {
+	var indexing sync.WaitGroup
+	defer indexing.Wait()
+	indexing.Go(func() {
+		var indexer entryIndexer
+		b.state.history = loaded.Indexed(&indexer, &indexer.parts)
+	})
+	for r := range loaded.Before(history.Position{}, math.MinInt64) {
 		if _, err := parseEntry(r); err != nil {
 			return fmt.Errorf("the history at revision %d: %w", r.Revision, err)
 		}

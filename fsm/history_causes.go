@@ -59,18 +59,29 @@ func (e *Entry) inferCause() {
 		return
 	}
 	first := &e.Changes[0]
-	c := Cause{Project: first.Project, Count: len(e.Changes)}
-	switch {
-	case e.Call == KindMoveResource:
-		c.Kind = ResourceMoved
-	case e.Call == KindRemoveResource:
-		c.Kind = ResourceRemoved
-	case e.Call == KindRemovePrincipal:
-		c.Kind, c.From = PrincipalRemoved, first.Grant.Principal
-	case e.Call == KindPush && !first.Type.IsOfProvider():
-		c.Kind, c.Project = PrincipalRenamed, ID{}
-	default:
+	c := Cause{Kind: inferredKind(e.Call, first.Type), Project: first.Project, Count: len(e.Changes)}
+	switch c.Kind {
+	case 0:
 		return
+	case PrincipalRemoved:
+		c.From = first.Grant.Principal
+	case PrincipalRenamed:
+		c.Project = ID{}
 	}
 	e.Causes = []Cause{c}
+}
+
+// inferredKind returns the cause that a call implies, given the type of its first change, or 0.
+func inferredKind(call Kind, first RecordType) CauseKind {
+	switch {
+	case call == KindMoveResource:
+		return ResourceMoved
+	case call == KindRemoveResource:
+		return ResourceRemoved
+	case call == KindRemovePrincipal:
+		return PrincipalRemoved
+	case call == KindPush && !first.IsOfProvider():
+		return PrincipalRenamed
+	}
+	return 0
 }

@@ -3,6 +3,8 @@ package fsm
 import (
 	"encoding/binary"
 	"io"
+	"math"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -42,36 +44,96 @@ func (w *fieldWriter) writeTable(changes []Change) {
 // maxTableBytes is more than the texts of all rows have together: see maxEntryBytes.
 const maxTableBytes = 4 << 20
 
+// anyTemplates is for a reader that does not count templates.
+const anyTemplates = math.MaxInt32 - 1
+
 // parseTable reads what writeTable wrote.
-func parseTable(data []byte, organisation ID) (changes []Change, err error) {
-	texts, known := packed.Texts{Rest: data, Room: maxTableBytes}, []Change(nil)
-	principal, uri, until := "", "", int64(0)
-	for len(texts.Rest) > 0 {
-		number := texts.Number(len(known))
-		if number == 0 {
-			rest, size := protowire.ConsumeBytes(texts.Rest)
-			if size < 0 {
-				return nil, protowire.ParseError(size)
-			}
-			c, err := parseChange(rest, organisation)
-			if err != nil {
-				return nil, err
-			}
-			texts.Rest, known = texts.Rest[size:], append(known, c)
-			number = len(known)
-		}
-		principal, uri = texts.Next(principal), texts.Next(uri)
-		later, size := binary.Varint(texts.Rest)
-		if texts.Err == nil && size <= 0 {
-			return nil, io.ErrUnexpectedEOF
-		}
-		texts.Rest, until = texts.Rest[max(size, 0):], until+later
-		if texts.Err != nil {
-			return nil, texts.Err
-		}
-		c := known[number-1]
-		c.Grant.Principal, c.Grant.URI, c.Until = principal, uri, until
-		changes = append(changes, c)
+func parseTable(data []byte, organisation ID) ([]Change, error) {
+	count := 0 // a change is large, so counting first costs less than growing
+	for rows := newTableRows(data); rows.next(anyTemplates); {
+		count++
 	}
-	return changes, texts.Err
+	rows, changes, first := newTableRows(data), make([]Change, 0, count), []int(nil) // the first change with each template
+	for rows.next(len(first)) {
+		if rows.template == nil {
+			changes = append(changes, changes[first[rows.number-1]])
+		} else if c, err := parseChange(rows.template, organisation); err == nil {
+			changes, first = append(changes, c), append(first, len(changes))
+		} else {
+			return nil, err
+		}
+		rows.fill(&changes[len(changes)-1])
+	}
+	if rows.texts.Err != nil {
+		return nil, rows.texts.Err
+	}
+	return changes, nil
+}
+
+// tableRows reads the rows of a table, each into the memory of the one before.
+type tableRows struct {
+	texts packed.Texts
+	size  int
+	// A template is what a row says apart from its principal, URI and expiry. It is set if the row is the first with that number.
+	number         int
+	template       []byte
+	templateOffset int
+
+	principal, uri           []byte
+	until                    int64
+	samePrincipal, sameURI   int  // how many bytes they share with the row before
+	isNewPrincipal, isNewURI bool // they differ from it
+	filled                   Grant
+}
+
+func newTableRows(data []byte) *tableRows {
+	return &tableRows{texts: packed.Texts{Rest: data, Room: maxTableBytes}, size: len(data)}
+}
+
+// resume says what was in the row before the first.
+func (t *tableRows) resume(principal, uri []byte, until int64) {
+	t.principal, t.uri, t.until = slices.Clone(principal), slices.Clone(uri), until
+}
+
+// offset returns where the next row starts.
+func (t *tableRows) offset() int { return t.size - len(t.texts.Rest) }
+
+// next reads a row, given how many templates came before it. It returns false at the end and on an error.
+func (t *tableRows) next(templates int) bool {
+	if len(t.texts.Rest) == 0 {
+		return false
+	}
+	if t.number, t.template = t.texts.Number(templates), nil; t.number == 0 && t.texts.Err == nil {
+		template, size := protowire.ConsumeBytes(t.texts.Rest)
+		if size < 0 {
+			t.texts.Err = protowire.ParseError(size)
+			return false
+		}
+		t.number, t.template, t.templateOffset = templates+1, template, t.offset()
+		t.texts.Rest = t.texts.Rest[size:]
+	}
+	t.principal, t.samePrincipal, t.isNewPrincipal = t.nextText(t.principal)
+	t.uri, t.sameURI, t.isNewURI = t.nextText(t.uri)
+	later, size := binary.Varint(t.texts.Rest)
+	if t.texts.Err == nil && size <= 0 {
+		t.texts.Err = io.ErrUnexpectedEOF
+	}
+	t.texts.Rest, t.until = t.texts.Rest[max(size, 0):], t.until+later
+	return t.texts.Err == nil
+}
+
+func (t *tableRows) nextText(before []byte) (text []byte, same int, isNew bool) {
+	same, rest := t.texts.NextPieces(len(before))
+	return append(before[:same], rest...), same, same < len(before) || len(rest) > 0
+}
+
+// fill gives a change the principal, URI and expiry of the row.
+func (t *tableRows) fill(c *Change) {
+	if t.filled.Principal != string(t.principal) {
+		t.filled.Principal = string(t.principal)
+	}
+	if t.filled.URI != string(t.uri) {
+		t.filled.URI = string(t.uri)
+	}
+	c.Grant.Principal, c.Grant.URI, c.Until = t.filled.Principal, t.filled.URI, t.until
 }

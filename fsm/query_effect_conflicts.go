@@ -10,12 +10,20 @@ import (
 // EffectUnchanged is State.Unchanged for changes whose effect was reviewed: it also fails if a later write changed who gets what by
 // them, and it ignores other projects. commands are those of the dry run. It runs before the log only, so its rules can change.
 func (t *Trial) EffectUnchanged(since Since, commands []Body, budget *Budget) error {
+	return t.effectUnchanged(since, commands, NewHistoryQuery, budget)
+}
+
+func (t *Trial) effectUnchanged(since Since, commands []Body, newQuery func(organisation ID) *HistoryQuery, budget *Budget) error {
 	all := t.dependencies(commands, budget)
 	if len(all) == 0 {
 		return nil
 	}
 	own := footprintOf(t.changes)
-	err := t.Before.noConflictSince(since, all[0].scope.Organisation, budget, func(e *Entry) bool {
+	q := own.addTo(newQuery(all[0].scope.Organisation))
+	for _, d := range all {
+		d.addTo(q)
+	}
+	err := t.Before.noConflictSince(since, all[0].scope.Organisation, q, budget, func(e *Entry) bool {
 		later := slices.DeleteFunc(slices.Clone(e.Changes), func(c Change) bool {
 			return c.Type.row().identifier != byID && !slices.ContainsFunc(all, func(d *dependencies) bool { return d.scope.Project == c.Project })
 		})

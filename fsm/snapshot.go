@@ -300,15 +300,20 @@ func (w *snapshotWriter) flush() {
 
 // ReadSnapshot reads the state that WriteSnapshot wrote. It never returns a part of it. It fails
 // with ErrUpgrade if a later version wrote the snapshot.
-func ReadSnapshot(r io.Reader) (*State, error) {
+func ReadSnapshot(r io.Reader) (*State, error) { return readSnapshot(r, roomGuard{}) }
+
+func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
 	in := &snapshotReader{r: bufio.NewReaderSize(r, 64<<10), sum: crc32.New(castagnoli)}
-	b := &snapshotLoader{}
+	b := &snapshotLoader{inStep: guard.hasRoom != nil}
 	if err := in.header(&b.state); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	for {
 		sum := in.sum.Sum32()
 		kind, data, err := in.record()
+		if err == nil {
+			err = guard.admit(kind, len(data))
+		}
 		if err != nil {
 			return nil, fmt.Errorf("read snapshot: record %d: %w", in.records, err)
 		}

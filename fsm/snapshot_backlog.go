@@ -10,6 +10,7 @@ import (
 type backlog struct {
 	seen    int // how many catalogue records the project had so far
 	pending []heldRecord
+	bytes   int        // of the records since the reader last waited
 	done    chan error // of the last batch that was started
 }
 
@@ -21,6 +22,9 @@ type heldRecord struct {
 // backlogBatch is how many records are handed over at a time. A project's first ones are loaded at once, so most need no goroutine.
 const backlogBatch = 1024
 
+// maxBacklogBytes limits how far the reader gets ahead, or it would hold a catalogue of gigabytes twice.
+const maxBacklogBytes = 256 << 20
+
 func (k recordKind) isOfCatalogue() bool {
 	switch k {
 	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup:
@@ -31,12 +35,17 @@ func (k recordKind) isOfCatalogue() bool {
 
 // postpone takes a record into the backlog, or returns false if it is to be loaded at once.
 func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
-	if !kind.isOfCatalogue() {
+	if !kind.isOfCatalogue() || b.inStep {
 		return false
 	}
 	l := &b.backlog
 	if l.seen++; l.seen <= backlogBatch {
 		return false
+	}
+	if l.bytes += len(data); l.bytes > maxBacklogBytes && l.done != nil {
+		err := <-l.done
+		l.done <- err // for the next batch
+		l.bytes = 0
 	}
 	if l.pending = append(l.pending, heldRecord{kind, bytes.Clone(data)}); len(l.pending) == backlogBatch {
 		b.startBatch()

@@ -25,6 +25,7 @@ type snapshotLoader struct {
 	expiries     expiryLoader
 	grantIndex   chan index.Index // not nil once all grants of the project were read
 	backlog      backlog
+	inStep       bool      // there is no backlog, so that memory in use tells how much was read
 	lastDeletion *deletion // of the project
 	old, young   []request // that are remembered
 	history      *historyRecord

@@ -23,6 +23,7 @@ type Store struct {
 	checkpoint atomic.Pointer[State] // of the last Checkpoint command
 	sums       pastSums
 	halt       func(error)
+	hasRoom    RoomFunc // to parse a backup; may be nil
 
 	mu      sync.Mutex
 	waiters waiterHeap
@@ -192,7 +193,7 @@ func (s *Store) publish(state *State) {
 	if kept := s.checkpoint.Load(); kept != nil && kept.Epoch != state.Epoch {
 		s.checkpoint.Store(nil)
 	}
-	state.upload.startParsing(before.upload)
+	state.upload.startParsing(before.upload, s.hasRoom)
 	for len(s.waiters) > 0 && s.waiters[0].revision <= state.Revision {
 		close(heap.Pop(&s.waiters).(*waiter).reached)
 	}

@@ -176,6 +176,7 @@ func TestRestoreNeedsMemory(t *testing.T) {
 		{state, 2 * uint64(state), 0, "the backup's state needs"},
 		{state, 1, 2 * uint64(state), "the backup's state needs"},
 		{state + int64(size) - 3, size, uint64(state), "in addition to the current"},
+		{state + int64(size), size, uint64(state+int64(size)) + 100, "in addition to the current"}, // each fits, but not both
 	} {
 		api.limitMemory(fullAt(test.mark))
 		_, err := api.operate().BeginRestore(api.ctx, &clusterv1.BeginRestoreRequest{Size: test.size, StateBytes: test.stateBytes})
@@ -189,5 +190,25 @@ func TestRestoreNeedsMemory(t *testing.T) {
 	api.limitMemory(fullAt(state + int64(size)))
 	if _, err := api.commit(api.begin(snapshot, 1000), snapshot); err != nil {
 		t.Error(err)
+	}
+}
+
+// A backup that turns out larger than its sender said is rejected before the commit, and the nodes drop it.
+func TestBackupLargerThanAnnounced(t *testing.T) {
+	api := newNode(t).run().client(serviceName)
+	api.permission("read")
+	small := api.store.State().Bytes()
+	api.project("large")
+	for i := range 50 {
+		do(api, api.CreatePermission, &permissionsv1.CreatePermissionRequest{ProjectName: "large", Name: fmt.Sprint("p", i)})
+		do(api, api.GrantUserPermissionsAndRolesOnResource, grantRequest("large", "anna", fmt.Sprint("/", i), []string{fmt.Sprint("p", i)}))
+	}
+	snapshot, epoch := api.save(), api.store.State().Epoch
+	id := api.begin(snapshot, 1000)
+	api.limitMemory(fullAt(small))
+	_, err := api.commit(id, snapshot)
+	wantReason(t, err, "BACKUP_TOO_LARGE")
+	if _, _, _, restoring := api.store.State().Restoring(); restoring || api.store.State().Epoch != epoch {
+		t.Errorf("the upload is kept (%t), or was restored", restoring)
 	}
 }

@@ -106,8 +106,10 @@ func (f *Folder) Path() string { return f.path }
 func (f *Folder) File(name string) string { return filepath.Join(f.path, name) }
 
 // Close gives the folder back. The lock file stays: if it were removed, two processes could
-// lock two different files of the same name.
-func (f *Folder) Close() error { return errors.Join(f.giveToOwner(), f.lock.Close()) }
+// lock two different files of the same name. Closing it would not unlock it while a child process that is starting has a copy.
+func (f *Folder) Close() error {
+	return errors.Join(f.giveToOwner(), syscall.Flock(int(f.lock.Fd()), syscall.LOCK_UN), f.lock.Close())
+}
 
 // Has reports whether a file is there.
 func (f *Folder) Has(name string) (bool, error) {
@@ -272,8 +274,11 @@ func (f *Folder) requireNotLeft() error {
 	return nil
 }
 
-// RequireRecovered refuses a folder in which a recovery was interrupted.
+// RequireRecovered refuses a folder in which a recovery or a restore was interrupted.
 func (f *Folder) RequireRecovered() error {
+	if restoring, err := f.Has(restoringFile); restoring || err != nil {
+		return errors.Join(err, fmt.Errorf("the restore into data directory %s was interrupted: run remit recover snapshot again", f.path))
+	}
 	if recovering, err := f.Has(RecoveringFile); recovering || err != nil {
 		return errors.Join(err, fmt.Errorf("the recovery of data directory %s was interrupted: run it again", f.path))
 	}

@@ -119,6 +119,18 @@ func (t *TLS) NodeID() (uuid.UUID, error) {
 	return c.node, nil
 }
 
+// NodeIDIn returns the id in a file with a node's certificate, without verifying it.
+func NodeIDIn(certFile string) (uuid.UUID, error) {
+	if _, err := os.Stat(certFile); err != nil {
+		return uuid.Nil, err
+	}
+	chain, err := readCertificates(certFile)
+	if err != nil {
+		return uuid.Nil, err
+	}
+	return certifiedNode(chain[0])
+}
+
 // Strange returns the addresses that the certificate is for, if the node has none of the hosts there. It is then
 // probably that of another node. A name may lead to the node even if the node does not know it.
 func (t *TLS) Strange(hosts []string) (certified []net.IP) {

@@ -114,7 +114,7 @@ func TestHistoryFilters(t *testing.T) {
 	} {
 		remit(t, append([]string{"history"}, test.args...)...)
 		got := proto.CloneOf(last[*historyv1.ListEventsRequest](t, f))
-		if got.Pagination = nil; !proto.Equal(got, test.want) {
+		if got.Pagination, test.want.MaxChanges = nil, 101; !proto.Equal(got, test.want) {
 			t.Errorf("%q sent %v, want %v", test.args, got, test.want)
 		}
 	}
@@ -228,4 +228,29 @@ func TestHistoryLimits(t *testing.T) {
 	}
 	prints(t, "Max size:  1.0 GiB\nMax age:   7d\n", "history", "limits", "--max-age", "7d", "--yes")
 	prints(t, "Max size:  1.0 GiB\nMax age:   none\n", "history", "limits", "--max-age", "none")
+}
+
+// Of a request with many changes, the command shows some and counts the rest. Programs that read JSON get all.
+func TestHistoryOfManyChanges(t *testing.T) {
+	n := startNode(t)
+	n.grantMany("ida", "document.read", "/%d", 300)
+	for flags, want := range map[string]struct {
+		changes int
+		rest    string
+	}{
+		"":                            {100, "… and 200 more changes in this request: --changes 0 shows all\n"},
+		"--changes 3":                 {3, "… and 297 more changes in this request: --changes 0 shows all\n"},
+		"--changes 3 --principal ida": {3, "… and 297 more changes in this request: --changes 0 shows all\n"},
+		"--changes 299":               {300, ""},
+		"--changes 0":                 {300, ""},
+		"-o json":                     {300, ""},
+		"-o json --changes 3":         {3, "297"},
+	} {
+		got := remit(t, strings.Fields("history --limit 1 "+flags)...)
+		isText := !strings.Contains(flags, "json")
+		if strings.Count(got.stdout, "ida") != want.changes || !strings.Contains(got.stdout, want.rest) ||
+			strings.Contains(got.stderr, "note: only the first") != (isText && want.rest != "") || want.rest == "" && strings.Contains(got.stdout, "omitted") {
+			t.Errorf("%q shows %d changes, want %d and %q; stderr: %s", flags, strings.Count(got.stdout, "ida"), want.changes, want.rest, got.stderr)
+		}
+	}
 }

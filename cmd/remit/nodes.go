@@ -11,5 +11,10 @@ import (
 
 // Commands that run a node, or work on its data folder.
 
-func newServeCommand() *cobra.Command   { return serve.NewCommand() }
-func newRecoverCommand() *cobra.Command { return operate.NewRecoverCommand() }
+func newServeCommand() *cobra.Command { return serve.NewCommand() }
+
+func newRecoverCommand() *cobra.Command {
+	cmd := operate.NewRecoverCommand()
+	cmd.AddCommand(serve.NewRestoreCommand())
+	return cmd
+}

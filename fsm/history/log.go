@@ -1,5 +1,5 @@
 // Package history keeps records in memory, in order of revision. When there are too many, the oldest
-// go. It does not know what a record says.
+// go. It does not know what a record says, but finds records by keys that its user supplies.
 package history
 
 import (
@@ -32,6 +32,9 @@ type Log struct {
 	bytes int64
 	// start is the position behind which the log is complete.
 	start Position
+	// dropped is how many chunks were before the first.
+	dropped uint32
+	index   index
 }
 
 // A Chunk is a part of a log. The log drops whole chunks.
@@ -128,7 +131,7 @@ func (l Log) TrimBefore(keep Position, bytes, after int64, most int) Log {
 		if keep != (Position{}) && oldest.Epoch == keep.Epoch && oldest.newest >= keep.Revision {
 			break
 		}
-		l.full = l.full[1:]
+		l.full, l.dropped = l.full[1:], l.dropped+1
 		l.bytes -= int64(len(oldest.Records))
 		l.start = Position{oldest.Epoch, oldest.newest}
 	}
@@ -150,7 +153,7 @@ func (l Log) DroppedIn(trimmed Log) iter.Seq[Record] {
 }
 
 // Behind returns the log with the records of another one before its own. If it has records of the
-// other's newest epoch, or has dropped any, it stays as it is.
+// other's newest epoch, or has dropped any, it stays as it is. Its own records have to be indexed again.
 func (l Log) Behind(older Log) Log {
 	known := func(c *Chunk) bool { return c.Epoch == older.last.Epoch }
 	if l.start.Revision != 0 || older.last.Epoch == ([16]byte{}) || known(&l.last) || slices.ContainsFunc(l.full, known) {
@@ -159,28 +162,16 @@ func (l Log) Behind(older Log) Log {
 	sealed := older.seal()
 	l.full = slices.Concat(sealed.full, l.full)
 	l.bytes += sealed.bytes
-	l.start = older.start
+	l.start, l.dropped, l.index = older.start, older.dropped, older.index
 	return l
 }
 
 // After yields the records after a position, the oldest first. It returns false if the log does not
 // have all of them.
 func (l Log) After(p Position) (records iter.Seq[Record], complete bool) {
-	if p.Epoch == l.start.Epoch && p.Revision < l.start.Revision {
+	first, complete := l.firstAfter(p)
+	if !complete {
 		return nil, false
-	}
-	first := l.find(p)
-	switch {
-	case first < 0 && p == l.start: // the end of an epoch that was dropped as a whole
-		first = 0
-	case first < 0:
-		return nil, false
-	case first < len(l.full):
-		// What came after the end of an older epoch was lost, in a recovery or by restoring a backup. The
-		// next epoch may count from 0 again.
-		if next := l.chunk(first + 1); next.Epoch != p.Epoch && p.Revision > max(next.Revision, l.chunk(first).newest) {
-			return nil, false
-		}
 	}
 	return func(yield func(Record) bool) {
 		for i := first; i <= len(l.full); i++ {
@@ -192,6 +183,24 @@ func (l Log) After(p Position) (records iter.Seq[Record], complete bool) {
 			}
 		}
 	}, true
+}
+
+// firstAfter returns the first chunk that can have records after a position, and whether the log has all of them.
+func (l *Log) firstAfter(p Position) (first int, complete bool) {
+	if p.Epoch == l.start.Epoch && p.Revision < l.start.Revision {
+		return 0, false
+	}
+	switch first = l.find(p); {
+	case first < 0:
+		return 0, p == l.start // the end of an epoch that was dropped as a whole
+	case first < len(l.full):
+		// What came after the end of an older epoch was lost, in a recovery or by restoring a backup. The
+		// next epoch may count from 0 again.
+		if next := l.chunk(first + 1); next.Epoch != p.Epoch && p.Revision > max(next.Revision, l.chunk(first).newest) {
+			return 0, false
+		}
+	}
+	return first, true
 }
 
 // find returns the chunk that a position lies in, or -1. It begins at the end, where most are.
@@ -239,15 +248,20 @@ func (c *Chunk) all() iter.Seq[Record] {
 	return func(yield func(Record) bool) {
 		at := c.Position
 		for rest := c.Records; len(rest) > 0; {
-			step, n := binary.Uvarint(rest)
-			size, m := binary.Uvarint(rest[n:])
-			data := rest[n+m:][:size:size]
+			step, data, size := readRecord(rest)
 			at.Revision += step
-			if rest = rest[n+m+int(size):]; !yield(Record{at, data}) {
+			if rest = rest[size:]; !yield(Record{at, data}) {
 				return
 			}
 		}
 	}
+}
+
+// readRecord returns by how much the revision of the first record is higher than the one before, its data, and how many bytes it takes.
+func readRecord(records []byte) (step uint64, data []byte, size int) {
+	step, n := binary.Uvarint(records)
+	length, m := binary.Uvarint(records[n:])
+	return step, records[n+m:][:length:length], n + m + int(length)
 }
 
 // Chunks yields the parts of the log, the oldest first, for a snapshot.

@@ -27,6 +27,10 @@ type Filter struct {
 	Following bool
 	// MayAct, if set, reports whether a principal may act for the Principals. Then its grants change answers about them, too.
 	MayAct func(principal string) bool
+	// Organisation is the caller's. It tells which projects use scopes, and Query needs it.
+	Organisation *fsm.Organisation
+	// MaxChanges is how many changes of an entry the caller wants. The others are only counted.
+	MaxChanges int
 }
 
 // needles returns texts that an entry has to contain. Who follows needs to hear of restores, too, and
@@ -50,7 +54,10 @@ const manyHeld = 32
 
 // MayMatch reports whether a stored entry can match. It costs much less than to read the entry.
 func (f *Filter) MayMatch(e fsm.StoredEntry) bool {
-	if len(f.Principals) > 0 && !f.Following && len(f.Held) <= manyHeld && !slices.ContainsFunc(f.Principals, e.Mentions) {
+	if _, narrowed := e.Narrowed(); narrowed { // its few changes cost less to read than all of it to search
+		return true
+	}
+	if len(f.Principals) > 0 && !f.Following && len(f.Held) <= manyHeld && !slices.ContainsFunc(f.Principals, e.MayName) {
 		mentioned := false
 		for id := range f.Held {
 			mentioned = mentioned || e.Mentions(string(id[:]))
@@ -81,7 +88,9 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 		}),
 		f.Permission != "" && !f.concernsPermission(c):
 		return false
-	case !grant && (f.Following || f.Held[c.ID] && c.Action != fsm.Created):
+	case !grant && f.Following:
+		return !f.isElsewhere(c)
+	case !grant && f.Held[c.ID] && c.Action != fsm.Created:
 		return true
 	}
 	isAsked := func(principal string) bool {
@@ -89,8 +98,45 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 	}
 	return (len(f.Principals) == 0 || isAsked(c.Grant.Principal) || isAsked(c.Name) && recordTypes[c.Type].namesGroup ||
 		grant && f.MayAct != nil && f.MayAct(c.Grant.Principal)) &&
-		(f.Resource == "" || c.Grant.URI != "" && (index.Covers(c.Grant.URI, f.Resource) ||
-			!f.Reviews && index.ReachesBelow(c.Grant.URI, f.Resource)))
+		(f.Resource == "" || f.concernsResource(c))
+}
+
+// concernsResource reports whether a change applies to the resource or below it, or is scoped there.
+func (f *Filter) concernsResource(c *fsm.Change) bool {
+	if c.Grant.URI != "" {
+		return index.Covers(c.Grant.URI, f.Resource) || !f.Reviews && index.ReachesBelow(c.Grant.URI, f.Resource)
+	}
+	scope := f.scopeOf(c)
+	return scope != "" && index.Covers(f.Resource, scope)
+}
+
+// isElsewhere reports whether a scoped record or a closed resource is neither above nor below the resource, so that it cannot change
+// access there. Projects without scopes have always reported all closed resources, and still do.
+func (f *Filter) isElsewhere(c *fsm.Change) bool {
+	if f.Resource == "" {
+		return false
+	}
+	path := f.scopeOf(c)
+	if c.Type == fsm.TypeResource && f.usesScopes(c.ProjectName) {
+		path = c.Grant.URI
+	}
+	return path != "" && !index.Covers(path, f.Resource) && !index.Covers(f.Resource, path)
+}
+
+// scopeOf returns the scope of a role, a group or the group of a membership, or "".
+func (f *Filter) scopeOf(c *fsm.Change) (scope string) {
+	if slices.Contains(scopedTypes, c.Type) && f.usesScopes(c.ProjectName) {
+		_, scope = index.SplitScopedName(c.Name)
+	}
+	return scope
+}
+
+func (f *Filter) usesScopes(project string) bool {
+	if f.Organisation == nil {
+		return false
+	}
+	p, exists := f.Organisation.Project(project)
+	return exists && p.UsesScopes()
 }
 
 // tellsCaller reports whether a match gives away who made the change.

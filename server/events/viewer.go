@@ -36,10 +36,13 @@ func (v *Viewer) Event(e *fsm.Entry, f *Filter) *historyv1.Event {
 		inProject := v.audits(c)
 		all := inProject || v.auditsWithin(e, c)
 		if all && seesCaller || (all || v.mayRead(c)) && !f.tellsCaller(c) {
+			if audits = audits && all; f.MaxChanges > 0 && len(event.Changes) == f.MaxChanges {
+				omit(event, 1)
+				continue
+			}
 			change := v.change(e, c)
 			change.Cause = v.cause(e.CauseOf(i), c, inProject)
 			event.Changes = append(event.Changes, change)
-			audits = audits && all
 		}
 	}
 	if len(event.Changes) == 0 {

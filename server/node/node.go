@@ -142,6 +142,7 @@ func Open(ctx context.Context, cfg Config) (_ *Node, err error) {
 func (n *Node) openCluster() (err error) {
 	cfg := n.cfg
 	n.store = fsm.NewStore(cfg.Halt)
+	n.store.LimitParsing(func(pending uint64) bool { return hasRoom(cfg.MemoryLimit, pending) })
 	own := cluster.Config{
 		DataDir: cfg.DataDir, NodeName: cfg.NodeName, FSM: stateMachine{n.store}, Logger: cfg.Logger,
 		RaftAddr: cfg.RaftAddr, GossipAddr: cfg.GossipAddr, AdvertiseAddr: cfg.AdvertiseAddr,

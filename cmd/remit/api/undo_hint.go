@@ -29,7 +29,7 @@ func HintAtUndo(c *Connection, cmd *cobra.Command, tokens ...string) {
 	i := -1
 	for _, limit := range []int32{1, mostLookedAt} { // it is usually the newest, and the others can be large
 		answer, _ := historyv1.NewHistoryServiceClient(c.node).ListEvents(ctx, &historyv1.ListEventsRequest{
-			ProjectName: c.Project, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(limit)},
+			ProjectName: c.Project, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(limit)}, MaxChanges: 1,
 			Consistency: organisationv1.Consistency_AT_LEAST_AS_FRESH, Token: last,
 		})
 		events = answer.GetEvents()

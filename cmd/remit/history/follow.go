@@ -39,7 +39,7 @@ func followHistory(c *api.Connection, cmd *cobra.Command, client historyv1.Histo
 		return err
 	}
 	slices.Reverse(past.GetEvents())
-	if err := printEvents(c, cmd, past.GetEvents(), q.revisions); err != nil {
+	if err := q.print(c, cmd, past.GetEvents()); err != nil {
 		return err
 	}
 	c.Timeout = 0 // the next call has no end
@@ -87,7 +87,7 @@ func (q *historyQuery) watch(
 			return after, err
 		}
 		tell.GoOn()
-		if err := printEvents(c, cmd, next.GetEvents(), q.revisions); err != nil {
+		if err := q.print(c, cmd, next.GetEvents()); err != nil {
 			return after, err
 		}
 		after = next.GetToken()

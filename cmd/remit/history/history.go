@@ -25,7 +25,8 @@ type historyQuery struct {
 	on                          cli.Resource
 	key, person                 string
 	escalations, reviews        bool
-	revisions                   bool // are shown
+	revisions                   bool   // are shown
+	changes                     uint16 // how many of each event are shown; 0 for all
 	since, until                cli.Moment
 	part                        api.Paging
 	fresh                       api.Freshness
@@ -50,6 +51,9 @@ resource was opened where sensitive permissions apply, or history retention was 
 
 --revisions shows the revision numbers that you need to revert changes with remit undo.
 
+Of a request with many changes, such as an import, the command shows the first 20 on a terminal and
+the first 100 elsewhere, and counts the rest. --changes 0 shows all of them, and so does -o json.
+
 You see a change only if your key can read what was changed. Only the owner and auditor admin roles
 can see who made a change and why.`,
 		Example: `  remit history
@@ -62,6 +66,9 @@ can see who made a change and why.`,
 	cmd.DisableFlagsInUseLine = false
 	cmd.RunE = c.RunHistory(func(cmd *cobra.Command, client historyv1.HistoryServiceClient, _ []string) error {
 		q.on = cli.Resource(c.Resource(string(q.on)))
+		if !cmd.Flags().Changed("changes") {
+			q.changes = defaultChanges(c, cmd, follow)
+		}
 		if follow {
 			return followHistory(c, cmd, client, q)
 		}
@@ -74,7 +81,7 @@ can see who made a change and why.`,
 				defer fmt.Fprintf(cmd.ErrOrStderr(), "The history starts at %s: older changes have been dropped.\n", cli.Instant(begins))
 			}
 			if len(all.GetEvents()) > 0 {
-				return printEvents(c, cmd, all.GetEvents(), q.revisions)
+				return q.print(c, cmd, all.GetEvents())
 			}
 			where := "the organisation"
 			if c.Project != "" {
@@ -95,7 +102,7 @@ can see who made a change and why.`,
 	c.AddFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&q.principal, "principal", "", "show only this `principal`'s grants and revocations, and changes to its roles")
-	flags.Var(&q.on, "on", "show only grants that apply to this resource or anything below it")
+	flags.Var(&q.on, "on", "show only grants that apply to this resource or anything below it, and the roles and groups scoped there")
 	flags.StringVar(&q.role, "role", "", "show only changes and grants of this `role`, by name or ID")
 	flags.StringVar(&q.permission, "permission", "", "show only changes and grants of this `permission`, by name or ID")
 	flags.StringVar(&q.key, "by", "", "show only changes made by this `key` (name or ID) or person, such as corp/anna")
@@ -106,10 +113,32 @@ can see who made a change and why.`,
 	flags.Var(&q.until, "until", "show only changes before this time; a date excludes that day")
 	flags.BoolVar(&follow, "follow", false, "show recent changes, then stream new ones, including all changes to roles, permissions and groups")
 	flags.BoolVar(&q.revisions, "revisions", false, "show each request's revision number, for remit undo, and what an undo would restore")
+	flags.Uint16Var(&q.changes, "changes", 0, "maximum `number` of changes to show for each request, or 0 for all (default 20 on a terminal, otherwise 100)")
 	q.part.AddFlags(cmd)
 	flags.Lookup("limit").Usage = "maximum number of requests to show; one request can make several changes"
 	q.fresh.AddFlags(cmd)
 	return cmd
+}
+
+// defaultChanges returns how many changes of each event to show. Programs that read JSON or follow the history get all of them.
+func defaultChanges(c *api.Connection, cmd *cobra.Command, follow bool) uint16 {
+	switch {
+	case c.Output == cli.AsJSON:
+		return 0
+	case cli.IsTerminal(cmd.OutOrStdout()):
+		return mostLines
+	case follow:
+		return 0
+	}
+	return mostPipedLines
+}
+
+// fetchedChanges returns how many changes of each event to ask for.
+func (q *historyQuery) fetchedChanges(c *api.Connection) uint32 {
+	if q.changes == 0 || c.Output == cli.AsJSON {
+		return uint32(q.changes)
+	}
+	return uint32(q.changes) + 1 // see shortened
 }
 
 // list asks for the events, the newest first. Its token is that of the first page: what is newer
@@ -130,6 +159,7 @@ func (q *historyQuery) list(c *api.Connection, cmd *cobra.Command, client histor
 			Reviews:     q.reviews,
 			Since:       q.since.Time,
 			Until:       q.until.Time,
+			MaxChanges:  q.fetchedChanges(c),
 			Consistency: q.fresh.OfOrganisation(),
 			Token:       q.fresh.Token,
 		})
@@ -143,10 +173,10 @@ func (q *historyQuery) list(c *api.Connection, cmd *cobra.Command, client histor
 // keyID is the id of the key, which can be given as a principal, too.
 func (q *historyQuery) keyID() string { return strings.TrimPrefix(q.key, "key:") }
 
-// printEvents prints a line for each change or, with JSON, an object for each event.
-func printEvents(c *api.Connection, cmd *cobra.Command, events []*historyv1.Event, revisions bool) error {
-	forPeople := cli.IsTerminal(cmd.OutOrStdout()) // and not for programs
-	if forPeople && c.Output != cli.AsJSON {
+// print prints a line for each change or, with JSON, an object for each event.
+func (q *historyQuery) print(c *api.Connection, cmd *cobra.Command, events []*historyv1.Event) error {
+	forPeople, revisions, shortenedAny := cli.IsTerminal(cmd.OutOrStdout()), q.revisions, false // and not for programs
+	if forPeople && c.Output != cli.AsJSON && q.changes > 0 {
 		events = joined(events)
 	}
 	for _, e := range events {
@@ -157,9 +187,8 @@ func printEvents(c *api.Connection, cmd *cobra.Command, events []*historyv1.Even
 					lines[i] += ", which undo can restore"
 				}
 			}
-			if forPeople {
-				lines = beginning(lines)
-			}
+			lines, isShorter := shortened(lines, int(e.GetOmittedChanges()), int(q.changes), "--changes 0")
+			shortenedAny = shortenedAny || isShorter
 			for i := range lines {
 				if revisions {
 					lines[i] = fmt.Sprintf("%-8d%s", e.GetRevision(), lines[i])
@@ -169,6 +198,9 @@ func printEvents(c *api.Connection, cmd *cobra.Command, events []*historyv1.Even
 		}); err != nil {
 			return err
 		}
+	}
+	if shortenedAny && !forPeople { // a filter such as grep would hide the line that says so
+		cmd.PrintErrf("note: only the first %d changes of each request are shown: --changes 0 shows all\n", q.changes)
 	}
 	return nil
 }

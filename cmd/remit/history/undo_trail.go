@@ -54,7 +54,7 @@ func trailOf(c *api.Connection, cmd *cobra.Command, request *changesv1.UndoReque
 		if err == nil {
 			var did *historyv1.ListEventsResponse
 			did, err = client.ListEvents(ctx, &historyv1.ListEventsRequest{
-				Key: t.created[i].id, Since: request.Since, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
+				Key: t.created[i].id, Since: request.Since, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, MaxChanges: 1,
 			})
 			t.created[i].active = len(did.GetEvents()) > 0
 		}

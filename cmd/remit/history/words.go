@@ -44,6 +44,7 @@ func causeWords(cause *historyv1.Cause) string {
 	words := map[historyv1.CauseType]string{
 		historyv1.CauseType_RESOURCE_MOVED: "move", historyv1.CauseType_PRINCIPAL_RENAMED: "rename",
 		historyv1.CauseType_RESOURCE_REMOVED: "removal", historyv1.CauseType_PRINCIPAL_REMOVED: "removal",
+		historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE: "removal",
 	}[cause.GetType()]
 	if words == "" {
 		return ""
@@ -51,7 +52,9 @@ func causeWords(cause *historyv1.Cause) string {
 	if cause.From != "" {
 		words += " of " + cli.ShellWord(cause.From)
 	}
-	if cause.To != "" {
+	if cause.To != "" && cause.Type == historyv1.CauseType_PRINCIPAL_REMOVED_FROM_RESOURCE {
+		words += " from " + cli.ShellWord(cause.To)
+	} else if cause.To != "" {
 		words += " to " + cli.ShellWord(cause.To)
 	}
 	return " (" + words + ")"
@@ -75,6 +78,7 @@ func joined(events []*historyv1.Event) (all []*historyv1.Event) {
 		if n := len(all); n > 0 && e.GetOperation() != "" && e.Operation == all[n-1].Operation && e.KeyId == all[n-1].KeyId {
 			whole := proto.CloneOf(all[n-1])
 			whole.Changes = append(whole.Changes, e.Changes...)
+			whole.OmittedChanges = new(whole.GetOmittedChanges() + e.GetOmittedChanges())
 			whole.Undoes = slices.Compact(slices.Sorted(slices.Values(append(whole.Undoes, e.Undoes...))))
 			all[n-1] = whole
 			continue
@@ -87,12 +91,23 @@ func joined(events []*historyv1.Event) (all []*historyv1.Event) {
 // mostLines is how many changes of one event people see. Some have a thousand, as when somebody leaves.
 const mostLines = 20
 
+// mostPipedLines is the same for remit history without a terminal.
+const mostPipedLines = 100
+
 // beginning shortens the lines of an event with many changes.
 func beginning(lines []string) []string {
-	if more := len(lines) - mostLines; more > 1 {
-		return append(lines[:mostLines:mostLines], fmt.Sprintf("… and %d more changes in this request: -o json shows all", more))
-	}
+	lines, _ = shortened(lines, 0, mostLines, "-o json")
 	return lines
+}
+
+// shortened replaces the lines after the first most, and the changes that the node has omitted, by a line that says how to see them. A
+// single line stays, since it takes no more room.
+func shortened(lines []string, omitted, most int, flag string) (_ []string, isShorter bool) {
+	more := len(lines) + omitted - most
+	if most == 0 || more <= 1 {
+		return lines, false
+	}
+	return append(lines[:most:most], fmt.Sprintf("… and %d more changes in this request: %s shows all", more, flag)), true
 }
 
 // whoChanged names the key and the person, if the caller may see them. A text that is not a plain

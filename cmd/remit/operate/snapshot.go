@@ -106,13 +106,13 @@ func readBackup(path string) (*backup, error) {
 	return b, nil
 }
 
-// openBackup is readBackup for a file that the command line names. If it can be read only once, such as standard input
+// openBackup calls read for a file that the command line names. If it can be read only once, such as standard input
 // or another pipe, the content is in a temporary file until done is called.
-func openBackup(cmd *cobra.Command, path string) (b *backup, done func(), err error) {
+func openBackup(cmd *cobra.Command, path string, read func(path string) (*backup, error)) (b *backup, done func(), err error) {
 	in, name := cmd.InOrStdin(), "standard input"
 	if !isStandardInput(path) {
 		if info, err := os.Stat(path); err != nil || info.Mode().IsRegular() || info.IsDir() {
-			b, err = readBackup(path)
+			b, err = read(path)
 			return b, func() {}, err
 		}
 		notice := cli.PipeNotice(path, "writes to", path)
@@ -136,7 +136,7 @@ func openBackup(cmd *cobra.Command, path string) (b *backup, done func(), err er
 	done = func() { os.Remove(file.Name()) }
 	_, err = cli.Await(cmd, "", func() (int64, error) { return io.Copy(file, in) })
 	if err = errors.Join(err, file.Close()); err == nil {
-		b, err = readBackup(file.Name())
+		b, err = read(file.Name())
 	}
 	if failed, ok := errors.AsType[*cli.Failure](err); ok {
 		failed.Message = strings.ReplaceAll(failed.Message, file.Name(), name)
@@ -277,7 +277,7 @@ snapshot is read from standard input. The command does not need a node.`,
   remit snapshot inspect backup.remit -o json`,
 		Args: cli.ExactArgs("FILE"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			b, done, err := openBackup(cmd, args[0])
+			b, done, err := openBackup(cmd, args[0], readBackup)
 			if err != nil {
 				return err
 			}

@@ -54,14 +54,15 @@ confirmation prompt and in its result, the command lists the restrictions that t
 such as invalidated keys and closed resources. Grants revoked after the snapshot also come back, but
 are not listed.
 
-If FILE is -, the snapshot is read from standard input.
+If FILE is -, the snapshot is read from standard input. A snapshot of more than 4 GiB, or one that
+does not fit in the nodes' memory beside the current data, needs remit recover snapshot instead.
 
 The command asks for confirmation; use --yes in scripts. Requires a cluster key.`,
 		Example: `  remit snapshot restore backup.remit
   remit snapshot restore backup.remit --yes`,
 		Args: cli.ExactArgs("FILE"),
 		RunE: c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, args []string) error {
-			b, done, err := openBackup(cmd, args[0])
+			b, done, err := openBackup(cmd, args[0], readRestorable)
 			if err != nil {
 				return err
 			}
@@ -125,6 +126,18 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 	c.AddNodeFlags(cmd)
 	confirm.AddFlag(cmd)
 	return cmd
+}
+
+// readRestorable is readBackup, but rejects a file that is too large for a running cluster before it takes minutes to read it.
+func readRestorable(path string) (*backup, error) {
+	if info, err := os.Stat(path); err == nil && info.Size() > fsm.MaxBackupBytes {
+		return nil, &cli.Failure{
+			Message: fmt.Sprintf("%s has %s, but a running cluster restores at most %s: nothing changed",
+				path, cli.ByteSize(uint64(info.Size())), cli.ByteSize(fsm.MaxBackupBytes)),
+			Hint: "start a new cluster from it: remit recover snapshot FILE --data-dir DIRECTORY",
+		}
+	}
+	return readBackup(path)
 }
 
 // withOperator returns the state with a new cluster key.

@@ -64,8 +64,8 @@ func (o *serveOptions) validate() error {
 			return cli.Usagef("--%s 0: must be at least 1", count.flag)
 		}
 	}
-	if o.memoryLimit > 0 && o.memoryLimit < minMemoryLimit {
-		return cli.Usagef("--memory-limit %d: must be at least %d (MiB)", o.memoryLimit, minMemoryLimit)
+	if err := validateMemoryLimit(o.memoryLimit); err != nil {
+		return err
 	}
 	o.node.SnapshotBytes, o.node.MinFreeDisk = o.snapshotSize<<20, o.minFreeDisk<<20
 	for _, atLeast := range []struct {
@@ -229,6 +229,13 @@ func (o *serveOptions) logTarget(flag, text, what string) (target auditlog.Targe
 			"that encrypts them, or allow it with --insecure", flag, text, what)
 	}
 	return target, nil
+}
+
+func validateMemoryLimit(mib uint64) error {
+	if mib > 0 && mib < minMemoryLimit {
+		return cli.Usagef("--memory-limit %d: must be at least %d (MiB)", mib, minMemoryLimit)
+	}
+	return nil
 }
 
 // validateRootKey reports why a text cannot be the root key.

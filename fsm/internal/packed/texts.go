@@ -41,26 +41,31 @@ func (t *Texts) Number(most int) int {
 
 // Next reads a text that was appended after another one.
 func (t *Texts) Next(before string) string {
-	same := t.Number(len(before))
+	same, rest := t.NextPieces(len(before))
+	if len(rest) == 0 {
+		return before[:same]
+	}
+	text := make([]byte, same+len(rest))
+	copy(text[copy(text, before[:same]):], rest)
+	return string(text)
+}
+
+// NextPieces is Next without a copy. It returns how many bytes the text shares with one of a length before it, and what follows them.
+func (t *Texts) NextPieces(before int) (same int, rest []byte) {
+	same = t.Number(before)
 	size := t.Number(len(t.Rest))
 	if size > len(t.Rest) { // the number itself took some of it
 		t.fail(errCutOff)
 	}
 	if t.Err != nil {
-		return ""
+		return 0, nil
 	}
 	if t.Room -= same + size; t.Room < 0 {
 		t.fail(errTooLong)
-		return ""
+		return 0, nil
 	}
-	rest := t.Rest[:size]
-	t.Rest = t.Rest[size:]
-	if size == 0 {
-		return before[:same]
-	}
-	text := make([]byte, same+size)
-	copy(text[copy(text, before[:same]):], rest)
-	return string(text)
+	rest, t.Rest = t.Rest[:size], t.Rest[size:]
+	return same, rest
 }
 
 func (t *Texts) fail(err error) {

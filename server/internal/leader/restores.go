@@ -52,10 +52,13 @@ func (rs restores) underWay(ctx context.Context) (restoreProgress, bool) {
 	return restoreProgress{id, size, received, IsClosed(state.Parsed(id))}, self && err == nil
 }
 
-// abort commits what cannot be committed, which ends it.
+// Abort returns a commit that cannot succeed, which ends a restore: no backup has the sum 0.
+func Abort(id fsm.ID) *fsm.CommitRestore { return &fsm.CommitRestore{ID: id, Epoch: seed.NewID()} }
+
+// abort ends a restore that has stalled.
 func (rs restores) abort(ctx context.Context, r restoreProgress) {
 	epoch := rs.States.Store.State().Epoch
-	err := rs.Propose(ctx, &fsm.CommitRestore{ID: r.id, Epoch: seed.NewID()}) // no backup has the sum 0
+	err := rs.Propose(ctx, Abort(r.id))
 	if rejected := (*fsm.Error)(nil); !errors.As(err, &rejected) {
 		rs.Logger.Debug("cannot abort a stalled restore yet", "reason", err)
 		return

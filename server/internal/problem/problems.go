@@ -174,7 +174,10 @@ var (
 		"the backup's state needs %s MiB, but the nodes only have memory for %s MiB: add memory to every node", "used_mib", "limit_mib")
 	NoRoomForBackup = reason.New(codes.ResourceExhausted, "BACKUP_TOO_LARGE",
 		"the nodes must hold the backup's %s MiB in addition to the current %s MiB, but only have memory for %s MiB: "+
-			"add memory to every node, or restore into a new cluster", "used_mib", "state_mib", "limit_mib")
+			"add memory to every node, or start a new cluster from the backup with remit recover snapshot", "used_mib", "state_mib", "limit_mib")
+	NoRoomToParse = reason.New(codes.ResourceExhausted, "BACKUP_TOO_LARGE",
+		"the leader stopped loading the backup of %s MiB because it was running out of memory: "+
+			"add memory to every node, or start a new cluster from the backup with remit recover snapshot", "used_mib")
 )
 
 // What this node has too much of just now.

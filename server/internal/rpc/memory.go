@@ -171,5 +171,20 @@ func (w *memoryWatch) MayRestore(size, stateBytes uint64) error {
 	case now+size > mark:
 		return problem.NoRoomForBackup.With(size>>20, now>>20, mark>>20)
 	}
+	return w.MayParse(size, stateBytes)
+}
+
+// MayParse rejects a backup unless the nodes can hold its bytes, its parsed data and the current data at once, as they do just before
+// the commit. The rest of their memory is for the garbage collector and for calls.
+func (w *memoryWatch) MayParse(size, stateBytes uint64) error {
+	now, room := uint64(w.states.Store.State().Backup().Bytes()), w.Least.Load()/4*3
+	switch mark := uint64(w.Mark()); {
+	case mark == 0:
+		return nil
+	case stateBytes > mark+mark/4:
+		return problem.BackupTooLarge.With(stateBytes>>20, mark>>20)
+	case now+size+stateBytes > room:
+		return problem.NoRoomForBackup.With((size+stateBytes)>>20, now>>20, room>>20)
+	}
 	return nil
 }

@@ -48,9 +48,9 @@ func (c *Call) EventMessage(w *Work, v *events.Viewer, f *events.Filter, stored 
 		return nil
 	}
 	// The cost does not depend on the match. Otherwise the end of a page would tell what entries say that
-	// the caller may not see.
-	if !w.Spend(ReadEntrySteps+stored.Bytes()*max(1, len(f.Principals))/EntryStepBytes) || !f.MayMatch(stored) {
+	// the caller may not see. Viewer.Query keeps the same promise.
+	if !w.Spend(StepsToRead(stored, len(f.Principals))) || !f.MayMatch(stored) {
 		return nil
 	}
-	return v.Event(stored.Read(), f)
+	return v.StoredEvent(stored, f)
 }

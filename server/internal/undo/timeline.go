@@ -7,7 +7,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-// A timeline is the project's history from the oldest entry of the undo on.
+// A timeline is the project's history from the oldest entry of the undo on, as far as it can matter to the steps.
 type timeline struct {
 	entries []timelineEntry // the oldest first
 	own     map[uint64]bool // the revisions of those that are own
@@ -26,17 +26,13 @@ type timelineEntry struct {
 	undoes []uint64
 }
 
-func (r *Request) readTimeline() *timeline {
+func (r *Request) readTimeline(steps []Step) *timeline {
 	t := &timeline{own: map[uint64]bool{}, undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
-	entries, complete := r.State.HistoryAfter(r.State.Epoch, r.Oldest-1)
-	if !complete {
-		panic("undo: the history lacks entries that were just found in it")
-	}
 	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do
 	project, providers := string(r.Project.ID[:]), string(builtIn.ID[:])
 	undos, redone := []*fsm.Entry(nil), map[uint64][]undoer{}
 	unselected := map[uint64]bool{} // undos
-	for stored := range entries {
+	for stored := range r.related(steps) {
 		if !r.Budget.Spend(entrySteps) {
 			break
 		}
@@ -109,7 +105,7 @@ func (t *timeline) itemChanges(r *Request, revision uint64) (all []itemChange) {
 	if !found || r.Budget.Err() != nil {
 		return nil
 	}
-	entry, _ := r.read(t.entries[i].stored)
+	entry, _ := r.read(t.entries[i].stored.Whole())
 	for c := range r.changesOf(entry.Changes) {
 		for it := range itemsOf(c) {
 			all = append(all, itemChange{it, c.Action})

@@ -39,6 +39,8 @@ type Request struct {
 	Project      *fsm.Project
 	// Selects reports whether an entry belongs to the undo, in any part. It gets only the header.
 	Selects func(*fsm.Entry) bool
+	// Selection returns a new query that finds these entries. If it is nil, all later entries are read.
+	Selection func() *fsm.HistoryQuery
 	// Oldest is the revision of the oldest such entry.
 	Oldest uint64
 	// Now is a time that has come, in Unix milliseconds.
@@ -61,7 +63,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	if len(steps) == 0 {
 		return plan
 	}
-	later := r.readTimeline()
+	later := r.readTimeline(steps)
 	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
 	plan.Moves = later.inverseMoves(steps)
 	items, created := trackItems(steps, later), trackCreations(steps)

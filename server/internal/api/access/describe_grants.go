@@ -49,12 +49,20 @@ func (s *Service) DescribeGrants(ctx context.Context, req *accessv1.DescribeGran
 		}
 		resp.Grants, wanted[k], principals[k.principal] = append(resp.Grants, description), append(wanted[k], description), true
 	}
+	to, where := fsm.NewHistoryQuery(v.Organisation), fsm.NewHistoryQuery(v.Organisation)
+	for k := range wanted {
+		if to.Principal(k.principal); fsm.IsGroup(k.on) {
+			where.Members(k.on)
+		} else {
+			where.On(k.on)
+		}
+	}
 	var named []string
 	if len(principals) <= fewPrincipals { // for more, it costs less to read each event
 		named = slices.Collect(maps.Keys(principals))
 	}
 	search := grantsInHistory(w, v, named)
-	search.steps = describeSteps
+	search.query, search.steps = to.New().Both(to, where), describeSteps
 	missing := len(wanted)
 	for event, change := range search.changes() {
 		k := grantKey{convert.PrincipalOf(change), change.ResourceUri}

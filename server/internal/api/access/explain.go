@@ -233,6 +233,7 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 		case accessv1.DenialReason_NO_SUCH_PERMISSION: // it has lost nothing
 		default:
 			history.filter.Resource, history.filter.Following = uri, true // so that it has what happened to roles and groups, too
+			history.query = lostAccessQuery(w, v, who, uri)
 			d.Revoked = findLostAccess(v, w, who, uri, e.giving, history)
 		}
 		return
@@ -240,6 +241,7 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 	// An event gives somebody something: a permission or role on a resource, or what a group has.
 	type given struct{ to, what string }
 	sources := map[given][]*accessv1.Source{}
+	to, where := fsm.NewHistoryQuery(v.Organisation), fsm.NewHistoryQuery(v.Organisation)
 	for _, source := range resp.Sources {
 		holder := who.Principal
 		if source.Everyone {
@@ -247,8 +249,12 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 		}
 		for _, group := range source.Groups {
 			sources[given{holder, group}] = append(sources[given{holder, group}], source)
+			to.Principal(holder)
+			where.Members(group)
 			holder = group
 		}
+		to.Principal(holder)
+		where.On(source.ResourceUri)
 		for _, record := range slices.Concat(source.Permissions, source.Roles) {
 			what := given{holder, record.Id + source.ResourceUri}
 			sources[what] = append(sources[what], source)
@@ -260,8 +266,12 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 			break
 		}
 	}
-	missing := len(resp.Sources)
-	for event, change := range grantsInHistory(w, v, principals).changes() {
+	missing, history := len(resp.Sources), grantsInHistory(w, v, principals)
+	// With scopes, an event lists only the change that gave the source: everyone, or a shared group, has grants in all tenants.
+	if v.Project.UsesScopes() {
+		history.query = to.New().Both(to, where)
+	}
+	for event, change := range history.changes() {
 		if change.Action != historyv1.Action_GRANTED {
 			continue
 		}
@@ -272,7 +282,9 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 		for _, what := range whats {
 			for _, source := range sources[given{convert.PrincipalOf(change), what}] {
 				if source.Granted == nil {
-					source.Granted = event
+					if source.Granted = event; v.Project.UsesScopes() {
+						source.Granted = withOnly(event, change)
+					}
 					missing--
 				}
 			}
@@ -288,23 +300,31 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 type historySearch struct {
 	work   *rpc.Work
 	filter *events.Filter
-	steps  int             // how much work it is worth
-	last   fsm.StoredEntry // where the search ended, if it did not look at everything
+	query  *fsm.HistoryQuery // finds at least the changes that are needed; nil for all
+	steps  int               // how much work it is worth
+	last   fsm.StoredEntry   // where the search ended, if it did not look at everything
 	isCut  bool
 }
 
 // grantsInHistory searches for what was granted to principals, and revoked.
 func grantsInHistory(w *rpc.Work, v convert.View, principals []string) *historySearch {
-	return &historySearch{work: w, filter: &events.Filter{Project: v.Project.Name, Principals: principals}, steps: historySteps}
+	filter := &events.Filter{Organisation: w.Call.Caller.Organisation, Project: v.Project.Name, Principals: principals}
+	return &historySearch{work: w, filter: filter, query: filter.Query(), steps: historySteps}
+}
+
+// withOnly returns a copy of an event with one of its changes.
+func withOnly(event *historyv1.Event, change *historyv1.Change) *historyv1.Event {
+	all := event.Changes
+	defer func() { event.Changes = all }()
+	event.Changes = []*historyv1.Change{change}
+	return proto.CloneOf(event)
 }
 
 // stop returns the event that stopped a principal.
 func (h *historySearch) stop(principal string) *historyv1.Event {
 	for event, change := range h.changes() {
 		if change.Action == historyv1.Action_STOPPED && change.PrincipalId == principal {
-			event = proto.CloneOf(event)
-			event.Changes = []*historyv1.Change{change}
-			return event
+			return withOnly(event, change)
 		}
 	}
 	return nil
@@ -313,7 +333,7 @@ func (h *historySearch) stop(principal string) *historyv1.Event {
 func (h *historySearch) changes() iter.Seq2[*historyv1.Event, *historyv1.Change] {
 	c, viewer, before := h.work.Call, h.work.Call.Viewer(), h.work.Used()
 	return func(yield func(*historyv1.Event, *historyv1.Change) bool) {
-		for stored := range c.State.HistoryBefore(fsm.Epoch{}, 0, 0) {
+		for stored := range c.State.SearchBefore(h.query, fsm.Epoch{}, 0, 0, h.work.Budget) {
 			event := c.EventMessage(h.work, viewer, h.filter, stored)
 			if h.work.Err() != nil || h.work.Used()-before > h.steps {
 				h.last, h.isCut = stored, true

@@ -115,6 +115,12 @@ func (s *Service) rebase(ctx context.Context, c *rpc.Call, v convert.View, found
 			// Below level 17, only their operation tells the earlier parts of this undo.
 			return found.has(e) || !c.State.CanRecordUndo() && name != "" && e.Operation == name && e.Key == sender.Key
 		},
+		Selection: func() *fsm.HistoryQuery {
+			if !c.State.CanRecordUndo() {
+				return found.query(v).Everything()
+			}
+			return found.query(v)
+		},
 		MaySee: func(uri string) bool { return c.MayAskAbout(v.Project.Name, uri) },
 	}
 	plan := request.Rebase(found.steps)

@@ -42,6 +42,21 @@ func (s *undoSelection) has(e *fsm.Entry) bool {
 	return named || slices.Contains(s.operations, undoneOperation{e.Key, e.Operation})
 }
 
+// query returns a query that finds the selected entries.
+func (s *undoSelection) query(v convert.View) *fsm.HistoryQuery {
+	q := fsm.NewHistoryQuery(v.Organisation)
+	if s.key != "" {
+		return q.Caller(s.key)
+	}
+	for _, revision := range s.revisions {
+		q.Revision(revision)
+	}
+	for _, operation := range s.operations {
+		q.Operation(operation.name)
+	}
+	return q
+}
+
 // toBeUndone is what one call undoes, the latest first.
 type toBeUndone struct {
 	undoSelection
@@ -170,7 +185,7 @@ func toUndo(c *rpc.Call, w *rpc.Work, v convert.View, req *changesv1.UndoRequest
 		from, end = min(from, found.revisions[len(found.revisions)-1]), found.revisions[0]
 	}
 	viewer, left := c.Viewer(), 0
-	for stored := range c.State.HistoryBefore(c.State.Epoch, from+1, found.since) {
+	for stored := range c.State.SearchBefore(found.query(v), c.State.Epoch, from+1, found.since, w.Budget) {
 		epoch, revision := stored.Place()
 		isEarlierEpoch := epoch != c.State.Epoch
 		if isEarlierEpoch && (req.Key == "" || req.Cursor != "") || revision < end && !isEarlierEpoch || !w.Spend(2+len(found.operations)/8) {

@@ -58,6 +58,9 @@ func (s *Service) CommitRestore(ctx context.Context, req *clusterv1.CommitRestor
 	if err := awaitParsed(ctx, c.State, id); err != nil {
 		return nil, err
 	}
+	if err := s.abortUnlessFits(ctx, c.State, id); err != nil {
+		return nil, err
+	}
 	before := c.State
 	commit := &fsm.CommitRestore{ID: id, SHA256: [32]byte(req.Sha256), Epoch: c.Origin.Seed.ID("epoch")}
 	if c.State.KnowsEnds() {
@@ -83,6 +86,33 @@ func (s *Service) CommitRestore(ctx context.Context, req *clusterv1.CommitRestor
 		resp.Lifted = DescribeLifted(before, after)
 	}
 	return resp, nil
+}
+
+// A rejectedRestore is one that was aborted, and why.
+type rejectedRestore struct {
+	id  fsm.ID
+	err error
+}
+
+// abortUnlessFits aborts the restore of a backup that turned out to be too large once it was parsed: BeginRestore knows only what the
+// caller says. This is decided before the log, because apply must not depend on a node's memory.
+func (s *Service) abortUnlessFits(ctx context.Context, state *fsm.State, id fsm.ID) error {
+	if last := s.tooLarge.Load(); last != nil && last.id == id { // a rejected call runs again, and then finds the restore ended
+		return last.err
+	}
+	_, size, _, _ := state.Restoring()
+	var err error
+	if stateBytes, fits := state.ParsedBytes(id); !fits {
+		err = problem.NoRoomToParse.With(size >> 20)
+	} else if stateBytes > 0 {
+		err = s.Memory.MayParse(size, uint64(stateBytes))
+	}
+	if err != nil {
+		s.tooLarge.Store(&rejectedRestore{id, err})
+		outcome := s.Propose(ctx, leader.Abort(id)) // if it does not arrive, the restore is aborted once it has stalled
+		s.Logger.Warn("rejected a backup that does not fit in memory", "id", id, "reason", err, "abort", outcome)
+	}
+	return err
 }
 
 // awaitRestored waits for a while, so that whoever looks at this node next sees the restored data.

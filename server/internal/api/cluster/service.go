@@ -2,6 +2,8 @@
 package cluster
 
 import (
+	"sync/atomic"
+
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/server/internal/leader"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -11,10 +13,11 @@ import (
 type Service struct {
 	*rpc.States
 	*rpc.Writer
-	cluster rpc.Cluster
-	peers   *rpc.Peers
-	levels  *leader.Levels
-	clock   *rpc.Clock
+	cluster  rpc.Cluster
+	peers    *rpc.Peers
+	levels   *leader.Levels
+	clock    *rpc.Clock
+	tooLarge atomic.Pointer[rejectedRestore] // the last one
 }
 
 var _ clusterv1.ClusterServiceServer = (*Service)(nil)

@@ -63,6 +63,7 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 	if viewer.SeesNothing() {
 		return nil, c.SeesNothing()
 	}
+	filter.Organisation, filter.MaxChanges = c.Caller.Organisation, int(min(req.MaxChanges, math.MaxInt32))
 	if f := filter; len(f.Principals) > 0 {
 		f.Held = c.HeldBy(w, viewer, f)
 	}
@@ -73,7 +74,7 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 		until = req.Until.AsTime().UnixMilli()
 	}
 	about := proto.Clone(req).(*historyv1.ListEventsRequest)
-	about.Pagination, about.Token, about.Consistency = nil, "", 0
+	about.Pagination, about.Token, about.Consistency, about.MaxChanges = nil, "", 0, 0
 	asked, err := proto.MarshalOptions{Deterministic: true}.Marshal(about)
 	if err != nil {
 		return nil, err
@@ -82,7 +83,8 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 	taken, next, err := rpc.Page(w, list, req.Pagination, rpc.Source[*found]{
 		After: func(place string) iter.Seq[*found] {
 			epoch, revision := parsePlace(place)
-			return rpc.Map(c.State.HistoryBefore(epoch, revision, since), func(stored fsm.StoredEntry) *found { return &found{stored: stored} })
+			entries := c.State.SearchBefore(viewer.Query(filter), epoch, revision, since, w.Budget)
+			return rpc.Map(entries, func(stored fsm.StoredEntry) *found { return &found{stored: stored} })
 		},
 		Place: func(f *found) string { return placeOf(f.stored.Place()) },
 		Keep: func(f *found) bool {

@@ -83,8 +83,8 @@ func (f *watchers) count(n int, of ...fsm.ID) {
 	}
 }
 
-// An eventsAt says which event to send for an entry at a state: nil for nothing.
-type eventsAt func(*fsm.State) (func(fsm.StoredEntry) (*historyv1.Event, error), error)
+// An eventsAt says which events to send at a state.
+type eventsAt func(*fsm.State) (rpc.EventSearch, error)
 
 // advanceNewest is Advance at the newest state. If this node does not have the place, it first makes
 // sure that it is not only behind.
@@ -166,20 +166,20 @@ func (f *watcher) next(ctx context.Context) ([]*historyv1.Event, error) {
 	w := f.history.Work(ctx, f.call)
 	defer w.Done()
 	began := f.place
-	all, err := f.history.advanceNewest(ctx, &f.place, func(state *fsm.State) (func(fsm.StoredEntry) (*historyv1.Event, error), error) {
+	all, err := f.history.advanceNewest(ctx, &f.place, func(state *fsm.State) (rpc.EventSearch, error) {
 		c, err := f.call.At(state)
 		if err != nil {
-			return nil, err
+			return rpc.EventSearch{}, err
 		}
 		if _, err := c.Authorize(); err != nil {
-			return nil, err
+			return rpc.EventSearch{}, err
 		}
 		*f.call = *c                            // which lasts: it must not keep the state that it began with
 		viewer, filter := c.Viewer(), *f.filter // a copy, for the same reason
-		filter.MayAct = mayAct(c, w, filter.Project)
-		return func(e fsm.StoredEntry) (*historyv1.Event, error) {
-			return c.EventMessage(w, viewer, &filter, e), w.Err()
-		}, nil
+		filter.MayAct, filter.Organisation = mayAct(c, w, filter.Project), c.Caller.Organisation
+		return rpc.EventSearch{Query: viewer.Query(&filter), Budget: w.Budget, Event: func(e fsm.StoredEntry) *historyv1.Event {
+			return c.EventMessage(w, viewer, &filter, e)
+		}}, nil
 	})
 	f.quiet = len(all) == 0 && f.place != began
 	if problem.ReadTooExpensive.Is(err) && f.place != began {
@@ -295,13 +295,13 @@ func (s *Service) Next(ctx context.Context, after string) (all []*historyv1.Even
 		at.Epoch, at.Revision = s.Store.State().HistoryStart()
 	}
 	for {
-		all, err := s.advanceNewest(ctx, &at, func(*fsm.State) (func(fsm.StoredEntry) (*historyv1.Event, error), error) {
-			return func(stored fsm.StoredEntry) (*historyv1.Event, error) {
+		all, err := s.advanceNewest(ctx, &at, func(*fsm.State) (rpc.EventSearch, error) {
+			return rpc.EventSearch{Event: func(stored fsm.StoredEntry) *historyv1.Event {
 				if e := stored.Read(); len(e.Changes) > 0 {
-					return events.Message(e), nil
+					return events.Message(e)
 				}
-				return nil, nil
-			}, nil
+				return nil
+			}}, nil
 		})
 		if err != nil || len(all) > 0 {
 			return all, at.Token(s.Store.State().Cluster), err

@@ -1,0 +1,156 @@
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cluster/wire"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/node"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// A restoring is one run of remit recover snapshot.
+type restoring struct {
+	node        node.RestoreConfig
+	certFile    string
+	memoryLimit uint64 // MiB
+	output      cli.Format
+}
+
+// NewRestoreCommand returns the command that prepares a data directory from a backup. It shares its settings with remit serve.
+func NewRestoreCommand() *cobra.Command {
+	r := &restoring{}
+	cmd := &cobra.Command{
+		Use:   "snapshot FILE",
+		Short: "Start a new cluster from a snapshot of any size",
+		Long: `Prepares the data directory of the first node of a new cluster from a snapshot. Unlike remit snapshot
+restore, it has no size limit, and needs only as much memory as the node will. If FILE is -, the
+snapshot is read from standard input.
+
+1. Run this command on the new node's machine, with an empty data directory.
+2. Start the node with remit serve.
+3. Start the other nodes with empty data directories, and add them with remit join.
+
+The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
+work, and a cluster key is added: the one in REMIT_ROOT_KEY, or else a random one, which is printed
+to standard output and is shown only once.
+
+If the snapshot is corrupt or does not fit in memory, nothing is written.`,
+		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
+  remit recover snapshot backup.remit --data-dir /var/lib/remit --tls-cert /etc/remit/node1.pem
+  gunzip < backup.remit.gz | remit recover snapshot - --data-dir /var/lib/remit`,
+		Args: cli.ExactArgs("FILE"),
+		RunE: func(cmd *cobra.Command, args []string) error { return r.run(cmd, args[0]) },
+	}
+	flags := cmd.Flags()
+	flags.StringVar(&r.node.DataDir, "data-dir", "", "data `directory` of the new node; created if it does not exist")
+	flags.StringVar(&r.certFile, "tls-cert", "", "PEM `file` with the certificate that the node will use, which determines its ID")
+	flags.StringVar(&r.node.RootKey, "root-key", "", "`secret` of the cluster key to add, random by default; prefer the environment variable, because other users can see flags")
+	flags.BoolVar(&r.node.NoRateLimits, "no-rate-limits", false, "start the cluster without default rate limits")
+	flags.Uint64Var(&r.memoryLimit, "memory-limit", 0, "memory limit in `MiB`; defaults to what the machine, the cgroup and GOMEMLIMIT allow")
+	cli.OfferEnv(flags, "tls-cert", "root-key", "no-rate-limits", "memory-limit")
+	cli.MarkFiles(flags, "tls-cert")
+	cli.AddOutputFlag(cmd, &r.output)
+	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
+		panic(err) // the flag is defined above
+	}
+	return cmd
+}
+
+// complete validates the flags, and derives the rest of the configuration from them.
+func (r *restoring) complete(cmd *cobra.Command) (err error) {
+	if r.node.DataDir == "" {
+		return cli.Usagef("--data-dir is required: specify the new node's data directory")
+	}
+	if err := validateMemoryLimit(r.memoryLimit); err != nil {
+		return err
+	}
+	if r.node.RootKey != "" {
+		if err := validateRootKey(r.node.RootKey); err != nil {
+			return err
+		}
+	}
+	if r.certFile != "" {
+		if r.node.NodeID, err = wire.NodeIDIn(r.certFile); err != nil {
+			return cli.Usagef("--tls-cert: %v", err)
+		}
+	}
+	r.node.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+	r.node.MemoryLimit = limitMemory(r.memoryLimit<<20, r.node.Logger)
+	return nil
+}
+
+func (r *restoring) run(cmd *cobra.Command, path string) error {
+	if err := r.complete(cmd); err != nil {
+		return err
+	}
+	generated := ""
+	if r.node.RootKey == "" {
+		generated, _ = seed.NewSecret()
+		r.node.RootKey = generated
+	}
+	in, name := cmd.InOrStdin(), "standard input"
+	if path != "-" {
+		file, err := cli.Await(cmd, cli.PipeNotice(path, "writes to", path), func() (*os.File, error) { return os.Open(path) })
+		if err != nil {
+			return &cli.Failure{Message: fmt.Sprintf("cannot read the snapshot: %v", err), Cause: err}
+		}
+		defer func() { _ = file.Close() }() // it is only read
+		in, name = file, cli.Name(path)
+	}
+	if cli.IsTerminal(in) {
+		return &cli.Failure{Message: fmt.Sprintf("a snapshot is binary data, and %s is a terminal", name), Hint: "specify a file name, or use a pipe"}
+	}
+	state, err := node.Restore(cmd.Context(), &meteredReader{in, cli.NewMeter(cmd, "read", 0)}, r.node)
+	if err != nil {
+		return r.explain(name, err)
+	}
+	if r.output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), struct {
+			DataDir   string `json:"data_dir"`
+			ClusterID string `json:"cluster_id"`
+			Epoch     string `json:"epoch"`
+			Revision  uint64 `json:"revision"`
+			Key       string `json:"key,omitempty"`
+		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated})
+	}
+	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
+	next := "Start the node with remit serve --data-dir " + cli.ShellPath(r.node.DataDir) + ". Then add other nodes with remit join HOST:PORT."
+	if generated == "" {
+		cmd.PrintErrln(done + "\n" + next)
+		return nil
+	}
+	return cli.PrintSecret(cmd, generated, done+"\nA cluster key was added.", "rm -r "+cli.ShellPath(r.node.DataDir), next)
+}
+
+func (r *restoring) explain(name string, err error) error {
+	failed := &cli.Failure{Message: fmt.Sprintf("%s was not restored: %v", name, err), Cause: err}
+	switch {
+	case errors.Is(err, fsm.ErrNoRoom):
+		failed.Message = fmt.Sprintf("%s was not restored: its data does not fit in %d MiB of memory", name, r.node.MemoryLimit>>20)
+		failed.Hint = "use a machine with more memory, or raise --memory-limit"
+	case errors.Is(err, fsm.ErrUpgrade):
+		failed.Hint = "use the version of remit that wrote the snapshot, or a newer one; remit snapshot inspect tells whether it is corrupt"
+	}
+	return failed
+}
+
+// A meteredReader reports its progress.
+type meteredReader struct {
+	r     io.Reader
+	meter *cli.Meter
+}
+
+// Read implements io.Reader.
+func (m *meteredReader) Read(to []byte) (int, error) {
+	n, err := m.r.Read(to)
+	m.meter.Add(n)
+	return n, err
+}
