@@ -37,7 +37,7 @@ func (r *modelRun) change(name string, action model.Action, next model.State, fo
 	if changes {
 		r.cover(name)
 		r.record(action, next)
-	} else if action.Verb == model.RemovedPrincipal { // it counts although it found nothing
+	} else if action.Verb == model.RemovedPrincipal || action.Verb == model.RemovedPrincipalFrom { // it counts although it found nothing
 		r.recordFinal(action, next)
 	}
 	return got
@@ -119,19 +119,23 @@ func (r *modelRun) revoke() {
 }
 
 func (r *modelRun) editGroup() {
-	s, group := r.project.State, model.Item{Kind: model.Group, Who: oneOf(r, modelGroups)}
+	s, group := r.project.State, model.Item{Kind: model.Group, Who: oneOf(r, r.groups())}
 	old, hasMembers := r.recent(model.Member)
 	switch expiry := oneOf(r, modelExpiries); {
 	case !s.Has(group):
-		r.edit("group create", s.Set(group, model.Never), "group create %s", group.Who)
+		name := "group create"
+		if group.Scope() != "" {
+			name += " --scope"
+		}
+		r.edit(name, s.Set(group, model.Never), "group create %s", r.inScope(group.Who))
 		r.addMember()
 	case r.oneIn(5):
-		r.edit("group delete", s.Delete(group), "group delete %s --yes", group.Who)
+		r.edit("group delete", s.Delete(group), "group delete %s --yes", r.inScope(group.Who))
 	case hasMembers && s.Has(old) && r.oneIn(2):
 		if expiry == model.Never {
 			expiry = model.Absent
 		}
-		r.edit("group remove", s.Set(old, min(s[old], expiry)), "group remove %s %s --yes%s", old.What, old.Who, expiryFlag("--at", expiry))
+		r.edit("group remove", s.Set(old, min(s[old], expiry)), "group remove %s %s --yes%s", r.inScope(old.What), old.Who, expiryFlag("--at", expiry))
 	default:
 		r.addMember()
 	}
@@ -140,7 +144,7 @@ func (r *modelRun) editGroup() {
 func (r *modelRun) addMember() {
 	s, expiry := r.project.State, oneOf(r, modelExpiries)
 	if m, ok := r.someMember(s); ok {
-		r.edit("group add", s.Add(model.State{m: expiry}), "group add %s %s%s", m.What, m.Who, expiryFlag("--until", expiry))
+		r.edit("group add", s.Add(model.State{m: expiry}), "group add %s %s%s", r.inScope(m.What), m.Who, expiryFlag("--until", expiry))
 	}
 }
 
@@ -170,11 +174,21 @@ func (r *modelRun) move() {
 	if from == to {
 		to = oneOf(r, modelResources)
 	}
-	if model.Overlap(from, to) {
-		r.rejected("resource move %s %s --yes", from, to)
+	r.moveBetween(from, to)
+}
+
+func (r *modelRun) moveBetween(from, to string) {
+	switch next := r.project.State.Move(from, to); {
+	case model.Overlap(from, to):
+	case r.project.State.HasScopes(from):
+		r.cover("move of a scope")
+	case !next.InScope():
+		r.cover("move out of a scope")
+	default:
+		r.change("resource move", model.Action{Verb: model.Moved, From: from, To: to}, next, "resource move %s %s --yes", from, to)
 		return
 	}
-	r.change("resource move", model.Action{Verb: model.Moved, From: from, To: to}, r.project.State.Move(from, to), "resource move %s %s --yes", from, to)
+	r.rejected("resource move %s %s --yes", from, to)
 }
 
 func (r *modelRun) close() {
@@ -184,7 +198,7 @@ func (r *modelRun) close() {
 		r.edit("resource close", next, "resource close %s --yes", path)
 		return
 	}
-	who := r.someOf(slices.Concat(modelPeople, modelGroups))
+	who := r.someOf(slices.Concat(modelPeople, r.groups()))
 	kept, found := s.Keep(who, path)
 	if !found {
 		r.rejected("resource close %s --keep %s --yes", path, who)
@@ -202,7 +216,7 @@ func (r *modelRun) open() {
 
 func (r *modelRun) removeResource() {
 	path := r.someResource()
-	r.change("resource remove", model.Action{Verb: model.RemovedResource, From: path}, r.project.State.Without(model.GrantsBelow(path)),
+	r.change("resource remove", model.Action{Verb: model.RemovedResource, From: path}, r.project.State.RemoveResource(path),
 		"resource remove %s --yes", path)
 }
 

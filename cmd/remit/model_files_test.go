@@ -72,7 +72,10 @@ func (r *modelRun) replaceFromBackup() {
 	}
 	below := r.someResource()
 	path := r.write("csv", r.run(cli.ExitOK, "export --backup %s --on %s", r.backup.path, below).stdout)
-	r.replaceWith("replace from a backup", path, r.backup.state.Where(model.GrantsBelow(below)).At(r.project.Now), below)
+	rows := r.backup.state.Where(func(i model.Item) bool {
+		return model.GrantsBelow(below)(i) || i.Kind == model.Member && model.Below(i.Scope(), below)
+	})
+	r.replaceWith("replace from a backup", path, rows.At(r.project.Now), below)
 }
 
 // replaceWith imports a table with --replace-below, after the dry run that looks for drift.
@@ -98,6 +101,7 @@ func (r *modelRun) replaceWith(name, path string, rows model.State, below string
 func (r *modelRun) applyPolicy() {
 	s, owns := r.project.State, r.somePart()
 	items := s.Only(model.Role, model.Group, model.Member).Add(s.Where(func(i model.Item) bool { return model.Below(i.Path, owns) }))
+	items = items.Where(func(i model.Item) bool { return i.Scope() == "" || model.Below(i.Scope(), owns) })
 	extras := items.Where(func(i model.Item) bool {
 		return i.Kind == model.Group || i.Kind == model.Role && strings.Contains(i.What, "-")
 	}).Items()
@@ -105,7 +109,9 @@ func (r *modelRun) applyPolicy() {
 	case 0:
 		items = items.Set(r.newRole(), model.Never)
 	case 1:
-		items = items.Set(model.Item{Kind: model.Group, Who: oneOf(r, modelGroups)}, model.Never)
+		if group := (model.Item{Kind: model.Group, Who: oneOf(r, r.groups())}); group.Scope() == "" || model.Below(group.Scope(), owns) {
+			items = items.Set(group, model.Never)
+		}
 	case 2:
 		if len(extras) > 0 {
 			items = items.Delete(oneOf(r, extras))
@@ -266,7 +272,18 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 	if file.Owns == "/" {
 		owns = append(owns, "permissions", "roles", "groups")
 	}
-	permissions, roles, groups := object{}, object{}, object{}
+	permissions, roles, groups, scopes := object{}, object{}, object{}, map[string]map[string]object{}
+	define := func(section string, unscoped object, name string, definition object) {
+		scope := model.ScopeOf(name)
+		if scope == "" {
+			unscoped[name] = definition
+			return
+		}
+		if scopes[scope] == nil {
+			scopes[scope] = map[string]object{"roles": {}, "groups": {}}
+		}
+		scopes[scope][section][strings.TrimSuffix(name, "@"+scope)] = definition
+	}
 	everyone, grants := map[string][]object{}, map[string]map[string][]object{}
 	for _, p := range model.Permissions {
 		permissions[p] = ""
@@ -282,7 +299,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 		case i.Kind == model.Role:
 			d := model.Define(i.What)
 			role := object{"permissions": append([]string{}, d.Permissions...), "includes": append([]string{}, d.Includes...)}
-			if roles[i.What] = role; d.Limit != 0 {
+			if define("roles", roles, i.What, role); d.Limit != 0 {
 				role["if"] = []string{fmt.Sprint("amount <= ", d.Limit)}
 			}
 		case i.Kind == model.Group:
@@ -292,7 +309,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 					members = append(members, entry("member", m, m.Who))
 				}
 			}
-			groups[i.Who] = object{"members": members}
+			define("groups", groups, i.Who, object{"members": members})
 		case i.Kind == model.Closed:
 			closed = append(closed, i.Path)
 		case i.Kind == model.Grant && i.Who == model.Everyone:
@@ -304,8 +321,12 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 			grants[i.Path][i.Who] = append(grants[i.Path][i.Who], entry(grantedKind(i), i, i.What))
 		}
 	}
-	return r.write("yaml", fmt.Sprintf("owns: %s\npermissions: %s\nroles: %s\ngroups: %s\nclosed: %s\ngrants: %s\neveryone: %s\n",
-		r.json(owns), r.json(permissions), r.json(roles), r.json(groups), r.json(closed), r.json(grants), r.json(everyone)))
+	text := fmt.Sprintf("owns: %s\npermissions: %s\nroles: %s\ngroups: %s\nclosed: %s\ngrants: %s\neveryone: %s\n",
+		r.json(owns), r.json(permissions), r.json(roles), r.json(groups), r.json(closed), r.json(grants), r.json(everyone))
+	if r.scopes {
+		text += "scopes: " + r.json(scopes) + "\n"
+	}
+	return r.write("yaml", text)
 }
 
 // grantedKind says whether a grant is of a role or of a permission.

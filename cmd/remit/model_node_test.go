@@ -39,7 +39,7 @@ type modelNode struct {
 }
 
 func startModelRun(t *testing.T, seed uint64) *modelRun {
-	r := &modelRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, seed: seed, covered: map[string]int{}}
+	r := &modelRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, seed: seed, scopes: seed%10 >= 6, covered: map[string]int{}}
 	r.dir, r.testNode = t.TempDir(), startEmptyNode(t)
 
 	secret := regexp.MustCompile(`remit_\S+`)
@@ -50,6 +50,10 @@ func startModelRun(t *testing.T, seed uint64) *modelRun {
 	start := model.State{}
 	for _, role := range []string{"reader", "editor", "limited", "empty"} {
 		start[model.Item{Kind: model.Role, What: role}] = model.Never
+	}
+	if r.scopes {
+		r.run(cli.ExitOK, "permission create read")
+		start[r.optIn()] = model.Never
 	}
 	for range 8 {
 		start[r.someGrant(start)] = oneOf(r, modelExpiries)
@@ -174,6 +178,12 @@ func (r *modelRun) readDefinitions(s model.State, d *changesv1.Definitions) {
 	for _, conditional := range d.GetConditionalRoles() {
 		s[model.Item{Kind: model.Role, What: conditional.Role.Name}] = model.Never
 	}
+	for _, scoped := range d.GetScopedRoles() {
+		s[model.Item{Kind: model.Role, What: scoped.Role.Name}] = model.Never
+	}
+	for _, scoped := range d.GetScopedGroups() {
+		s[model.Item{Kind: model.Group, Who: scoped.Group.Name}] = model.Never
+	}
 	for _, group := range d.GetGroups() {
 		s[model.Item{Kind: model.Group, Who: group.Name}] = model.Never
 	}
@@ -193,14 +203,17 @@ func (r *modelRun) storedDifferences(project string, want model.State) (lines []
 
 // modelChecks returns the checks of all principals, on each path that a state or any command names.
 func modelChecks(s model.State) (checks []model.Check) {
-	paths := slices.Clone(modelPatterns)
+	paths, holders := slices.Clone(modelPatterns), modelHolders
+	if slices.ContainsFunc(s.Items(), func(i model.Item) bool { return model.ScopeOf(i.Who) != "" }) {
+		holders = slices.Concat(holders, modelScopedGroups)
+	}
 	for _, i := range s.Items(model.Grant, model.Closed) {
 		paths = append(paths, i.Path)
 	}
 	slices.Sort(paths)
 	for _, path := range slices.Compact(paths) {
 		path = strings.ReplaceAll(path, "*", "other")
-		for _, who := range modelHolders {
+		for _, who := range holders {
 			checks = append(checks, model.Check{Who: who, Permission: "read", Path: path},
 				model.Check{Who: who, Permission: "write", Path: path}, model.Check{Who: who, Permission: "write", Path: path, Amount: 500})
 		}

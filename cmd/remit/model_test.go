@@ -13,11 +13,13 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/model"
 )
 
-// modelSteps are what a run chooses from, by weight.
-var modelSteps = []struct {
+type modelStep struct {
 	weight int
 	run    func(*modelRun)
-}{
+}
+
+// modelSteps are what a run chooses from, by weight.
+var modelSteps = []modelStep{
 	{10, (*modelRun).grant}, {9, (*modelRun).revoke}, {7, (*modelRun).editGroup}, {1, (*modelRun).createRole}, {3, (*modelRun).stopOrStart},
 	{5, (*modelRun).move}, {5, (*modelRun).close}, {2, (*modelRun).open}, {2, (*modelRun).removeResource}, {3, (*modelRun).removePrincipal},
 	{9, (*modelRun).provision}, {1, (*modelRun).expire}, {1, (*modelRun).saveSnapshot}, {1, (*modelRun).restore},
@@ -38,9 +40,9 @@ var modelCoverage = []string{
 }
 
 // TestModel_Long runs random commands against a real node, and after each compares what is stored and all checks with a naive model.
-// REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one.
+// REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes.
 func TestModel_Long(t *testing.T) {
-	first, seeds := uint64(1), uint64(5)
+	first, seeds := uint64(1), uint64(7)
 	if os.Getenv("REMIT_NIGHTLY") != "" {
 		first, seeds = rand.Uint64N(1e9), 150
 	}
@@ -58,7 +60,7 @@ func TestModel_Long(t *testing.T) {
 	var mu sync.Mutex
 	covered := map[string]int{}
 	t.Cleanup(func() { // after the parallel runs
-		wanted := slices.Clone(modelCoverage)
+		wanted := slices.Concat(modelCoverage, modelScopeCoverage)
 		for _, outcome := range model.Outcomes {
 			wanted = append(wanted, string(outcome))
 		}
@@ -92,6 +94,7 @@ type modelRun struct {
 	modelNode
 	t         *testing.T
 	seed      uint64
+	scopes    bool // whether the project uses them
 	project   model.Project
 	changes   []modelChange // those that can be undone
 	names     int           // the last number of a command, a role or a copy
@@ -110,12 +113,15 @@ type modelFile struct {
 }
 
 func (r *modelRun) step() {
-	total := 0
-	for _, s := range modelSteps {
+	steps, total := modelSteps, 0
+	if r.scopes {
+		steps = slices.Concat(steps, modelScopeSteps)
+	}
+	for _, s := range steps {
 		total += s.weight
 	}
 	n := r.IntN(total)
-	for _, s := range modelSteps {
+	for _, s := range steps {
 		if n -= s.weight; n < 0 {
 			s.run(r)
 			return
@@ -171,8 +177,17 @@ func (r *modelRun) recent(kind model.Kind) (model.Item, bool) {
 	return oneOf(r, items), true
 }
 
-// someGrant returns a grant that a state can have. Many are like a recent one, maybe on another path.
+// someGrant returns a grant that a state can have.
 func (r *modelRun) someGrant(s model.State) model.Item {
+	for {
+		if g := r.anyGrant(s); g.InScope() {
+			return g
+		}
+	}
+}
+
+// anyGrant returns a grant of something that exists, maybe outside its scope. Many are like a recent one, maybe on another path.
+func (r *modelRun) anyGrant(s model.State) model.Item {
 	if like, ok := r.recent(model.Grant); ok && r.oneIn(2) && s.Defines(model.State{like: model.Never}) {
 		if r.oneIn(2) {
 			like.Path = oneOf(r, modelResources)
@@ -183,7 +198,11 @@ func (r *modelRun) someGrant(s model.State) model.Item {
 	for _, role := range s.Items(model.Role) {
 		what = append(what, role.What)
 	}
-	return model.Item{Kind: model.Grant, Who: oneOf(r, modelHolders), What: oneOf(r, what), Path: oneOf(r, modelPatterns)}
+	g := model.Item{Kind: model.Grant, Who: oneOf(r, modelHolders), What: oneOf(r, what), Path: oneOf(r, modelPatterns)}
+	if r.scopes && r.oneIn(3) {
+		g.Who = oneOf(r, modelScopedGroups)
+	}
+	return g
 }
 
 // someMember returns a membership that a state can have, if it has groups.
@@ -193,7 +212,11 @@ func (r *modelRun) someMember(s model.State) (model.Item, bool) {
 		return model.Item{}, false
 	}
 	m := model.Item{Kind: model.Member, Who: oneOf(r, modelPeople), What: oneOf(r, groups).Who}
-	if len(groups) == 2 && r.oneIn(4) {
+	if r.scopes {
+		if nested, ok := r.someNesting(s); ok && r.oneIn(3) {
+			m = nested
+		}
+	} else if len(groups) == 2 && r.oneIn(4) {
 		m.Who, m.What = modelGroups[1], modelGroups[0]
 	}
 	return m, true

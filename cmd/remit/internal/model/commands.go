@@ -94,17 +94,17 @@ func (s State) Restore(backup State, now Expiry) State {
 	return next
 }
 
-// Defines reports whether all roles exist that the rows of an import name, and all groups that they add members to.
+// Defines reports whether all roles exist that the rows of an import name, and all groups that they add members to or nest.
 func (s State) Defines(rows State) bool {
 	return !slices.ContainsFunc(rows.Items(), func(i Item) bool {
-		return i.Kind == Member && !s.Has(Item{Kind: Group, Who: i.What}) ||
+		return i.Kind == Member && (!s.Has(Item{Kind: Group, Who: i.What}) || ScopeOf(i.Who) != "" && !s.Has(Item{Kind: Group, Who: i.Who})) ||
 			i.Kind == Grant && !slices.Contains(Permissions, i.What) && !s.Has(Item{Kind: Role, What: i.What})
 	})
 }
 
 // A Policy is a policy file.
 type Policy struct {
-	Owns  string // a resource. With the root, it also owns all roles and groups
+	Owns  string // a resource. It also owns the roles and groups that are scoped there, and with the root the unscoped ones
 	Items State
 }
 
@@ -115,7 +115,7 @@ func (s State) Apply(file Policy, prune bool, now Expiry) State {
 			i.Kind == Grant && slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
 	}
 	owned := func(i Item) bool {
-		return Below(i.Path, file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
+		return Below(i.Path, file.Owns) || Below(i.Scope(), file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
 	}
 	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) }).Add(file.Items.At(now))
 }

@@ -12,7 +12,7 @@ type Project struct {
 // An Action is what a command means beyond the items that it changes.
 type Action struct {
 	Verb     Verb
-	From, To string // a removal has only From
+	From, To string // a removal has only From, unless it is that of a principal from the resource To
 }
 
 // A Verb is a kind of action.
@@ -20,11 +20,12 @@ type Verb string
 
 // The verbs. A command without one only edits items.
 const (
-	Moved            Verb = "move"
-	Renamed          Verb = "rename"
-	RemovedPrincipal Verb = "principal remove"
-	RemovedResource  Verb = "resource remove"
-	Deprovisioned    Verb = "SCIM deletion"
+	Moved                Verb = "move"
+	Renamed              Verb = "rename"
+	RemovedPrincipal     Verb = "principal remove"
+	RemovedPrincipalFrom Verb = "principal remove --on"
+	RemovedResource      Verb = "resource remove"
+	Deprovisioned        Verb = "SCIM deletion"
 )
 
 // A step is one action, or the edit of one item.

@@ -31,10 +31,11 @@ const (
 	RoleDeleted      Outcome = "conflict: the role was deleted"
 	ResourceRemoved  Outcome = "conflict: the resource was removed"
 	MoveOverlapped   Outcome = "conflict: the source or target of a move was changed"
+	LeftScope        Outcome = "conflict: a move has taken the place of a grant out of its scope"
 	StillUsed        Outcome = "conflict: a role or group is in use"
 )
 
-// Outcomes are those that every run has to meet. RoleDeleted is too rare for a short one.
+// Outcomes are those that every run has to meet. RoleDeleted and LeftScope are too rare for a short one.
 var Outcomes = []Outcome{
 	Inverted, MovedBack, Redone, NothingToDo, FollowedMove, FollowedRename, LeftMerged, RevokedShorter, LeftExpired, PassedUndone,
 	ChangedAgain, PrincipalRemoved, UserDeleted, GroupDeleted, ResourceRemoved, MoveOverlapped, StillUsed,
@@ -45,8 +46,12 @@ type Undo struct {
 	Project
 	Outcomes  []Outcome
 	Conflicts []string
-	// Unspecified says that no rule decides it: an item was carried by the undo of an earlier move, which may count as a move or as an
-	// edit, or a group that others added members to would come back only to be deleted.
+	// Unspecified says that no rule decides it:
+	//   - An item was carried by the undo of an earlier move, which may count as a move or as an edit.
+	//   - A group that others added members to would come back only to be deleted.
+	//   - A scoped group was created again, and that is to be undone too, but cannot be.
+	//   - A role was restored or deleted again after the step was undone.
+	//   - Something has happened to a grant that was deleted with its role.
 	Unspecified bool
 	change      int
 	undone      []int
@@ -60,7 +65,9 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 	for place, s := range slices.Backward(p.steps) {
 		conflicts, steps := len(u.Conflicts), len(u.steps)
 		switch {
-		case !slices.Contains(undone, s.change) || u.isUndone(place):
+		case !slices.Contains(undone, s.change):
+		case u.isUndone(place):
+			u.Unspecified = u.Unspecified || s.item.Kind == Role && s.before[s.item] != u.State[s.item]
 		case s.Verb == Moved:
 			u.move(place, s)
 		case s.item == Item{}: // a removal, or its inverse. It comes after the edits that it made, and stands unless these are undone
@@ -100,6 +107,10 @@ func (u *Undo) invert(place int, inverse step, next State) {
 // isLater reports whether a step can conflict: what is a part of this undo cannot.
 func (u *Undo) isLater(s step) bool {
 	return s.change != u.change && !slices.Contains(u.undone, s.change)
+}
+
+func (u *Undo) isResourceRemoval(change int) bool {
+	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == change && s.Verb == RemovedResource })
 }
 
 // edit undoes the edit of a grant, a membership, a closed mark or a stop.
@@ -159,6 +170,11 @@ func (u *Undo) edit(place int, s step) {
 			removed = GroupDeleted
 		}
 	}
+	if item.Kind == Grant && !takes && !s.after.Defines(State{item: Never}) && !u.isResourceRemoval(s.change) {
+		// It comes back with the role, if it is still stored.
+		u.Unspecified = u.Unspecified || changed || item != s.item ||
+			slices.ContainsFunc(u.steps[place+1:], func(later step) bool { return later.removes(item) != "" })
+	}
 	switch now := u.State[item]; {
 	case takes && item.Kind == Grant && !u.State.Defines(State{item: Never}):
 		u.Unspecified = true // the grant may still be stored for the role's return, and the model does not keep those
@@ -168,6 +184,8 @@ func (u *Undo) edit(place int, s step) {
 		u.conflict(removed, item)
 	case changed:
 		u.conflict(ChangedAgain, item)
+	case !item.InScope():
+		u.conflict(LeftScope, item)
 	case slices.ContainsFunc(u.replaced, item.uses):
 		u.conflict(GroupDeleted, item)
 	case item.Kind == Member && !u.State.Defines(State{item: Never}):
@@ -195,7 +213,7 @@ func (s step) removes(i Item) Outcome {
 	switch {
 	case i.Kind != Grant && i.Kind != Member:
 		return ""
-	case s.Verb == RemovedPrincipal && s.From == i.Who:
+	case s.Verb == RemovedPrincipal && s.From == i.Who, s.Verb == RemovedPrincipalFrom && s.From == i.Who && i.isOn(s.To):
 		return PrincipalRemoved
 	case s.Verb == Deprovisioned && s.From == i.Who:
 		return UserDeleted
@@ -259,6 +277,9 @@ func (u *Undo) definition(place int, s step) {
 	case s.item.Kind == Group && want != Absent && u.State.Has(s.item):
 		u.conflict(ChangedAgain, s.item) // this is another group
 		u.replaced = append(u.replaced, s.item)
+		u.Unspecified = u.Unspecified || s.item.Scope() != "" && slices.ContainsFunc(u.steps[place+1:], func(other step) bool {
+			return other.item == s.item && slices.Contains(u.undone, other.change)
+		})
 	case u.State[s.item] == want:
 		u.note(NothingToDo)
 	case want == Absent && slices.ContainsFunc(u.State.Items(), isUse):
