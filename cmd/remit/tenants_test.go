@@ -13,15 +13,16 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/node"
 )
 
 // This file tests the commands for scoped roles and groups.
 
 // startTenants starts a node with the standard role viewer, and the tenants /ws/1 and /ws/2. Each has the role reviewer, which ben has on
 // its documents, and the group eng with anna, which is a viewer of the tenant.
-func startTenants(t *testing.T) *proxy {
+func startTenants(t *testing.T, options ...func(*node.Config)) *proxy {
 	t.Helper()
-	p := startProxy(t)
+	p := startProxyFor(t, startEmptyNode(t, options...))
 	p.apply(createPermission("read"), createPermission("write"),
 		&changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{Name: "viewer", Permissions: []string{"read"}}}})
 	for _, scope := range []string{"/ws/1", "/ws/2"} {

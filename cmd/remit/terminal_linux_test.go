@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -123,6 +124,28 @@ func TestDeleteAtTerminal(t *testing.T) {
 	lists(t, 1, "permission list")
 	if got := atTerminal(t, "yes\n", "role", "delete", "empty"); got.code != cli.ExitOK || got.stdout != "deleted role empty\n" || !strings.HasSuffix(got.stderr, "Type yes to continue: ") {
 		t.Errorf("%+v", got)
+	}
+}
+
+// The question about a scoped role names who has it, and a removal that only deletes scoped records can be undone, too.
+func TestTenantAtTerminal(t *testing.T) {
+	t.Parallel()
+	p := startTenants(t)
+	got := atTerminal(t, "no\n", "role", "delete", "reviewer", "--scope", "/ws/1")
+	if !strings.HasPrefix(got.stderr, "This deletes role reviewer@/ws/1 and removes it from 1 grant, held by these principals: ben;") {
+		t.Errorf("%+v", got)
+	}
+	if asked := last[*accessv1.ListHoldersRequest](t, p); asked.ResourceUri != "/ws/1" {
+		t.Errorf("it looks for them with %v", asked)
+	}
+	stage(t, "group create idle --scope /ws/3")
+	user, terminal := openTerminal(t, "")
+	if code := run(t.Context(), t, strings.Fields("resource remove /ws/3 --yes"), strings.NewReader(""), io.Discard, terminal); code != cli.ExitOK {
+		t.Fatalf("exit code %d", code)
+	}
+	_, _ = fmt.Fprintln(terminal, "end")
+	if line, _ := bufio.NewReader(user).ReadString('\n'); strings.TrimSpace(line) != "to undo: remit undo "+lastRevision(t) {
+		t.Errorf("it says %q", line)
 	}
 }
 

@@ -145,7 +145,7 @@ func proposeLookAlikes(
 	propose := func(who *subject, on string) {
 		for _, name := range append(who.names(), r.roles...) {
 			if scope := api.ScopeInName(name); scope != "" && !api.IsBelow(on, scope) && !below {
-				return
+				return // it cannot have been granted there
 			}
 		}
 		var more []string
@@ -161,7 +161,11 @@ func proposeLookAlikes(
 			return
 		}
 	}
-	all, _ := api.Collect(ctx, api.First(lookAlikeNames), client.GetAllAssignmentsForPrincipal, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
+	most := api.MaxPage // everyone, or a group, can have grants in all tenants
+	if hasLookAlike(ctx, c, string(r.on)) {
+		most = lookAlikeNames
+	}
+	all, _ := api.Collect(ctx, api.First(most), client.GetAllAssignmentsForPrincipal, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 		ProjectName: c.Project, PrincipalId: who.principal, Everyone: who.everyone,
 	})
 	parents := map[string]bool{}
