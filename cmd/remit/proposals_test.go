@@ -258,11 +258,12 @@ var comparedProposals = []string{
 	"access/explain.go start", "history/stop.go undo", "history/stop.go history", "history/stop.go stop",
 	"api/person.go principals", "login/configure.go admin grant", "login/login.go login configure",
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",
-	"transfer/undo_size.go history limits", // TestImportTooLargeToUndo_Long
-	"history/undo.go undo",                 // TestUndoFinishesOrFails
-	`api/scope_flag.go kind + " create"`,   // TestScopedNameWithoutScope
-	"access/removal_remains.go where",      // TestRemovePrincipalFromResource
-	"access/removal.go resource closed",    // TestRemoveTenant
+	"transfer/undo_size.go history limits",                                                    // TestImportTooLargeToUndo_Long
+	"history/undo.go undo",                                                                    // TestUndoFinishesOrFails
+	`api/scope_flag.go kind + " create"`,                                                      // TestScopedNameWithoutScope
+	"access/removal_remains.go where",                                                         // TestRemovePrincipalFromResource
+	"access/removal.go resource closed",                                                       // TestRemoveTenant
+	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants
 }
 
 // A new proposal needs a line in the lists above.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/node"
@@ -191,6 +193,35 @@ func TestHintsRespectScopes(t *testing.T) {
 	}
 }
 
+// The commands that an import and a failed key creation suggest work.
+func TestSuggestionsForTenants(t *testing.T) {
+	t.Parallel()
+	p := startTenants(t)
+	follow := func(got outcome, pattern string) {
+		t.Helper()
+		match := regexp.MustCompile(pattern).FindStringSubmatch(got.stderr)
+		if match == nil {
+			t.Fatalf("no suggestion in %+v", got)
+		}
+		stage(t, match[1])
+	}
+	file := saved(t, "members.csv", "principal,group\nanna,group:ops@/ws/1\n")
+	follow(remit(t, "import", file), `remit (group create ops --scope /ws/1)`)
+	says(t, cli.ExitOK, []string{"import", file}, "imported 1 row")
+
+	p.rejects = func(request any) error {
+		apply, isApply := request.(*changesv1.ApplyRequest)
+		if _, invalidates := request.(*organisationv1.InvalidateAPIKeyRequest); invalidates || isApply && !apply.DryRun {
+			return status.Error(codes.Unavailable, "there is no leader")
+		}
+		return nil
+	}
+	failed := remit(t, "key", "create", "lost", "--scope", "/ws/1")
+	p.rejects = nil
+	follow(failed, `its secret is lost: remit (.+)`)
+	says(t, cli.ExitOK, []string{"key", "list"}, "invalidated")
+}
+
 // In a project that does not use scopes, a full name is plain text, as in earlier releases.
 func TestScopedNameWithoutScope(t *testing.T) {
 	t.Parallel()
@@ -265,7 +296,9 @@ func TestRemovePrincipalFromResource(t *testing.T) {
 	)
 	lists(t, 3, "grants anna")
 	stage(t, "undo "+lastRevision(t)+" --yes")
-	prints(t, before, "export")
+	if after := remit(t, "export").stdout; after != before {
+		t.Errorf("after the undo:\n%s\nwant\n%s", after, before)
+	}
 	replay(t,
 		transcript{"principal remove anna --on /ws/1 --yes -o json", 0, "{\n  \"removed\": 2,\n  \"more\": false,\n  \"token\": \"<token>\"\n}\n" + warnings},
 		transcript{"principal remove Ben --on /ws/2 --yes", 0,

@@ -8,20 +8,21 @@ import (
 
 // lossWords has what --explain says for each scenario of server/internal/recordtest that takes access away. Stops have a line of their own.
 var lossWords = map[string]string{
-	"close a resource":     "closed",
-	"delete a group":       "was in group:eng, deleted",
-	"delete a role":        "had role reader, deleted",
-	"deprovision a group":  "was in group:corp/staff, deleted",
-	"deprovision a member": "removed from group:corp/staff",
-	"expire a grant":       "the grant expired",
-	"expire a membership":  "the membership in group:eng expired",
-	"move a resource":      "revoked",
-	"narrow a role":        "role reader lost doc.read",
-	"remove a member":      "removed from group:eng",
-	"remove a principal":   "revoked",
-	"remove a resource":    "revoked",
-	"revoke":               "revoked",
-	"set conditions":       "the conditions of role reader changed",
+	"close a resource":                   "closed",
+	"delete a group":                     "was in group:eng, deleted",
+	"delete a role":                      "had role reader, deleted",
+	"deprovision a group":                "was in group:corp/staff, deleted",
+	"deprovision a member":               "removed from group:corp/staff",
+	"expire a grant":                     "the grant expired",
+	"expire a membership":                "the membership in group:eng expired",
+	"move a resource":                    "revoked",
+	"narrow a role":                      "role reader lost doc.read",
+	"remove a member":                    "removed from group:eng",
+	"remove a principal":                 "revoked",
+	"remove a principal from a resource": "revoked",
+	"remove a resource":                  "revoked",
+	"revoke":                             "revoked",
+	"set conditions":                     "the conditions of role reader changed",
 }
 
 func TestEveryLossHasWords(t *testing.T) {

@@ -161,13 +161,11 @@ func proposeLookAlikes(
 			return
 		}
 	}
-	most := api.MaxPage // everyone, or a group, can have grants in all tenants
-	if hasLookAlike(ctx, c, string(r.on)) {
-		most = lookAlikeNames
+	request := &permissionsv1.GetAllAssignmentsForPrincipalRequest{ProjectName: c.Project, PrincipalId: who.principal, Everyone: who.everyone}
+	all, _ := api.Collect(ctx, api.First(api.MaxPage), client.GetAllAssignmentsForPrincipal, request)
+	if all.GetPagination().GetNextCursor() != "" && hasLookAlike(ctx, c, string(r.on)) { // everyone can have grants in all tenants
+		all, _ = api.Collect(ctx, api.First(lookAlikeNames), client.GetAllAssignmentsForPrincipal, request)
 	}
-	all, _ := api.Collect(ctx, api.First(most), client.GetAllAssignmentsForPrincipal, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-		ProjectName: c.Project, PrincipalId: who.principal, Everyone: who.everyone,
-	})
 	parents := map[string]bool{}
 	for _, a := range all.Assignments {
 		uri := a.GetResourceUri()
