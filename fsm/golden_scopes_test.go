@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 )
 
@@ -49,12 +50,31 @@ func goldenScopes(round byte) (log []*Command) {
 	return log
 }
 
-// goldenLogOfLevel18 is what that log has behind the one of level 17.
-func goldenLogOfLevel18() []*Command {
-	return append(append(goldenScopes(0), byCluster(&RaiseLevel{18})), goldenScopes(1)...)
+// goldenTenantKey has a key manage one tenant. Only the last command fails, since it names another tenant's role.
+func goldenTenantKey() []*Command {
+	key, role, group := goldenID(0x50), ID{0x1d, 1}, "group:own@/ws/3"
+	tenant := ManagementURI(goldenScope.Organisation, "project", "production", "resource", "ws", "3")
+	log := []*Command{
+		byCluster(&CreateKey{goldenScope, key, "tenant", [32]byte{0x60}, ID{}, false, ""}),
+		byCluster(&PutGrant{goldenBuiltIn, KeyPrincipal(key), tenant, nil, []ID{builtInID("role", RoleEditor)}}),
+	}
+	for i, body := range []Body{
+		&PutScopedRole{goldenScope, role, "own@/ws/3", "", nil, nil}, &UpdateRole{goldenScope, role, "mine@/ws/3", "", nil, nil},
+		&PutScopedGroup{goldenScope, group, ""}, &PutGrant{goldenScope, group, "/ws/3", nil, []ID{role}}, &AddMembers{goldenScope, group, []string{"anna"}},
+		&DeleteRole{goldenScope, role}, &UndeleteRole{goldenScope, role, "mine@/ws/3", ""},
+		&PutScopedRole{goldenScope, ID{0x1d, 2}, "prüfer@/ws/1", "", nil, nil},
+	} {
+		log = append(log, sent(key, ID{0x1e, byte(i)}, uint64(i), body))
+	}
+	return log
 }
 
-// goldenStateOfLevel18 adds two tenants, one of which is deleted.
+// goldenLogOfLevel18 is what that log has behind the one of level 17.
+func goldenLogOfLevel18() []*Command {
+	return slices.Concat(goldenScopes(0), []*Command{byCluster(&RaiseLevel{18})}, goldenScopes(1), goldenTenantKey())
+}
+
+// goldenStateOfLevel18 adds three tenants, one of which is deleted.
 func goldenStateOfLevel18(t testing.TB) *State {
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
 	m.store.publish(goldenStateOfLevel17(t))
@@ -64,6 +84,12 @@ func goldenStateOfLevel18(t testing.TB) *State {
 	for i, r := range results {
 		if (r.Err != nil) != (i >= len(results)-2) {
 			t.Fatalf("command %d: %v", i, r.Err)
+		}
+	}
+	results = m.play(goldenTenantKey()...)
+	for i, r := range results {
+		if (r.Err != nil) != (i == len(results)-1) {
+			t.Fatalf("command %d of the tenant's key: %v", i, r.Err)
 		}
 	}
 	if p := m.store.State().projectIn(goldenScope); p.sweep.Scoped == nil || p.deletions.len() == 0 || !p.hasDeletedGroups() {
