@@ -74,6 +74,9 @@ func TestWorkForOneTenant_Long(t *testing.T) {
 		req.ProjectName, req.ResourceUri, req.Pagination = project, "/ws/1", page
 		return req
 	}
+	explain := func(principal, permission string) proto.Message {
+		return &accessv1.ExplainRequest{ProjectName: project, PrincipalId: principal, Permission: permission, ResourceUri: "/ws/1/folder/1/doc/7"}
+	}
 	where := func(principal string, stored bool) proto.Message {
 		return &accessv1.ListResourcesRequest{ProjectName: project, PrincipalId: principal, Below: "/ws/1", Stored: stored, AcceptClosedResources: true, Pagination: page}
 	}
@@ -86,13 +89,20 @@ func TestWorkForOneTenant_Long(t *testing.T) {
 		"check": &permissionsv1.CheckPermissionRequest{
 			ProjectName: project, PrincipalId: "u1-1", ResourceUris: []string{"/ws/1/folder/6/doc/7"}, Permissions: []string{"write"},
 		},
-		"who":                        who(false),
-		"who, stored":                who(true),
-		"where":                      where("u1-1", false),
-		"where, of support":          where("sam", false),
-		"where, stored":              where("u1-1", true),
-		"search a path":              &accessv1.SearchRequest{ProjectName: project, Search: "/ws/1/folder/3"},
-		"search a full name":         &accessv1.SearchRequest{ProjectName: project, Search: "r0@/ws/0"},
+		"who":                     who(false),
+		"who, stored":             who(true),
+		"where":                   where("u1-1", false),
+		"where, of support":       where("sam", false),
+		"where, stored":           where("u1-1", true),
+		"explain":                 explain("u1-1", "write"),
+		"explain a denial":        explain("u1-2", "write"),
+		"explain what nobody has": explain("u1-2", "audit"),
+		"explain a misspelt name": explain("u1-x", "write"),
+		"search a path":           &accessv1.SearchRequest{ProjectName: project, Search: "/ws/1/folder/3"},
+		"search a full name":      &accessv1.SearchRequest{ProjectName: project, Search: "r0@/ws/0"},
+		"describe a grant": &accessv1.DescribeGrantsRequest{
+			ProjectName: project, Grants: []*accessv1.GrantName{{PrincipalId: "group:support", ResourceUri: "/ws/1"}},
+		},
 		"child resources":            &accessv1.ListChildResourcesRequest{ProjectName: project, ResourceUri: "/ws/1"},
 		"count the grants of a role": &permissionsv1.GetRoleRequest{ProjectName: project, Id: "r0@/ws/1", CountGrants: true},
 		"export":                     export(&changesv1.ExportRequest{}),

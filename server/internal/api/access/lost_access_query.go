@@ -58,7 +58,11 @@ func (l *pastLinks) linksOf(holders []string, roles []fsm.ID) *fsm.HistoryQuery 
 	q := fsm.NewHistoryQuery(l.organisation)
 	from := q.New()
 	for _, name := range holders {
-		from.Principal(name)
+		if name == fsm.Everyone { // which has no memberships: with those of others, its grants in all tenants would match everywhere
+			q.Both(q.New().Principal(name), q.New().Above(l.uri))
+		} else {
+			from.Principal(name)
+		}
 	}
 	for _, id := range roles {
 		q.Record(id)
