@@ -74,6 +74,7 @@ type projectDraft struct {
 	before      Usage          // of the project, as it is counted in the organisation's usage
 	estimate    index.Estimate // of the organisation
 	firstExpiry int64          // its earliest expiry before this batch
+	escalations escalations
 	// These say that the expiries, the closed resources and the deletions are the draft's own copies.
 	ownsExpiries, ownsClosed, ownsDeletions bool
 }

@@ -17,7 +17,7 @@ func (a Caller) HoldsWithin(p *Project, right, uri string) bool {
 	return p.UsesScopes() && a.Holds(right, p.resourceURI(a.Organisation.ID, uri))
 }
 
-// Subtrees returns the outermost resources and patterns for which HoldsWithin is true, sorted.
+// Subtrees returns the outermost resources and patterns for which HoldsWithin is true. Some may be covered by a wildcard in another.
 func (a Caller) Subtrees(p *Project, right string) []string {
 	if !p.UsesScopes() {
 		return nil
@@ -27,7 +27,7 @@ func (a Caller) Subtrees(p *Project, right string) []string {
 	for pattern := range a.grantsTouching(root, management.named[right]) {
 		all = append(all, "/"+strings.TrimPrefix(index.Narrow(pattern, root)[len(root):], "/"))
 	}
-	slices.Sort(all)
+	slices.SortFunc(all, byAncestry)
 	var outermost []string
 	for _, uri := range all {
 		if len(outermost) == 0 || !index.Covers(outermost[len(outermost)-1], uri) {

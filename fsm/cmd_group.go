@@ -114,14 +114,14 @@ func (c *PutGroup) put(b *batch, optIn bool) Result {
 	if err := firstOf(err, ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if err := b.validateScopedName(p, c.Name, optIn); err != nil {
+	old, exists := p.Group(c.Name)
+	if err := b.validateScopedName(p, c.Name, exists, optIn); err != nil {
 		return failed(err)
 	}
 	if p.isDeletedGroup(c.Name) {
 		return failed(groupBeingDeleted.with(c.Name))
 	}
 	group := &Group{c.Name, c.Description}
-	old, exists := p.Group(c.Name)
 	if !exists && b.state.Level < levelOfScopes && p.groups != nil && p.groups.records.tree.Len() >= MaxGroups {
 		return failed(tooManyGroups.with(p.Name, MaxGroups))
 	}

@@ -27,8 +27,8 @@ import "fmt"
 // Level 17: lifting a restriction needs the admin permissions for what it gives back; errors hide what the caller may not read; a
 // restore keeps deactivations and follows stops by name; the digest has rate limits and included roles; the history has
 // causes; Envelope.Undo.
-// Level 18: PutScopedRole, PutScopedGroup, RemovePrincipalFrom; no limits on groups, roles that include others, closed resources and
-// stops.
+// Level 18: PutScopedRole, PutScopedGroup, RemovePrincipalFrom; no limits on groups, roles that include others, closed resources,
+// stops and kept deletions; EndAccessInProjects; a lower estimate of bytes.
 const MaxLevel = 18
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.

@@ -114,10 +114,10 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	if err := role.validate(b.state.Level); err != nil {
 		return failed(err) // first, so that the error does not reveal whether the role exists
 	}
-	if err := firstOf(b.validateScopedName(p, c.Name, optIn), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
+	old, exists := p.roles.named(c.Name)
+	if err := firstOf(b.validateScopedName(p, c.Name, exists, optIn), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
 		return failed(err)
 	}
-	old, exists := p.roles.named(c.Name)
 	if exists {
 		// The role may have been created or changed since the call was checked.
 		if err := b.require("role.update", p.roleURI(o.ID, old)); err != nil {
@@ -167,7 +167,8 @@ func (c *UpdateRole) apply(b *batch) Result {
 		}
 		role.Name = c.Name
 	}
-	if err := firstOf(b.validateScopedName(p, role.Name, false), p.requireSameScope(old.Name, role.Name), p.requireIncludesInScope(role.Name, c.Includes)); err != nil {
+	err = b.validateScopedName(p, role.Name, role.Name == old.Name, false)
+	if err := firstOf(err, p.requireSameScope(old.Name, role.Name), p.requireIncludesInScope(role.Name, c.Includes)); err != nil {
 		return failed(err)
 	}
 	if other, ok := p.roles.named(role.Name); ok && other.ID != c.ID {

@@ -7,7 +7,7 @@ import (
 )
 
 // A roleWalk follows includes for one step of a command. It reads the records alone, and gives up after MaxComposedRoles roles that
-// include others, which is more than a project can have below levelOfScopes.
+// include others. Below levelOfScopes, a project cannot have more, so it never gives up there.
 type roleWalk struct {
 	project  *Project
 	composed int

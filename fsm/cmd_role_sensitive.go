@@ -48,6 +48,34 @@ func (p *Project) escalates(numbers []number) bool {
 	})
 }
 
+// escalations remember which roles that include others give a sensitive permission. The name caches identify the version of the
+// catalogues, since each change replaces them.
+type escalations struct {
+	roles       *nameCache[*Role]
+	permissions *nameCache[*Permission]
+	byRole      map[number]bool
+}
+
+// escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again.
+func (d *projectDraft) escalates(numbers []number) bool {
+	if len(d.sensitive) == 0 || d.composed.len() == 0 {
+		return d.Project.escalates(numbers)
+	}
+	known := &d.escalations
+	if known.roles != d.roles.nameCache || known.permissions != d.permissions.nameCache {
+		*known = escalations{d.roles.nameCache, d.permissions.nameCache, map[number]bool{}}
+	}
+	return slices.ContainsFunc(numbers, func(n number) bool {
+		is, isKnown := known.byRole[n]
+		if !isKnown {
+			if is = d.Project.escalates([]number{n}); d.composed.has(n) {
+				known.byRole[n] = is
+			}
+		}
+		return is
+	})
+}
+
 // intersect reports whether two sets that are in ascending order have a number in common.
 func intersect(a, b []number) bool {
 	if len(a) > len(b) {

@@ -40,9 +40,10 @@ func ScopedName(name, scope string) (string, error) {
 	return index.ScopedName(name, scope), nil
 }
 
-// validateScopedName fails if a role or group cannot be given this name. optIn says that the command is to turn scopes on.
-func (b *batch) validateScopedName(p *projectDraft, full string, optIn bool) *Error {
-	if !optIn && !p.UsesScopes() {
+// validateScopedName fails if a role or group cannot be given this name. optIn says that the command is to turn scopes on. A record that
+// exists may keep its name, which can be from before the project used scopes.
+func (b *batch) validateScopedName(p *projectDraft, full string, exists, optIn bool) *Error {
+	if !optIn && (exists || !p.UsesScopes()) {
 		return nil
 	}
 	if err := b.requireLevel(levelOfScopes); err != nil {

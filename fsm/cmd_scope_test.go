@@ -218,3 +218,28 @@ func TestGroupsHaveNoLimitFromLevel18(t *testing.T) {
 	m.must(&RaiseLevel{levelOfScopes})
 	m.must(oneMore)
 }
+
+// A name that only resembles a scoped one does not block the opt-in, so its role or group must stay editable afterwards.
+func TestOptInKeepsSimilarNamesEditable(t *testing.T) {
+	m := newFixture(t)
+	m.must(&PutRole{m.scope, ID{40}, "admin@/org/*", "", nil, nil})
+	m.must(&PutGroup{m.scope, "group:all@/", ""})
+	m.must(&PutScopedGroup{m.scope, "group:eng@/ws/1", ""})
+	m.mustBy(byCluster(&PutRole{m.scope, ID{41}, "admin@/org/*", "", []ID{readID}, nil}))
+	m.mustBy(byCluster(&UpdateRole{m.scope, ID{40}, "admin@/org/*", "Described", nil, nil}))
+	m.mustBy(byCluster(&PutGroup{m.scope, "group:all@/", "Described"}))
+	m.refuses(byCluster(&UpdateRole{m.scope, ID{40}, "owner@/org/*", "", nil, nil}), because(scopedNameWrong))
+	m.refuses(byCluster(&PutScopedGroup{m.scope, "group:all@/", ""}), because(scopedNameWrong))
+}
+
+func TestSubtreesAreOutermost(t *testing.T) {
+	m := newTenants(t)
+	m.must(newKey(m.scope, teamKey, ID{}))
+	for _, uri := range []string{"/ws/1", "/ws/1-b", "/ws/1/x", "/ws/*/docs"} {
+		m.allowTeam("role.list", own("project", "production", "resource")+uri)
+	}
+	caller, _ := m.store.State().Caller(hashOf(teamKey))
+	if got, want := caller.Subtrees(m.project(), "role.list"), []string{"/ws/*/docs", "/ws/1", "/ws/1-b"}; !slices.Equal(got, want) {
+		t.Errorf("the subtrees are %q, want %q", got, want)
+	}
+}

@@ -19,7 +19,7 @@ const (
 	MaxComposedRoles = 256
 	MaxIncludedRoles = 20 // in one role, directly
 
-	MaxGroups      = 10_000 // in a project
+	MaxGroups      = 10_000 // in a project below level 18, and of a provider
 	MaxGroupDepth  = 10     // a group in a group in a group …
 	MaxMemberships = 1000   // groups that a principal is in directly
 	MaxCallMembers = 1000   // added or removed by one call

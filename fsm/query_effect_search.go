@@ -4,7 +4,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -190,8 +189,8 @@ func (s *effectSearch) addAll(holder, principal string) {
 // addRedefined adds the grants on and below some resources that give something else than before. Whoever has such a grant only now is a
 // holder by a change of a grant.
 func (s *effectSearch) addRedefined(scopes []string) {
-	slices.SortFunc(scopes, func(a, b string) int { return strings.Compare(scopeKey(a), scopeKey(b)) }) // each before those below it
-	differs, last := map[string]bool{}, ""                                                              // many grants have the same value
+	slices.SortFunc(scopes, byAncestry)
+	differs, last := map[string]bool{}, "" // many grants have the same value
 	for _, scope := range scopes {
 		if last != "" && index.Covers(last, scope) {
 			continue

@@ -173,3 +173,45 @@ func TestDeeplyNestedRoles(t *testing.T) {
 	m.must(&UpdateRole{m.scope, viewerID, "", "", []ID{writeID}, nil})
 	m.must(&UpdateRole{m.scope, top, "", "", nil, including(editorID)})
 }
+
+// Many grants of one role follow its includes once to find a sensitive permission, and again after any change of the catalogue.
+func TestEscalationsFollowIncludesOnce(t *testing.T) {
+	const roles = MaxIncludedRoles * MaxIncludedRoles
+	m := newFixture(t)
+	m.mustAll(roles, func(i int) Body { // each includes the next ones, as in a heap
+		var included []ID
+		n := roles - 1 - i
+		for child := n*MaxIncludedRoles + 1; child <= (n+1)*MaxIncludedRoles && child < roles; child++ {
+			included = append(included, nthID('n', child))
+		}
+		return &PutRole{m.scope, nthID('n', n), fmt.Sprint("nested ", n), "", nil, including(included...)}
+	})
+	top, leaf := nthID('n', 0), nthID('n', roles-1)
+	bulk := &ChangeGrants{Scope: m.scope, Rights: []SharedRights{{Roles: []ID{top}}}}
+	for i := range 200 {
+		bulk.Grants = append(bulk.Grants, GrantChange{fmt.Sprintf("u%03d", i), "/", 0})
+	}
+	allocations := func() float64 { return testing.AllocsPerRun(2, func() { m.try([]Body{bulk}) }) }
+	without := allocations()
+	m.must(&PutPermission{m.scope, shareID, "doc.share", "", new(true)})
+	if with := allocations(); with > without+float64(len(bulk.Grants)) {
+		t.Errorf("%v allocations without a sensitive permission, and %v with one", without, with)
+	}
+
+	var got []bool
+	for _, r := range m.apply( // in one batch
+		&PutGrant{m.scope, "a", "/", nil, []ID{top}},
+		&UpdateRole{m.scope, leaf, "", "", []ID{shareID}, nil},
+		&PutGrant{m.scope, "b", "/", nil, []ID{top}},
+		&DeletePermission{m.scope, shareID},
+		&PutPermission{m.scope, readID, "doc.read", "", new(true)},
+		&PutGrant{m.scope, "c", "/", nil, []ID{top}},
+	) {
+		if r.Changes[0].Type == TypeGrant {
+			got = append(got, r.Changes[0].Escalation)
+		}
+	}
+	if !slices.Equal(got, []bool{false, true, false}) {
+		t.Errorf("the grants are escalations: %v", got)
+	}
+}

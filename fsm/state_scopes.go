@@ -82,6 +82,9 @@ func scopeKey(scope string) string {
 	return scopedKeyStart + strings.ReplaceAll(strings.TrimSuffix(scope, "/"), "/", scopedKeySlash)
 }
 
+// byAncestry orders canonical URIs so that each is followed directly by those below it.
+func byAncestry(a, b string) int { return strings.Compare(scopeKey(a), scopeKey(b)) }
+
 func inScope[V any](records orderedMap[V], order nameOrder, scope, after string) iter.Seq[V] {
 	from, to := "", scopedKeyStart
 	if scope != "" {
