@@ -263,6 +263,7 @@ var comparedProposals = []string{
 	`api/scope_flag.go kind + " create"`,                                                      // TestScopedNameWithoutScope
 	"access/removal_remains.go where",                                                         // TestRemovePrincipalFromResource
 	"access/removal.go resource closed",                                                       // TestRemoveTenant
+	"api/scope_advice.go group create",                                                        // TestTenantKeyIsFirstToUseScopes
 	"organisation/key_scope.go key invalidate", `transfer/scopes.go string(kind) + " create"`, // TestSuggestionsForTenants
 }
 

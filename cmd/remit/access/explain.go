@@ -104,6 +104,11 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 			similar = append(similar, cli.Name(other))
 		}
 	}
+	// A tenant's key is told nothing about other tenants, so the explanation must not deny grants there.
+	inProject, anywhere := "in project "+c.Project, "on any resource"
+	if tenants := c.Tenants(ctx); len(tenants) > 0 {
+		inProject, anywhere = "on the resources that you can see", "on any resource that you can see"
+	}
 	switch d.GetReason() {
 	case accessv1.DenialReason_NO_SUCH_PERMISSION:
 		lines = append(lines, fmt.Sprintf("project %s has no permission %s", c.Project, permission))
@@ -111,12 +116,12 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 			lines = append(lines, "similar permissions: "+strings.Join(d.GetSimilarPermissions(), ", "))
 		}
 	case accessv1.DenialReason_HOLDS_NOTHING:
-		lines = append(lines, fmt.Sprintf("%s has no grants in project %s", principal, c.Project))
+		lines = append(lines, fmt.Sprintf("%s has no grants %s", principal, inProject))
 		if d.GetRevoked() == nil {
 			lines[0] += ": check the name"
 		}
 		if who.everyone {
-			lines[0] = "nothing is granted to everyone in project " + c.Project
+			lines[0] = "nothing is granted to everyone " + inProject
 		}
 		if d.GetRevoked() == nil && len(similar) > 0 {
 			return append(lines, "similar principals with grants: "+strings.Join(similar, ", "))
@@ -142,7 +147,7 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 		return lines
 	case accessv1.DenialReason_CONDITION_NOT_MET: // which the next lines say
 	default:
-		lines = append(lines, fmt.Sprintf("%s has other permissions, but does not have %s on any resource", principal, permission))
+		lines = append(lines, fmt.Sprintf("%s has other permissions, but does not have %s %s", principal, permission, anywhere))
 	}
 	for _, unmet := range d.GetUnmetConditions() {
 		lines = append(lines, needs(c, unmet))

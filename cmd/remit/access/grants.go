@@ -78,6 +78,8 @@ An empty --project lists grants in all projects that your key can read.`,
 				return grantsOn(c, cmd, client, &who, c.Resource(string(on)), inherited, list.Freshness)
 			case inherited:
 				return cli.Usagef("--inherited requires --on")
+			case below == "":
+				c.TenantFlag = "--below"
 			}
 			return allGrants(c, cmd, client, &who, c.Resource(string(below)), &list)
 		}),

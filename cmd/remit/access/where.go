@@ -40,6 +40,9 @@ Requires permission to read grants, which the viewer admin role has.` + question
 			if args = asked.take(args); len(args) > 0 {
 				permission = args[0]
 			}
+			if below == "" {
+				c.TenantFlag = "--below"
+			}
 			principal, everyone, acting := asked.who()
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{
 				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,

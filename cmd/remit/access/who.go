@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -89,13 +90,22 @@ Requires permission to read grants, which the viewer admin role has.`,
 func noteUnresolved(c *api.Connection, cmd *cobra.Command, groups []string) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	var ofProviders, others []string
+	var hidden, ofProviders, others, tenants []string
+	if len(groups) > 0 {
+		tenants = c.Tenants(ctx)
+	}
 	for _, group := range groups {
-		if provider, _ := c.ProviderOf(ctx, group); provider != "" {
+		scope := api.ScopeInName(group)
+		if len(tenants) > 0 && !slices.ContainsFunc(tenants, func(tenant string) bool { return scope != "" && api.IsBelow(scope, tenant) }) {
+			hidden = append(hidden, group)
+		} else if provider, _ := c.ProviderOf(ctx, group); provider != "" {
 			ofProviders = append(ofProviders, group)
 		} else {
 			others = append(others, group)
 		}
+	}
+	if len(hidden) > 0 {
+		cmd.PrintErrln("note: you are not allowed to see the members of " + cli.NameList(hidden) + ", who also have this access.")
 	}
 	if len(others) > 0 {
 		cmd.PrintErrln("note: remit stores no members of " + cli.NameList(others) + ". A principal gets this access when an application names the group in a check.")

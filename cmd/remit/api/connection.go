@@ -81,12 +81,14 @@ type Connection struct {
 	UsedOn string
 	// TenantFlag is the flag that would limit the command to one tenant, if it has one that was not given.
 	TenantFlag string
-	argument   string // the role or group that the command is about, as the user wrote it
-	person     *person
-	providers  map[string]string // what ProviderOf has found, by name
-	handshake  handshake
-	motive     motive
-	tell       *cli.Progress
+	// advised is the last error that got hints. A command that runs another sees its error again.
+	advised   *cli.Failure
+	argument  string // the role or group that the command is about, as the user wrote it
+	person    *person
+	providers map[string]string // what ProviderOf has found, by name
+	handshake handshake
+	motive    motive
+	tell      *cli.Progress
 	// timeoutIsSet says that somebody has set Timeout, which then is the limit of waiting, too.
 	timeoutIsSet bool
 	node         grpc.ClientConnInterface // while a call of Dialled runs

@@ -18,6 +18,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -69,23 +70,63 @@ func (c *Connection) existing(ctx context.Context, node grpc.ClientConnInterface
 }
 
 // keyScopes returns the first resources of the project on which the caller has admin permissions of its own: its tenants.
-func (c *Connection) keyScopes(ctx context.Context, node grpc.ClientConnInterface) (scopes []string) {
-	me, _ := organisationv1.NewOrganisationServiceClient(node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
-	for _, a := range me.GetAssignments() {
-		path, isResource := strings.CutPrefix(BelowOrganisation(a.GetResourceUri()), "/project/"+c.Project+"/resource/")
-		if scope, err := index.ParseURI("/" + path); isResource && err == nil && len(scopes) < maxScopesTried {
-			scopes = append(scopes, scope)
-		}
-	}
+func (c *Connection) keyScopes(ctx context.Context, node grpc.ClientConnInterface) []string {
+	scopes, _ := c.reach(ctx, node)
 	return scopes
 }
 
-// adviseTenant tells a tenant's key, which was denied a command about the whole project, how to limit it to its tenant.
-func (c *Connection) adviseTenant(ctx context.Context, node grpc.ClientConnInterface, failure *cli.Failure) {
-	if scopes := c.keyScopes(ctx, node); len(scopes) > 0 {
-		failure.Hint = strings.TrimSuffix(fmt.Sprintf("your admin permissions cover %s: to work there, add %s %s\n%s",
-			cli.NameList(scopes), c.TenantFlag, cli.ShellWord(scopes[0]), failure.Hint), "\n")
+// Tenants returns the first resources to which the caller is confined, or nothing if it can also read all principals.
+func (c *Connection) Tenants(ctx context.Context) []string {
+	if scopes, readsMore := c.reach(ctx, c.node); !readsMore {
+		return scopes
 	}
+	return nil
+}
+
+// reach returns the caller's tenants, and whether it has admin permissions other than those that are usual for a tenant.
+func (c *Connection) reach(ctx context.Context, node grpc.ClientConnInterface) (scopes []string, readsMore bool) {
+	me, _ := organisationv1.NewOrganisationServiceClient(node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
+	for _, a := range me.GetAssignments() {
+		on := BelowOrganisation(a.GetResourceUri())
+		path, isResource := strings.CutPrefix(on, "/project/"+c.Project+"/resource/")
+		if scope, err := index.ParseURI("/" + path); isResource && err == nil && len(scopes) < maxScopesTried {
+			scopes = append(scopes, scope)
+		}
+		readsMore = readsMore || !isResource && !IsBelow(on, "/permission") && !IsBelow(on, "/role") && !strings.HasPrefix(on, "/principal/")
+	}
+	return scopes, readsMore
+}
+
+// adviseTenant tells a tenant's key that was denied a command how to limit it to its tenant, and whether scopes are still off.
+func (c *Connection) adviseTenant(ctx context.Context, node grpc.ClientConnInterface, failure *cli.Failure) {
+	scopes, readsMore := c.reach(ctx, node)
+	if len(scopes) == 0 {
+		return
+	}
+	var hints []string
+	if c.TenantFlag != "" {
+		hints = append(hints, fmt.Sprintf("your admin permissions cover %s: to work there, add %s %s",
+			cli.NameList(scopes), c.TenantFlag, cli.ShellWord(scopes[0])))
+	}
+	if !readsMore && c.awaitsScopes(ctx, node, scopes[0]) {
+		hints = append(hints, fmt.Sprintf("project %s does not use scopes yet, so you cannot query or preview %s; the first scoped role or group turns them on: %s",
+			cli.Name(c.Project), cli.Name(scopes[0]), c.Command("group create", []string{"GROUP"}, "--scope", scopes[0])))
+	}
+	failure.Hint = strings.TrimSuffix(strings.Join(append(hints, failure.Hint), "\n"), "\n")
+}
+
+// awaitsScopes reports whether the caller could read a resource if its project used scopes. The list and the export require the same
+// admin permissions there, but the export accepts them only with scopes.
+func (c *Connection) awaitsScopes(ctx context.Context, node grpc.ClientConnInterface, scope string) bool {
+	one := &paginationv1.PaginationRequest{Limit: new(int32(1))}
+	_, err := accessv1.NewAccessServiceClient(node).ListScopedGroups(ctx, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope, Pagination: one})
+	if err != nil {
+		return false
+	}
+	_, err = changesv1.NewChangesServiceClient(node).Export(ctx, &changesv1.ExportRequest{
+		ProjectName: c.Project, ResourceUri: scope, WithDefinitions: true, ClosedOnly: true, Pagination: one,
+	})
+	return IsDenied(err)
 }
 
 // DidYouMean asks whether one of these roles or groups was meant.

@@ -20,12 +20,13 @@ import (
 // proposeName adds to the error about a name that does not exist, or that the key may not use, the one that was probably meant.
 func (c *Connection) proposeName(ctx context.Context, node grpc.ClientConnInterface, err error) {
 	var failure *cli.Failure
-	if !errors.As(err, &failure) {
+	if !errors.As(err, &failure) || failure == c.advised {
 		return
 	}
+	c.advised = failure
 	ctx, end := Aside(ctx)
 	defer end()
-	if reason.Of(failure.Cause) == "PERMISSION_MISSING" && c.TenantFlag != "" && !c.Admin {
+	if reason.Of(failure.Cause) == "PERMISSION_MISSING" && !c.Admin {
 		c.adviseTenant(ctx, node, failure)
 	}
 	kind, isName := strings.CutSuffix(reason.Of(failure.Cause), "_NOT_FOUND")

@@ -5,6 +5,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
 // lookAtDefinitions reads the permissions, roles and groups that a file names and, with prune, those that it owns.
@@ -25,10 +27,29 @@ func (l looker) lookAtDefinitions(f *file, prune bool) error {
 	if err := lookUp(l.names.Roles, prune && f.ownsRoles, scopes, roles, outside.roles); err != nil {
 		return err
 	}
-	if err := lookUp(l.names.Groups, prune && f.ownsGroups, scopes, groups, outside.groups); err != nil {
+	if err := lookUp(l.names.Groups, prune && f.ownsGroups, scopes, groups, nil); err != nil {
+		return err
+	}
+	if err := l.lookAtMemberGroups(textsOf(outside.groups)); err != nil {
 		return err
 	}
 	return l.lookAtIncluded(f)
+}
+
+// lookAtMemberGroups reads the groups that a file only names as members. A tenant's key can add an unscoped group that it cannot read,
+// so such a group is assumed to exist, and the node rejects the change if it does not.
+func (l looker) lookAtMemberGroups(groups []string) error {
+	if err := l.names.Groups.FindAll(groups); !api.IsDenied(err) {
+		return err
+	}
+	for _, group := range groups {
+		if _, err := l.names.Groups.Find(group); api.IsDenied(err) {
+			l.groups[group] = &accessv1.Group{Name: group}
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // lookUp reads the records of one kind: all unscoped ones if they are owned, all in the scopes, and those with these names.

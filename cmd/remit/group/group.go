@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -70,9 +71,15 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
 				present, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
 					ProjectName: c.Project, Name: name, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 				})
-				if found, err := cli.Exists(err); err != nil {
+				found, err := cli.Exists(err)
+				isScoped := present.GetGroup().GetScope() != ""
+				if api.IsDenied(err) && scope != "" {
+					isScoped = true
+					found, err = catalogue.New(cmd.Context(), c.Node(), c.Project).Groups.IsInScope(name, err)
+				}
+				if err != nil {
 					return api.ExplainLook(err, "create first checks whether the group exists, which requires principal.assignment.list; --replace skips that check")
-				} else if found && (scope == "" || present.GetGroup().GetScope() != "") { // the node explains an unscoped one
+				} else if found && (scope == "" || isScoped) { // the node explains an unscoped one
 					return &cli.Failure{
 						Message: cli.Name(name) + " already exists",
 						Hint:    add + " adds members; --replace replaces its description",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
@@ -76,7 +77,7 @@ func (t *tenantAccess) give(c *api.Connection, cmd *cobra.Command, client organi
 		outcome = "the new key may lack its admin permissions, and its secret is lost: " + c.Command("key invalidate", []string{key.GetId()})
 	}
 	if failed := (*cli.Failure)(nil); errors.As(err, &failed) {
-		failed.Hint = cmp.Or(failed.Hint, "try again") + "\n" + outcome
+		failed.Hint = strings.TrimPrefix(failed.Hint+"\n"+outcome, "\n")
 		return "", err
 	}
 	return "", fmt.Errorf("%w; %s", err, outcome)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 
 	"github.com/remit-io/remit/cmd/remit/access"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -213,10 +214,14 @@ func refuseExistingRole(
 ) error {
 	present, err := currentRole(cmd.Context(), c, client, name)
 	found, err := cli.Exists(err)
+	found = found && present.GetName() == name && (!scoped || present.GetScope() != "")
+	if api.IsDenied(err) && scoped {
+		found, err = catalogue.New(cmd.Context(), c.Node(), c.Project).Roles.IsInScope(name, err)
+	}
 	switch {
 	case err != nil:
 		return api.ExplainLook(err, "create first checks whether the role exists, which requires role.get; --replace skips that check")
-	case found && present.GetName() == name && (!scoped || present.GetScope() != ""):
+	case found:
 		return &cli.Failure{
 			Message: fmt.Sprintf("role %q already exists", name),
 			Hint:    c.Command("role update", []string{name}, "--add-permission", "X") + " adds to it; --replace replaces it, dropping any permissions and conditions that you omit",

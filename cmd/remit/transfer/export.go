@@ -77,6 +77,9 @@ remit import removes.`,
 		if err := isPossible(format, c.Project); err != nil {
 			return err
 		}
+		if on == "" {
+			c.TenantFlag = "--on"
+		}
 		below := cmp.Or(string(on), "/")
 		if canonical, err := index.ParseURI(below); err == nil { // otherwise, the node says what is wrong
 			below = canonical

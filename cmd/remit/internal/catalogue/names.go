@@ -265,6 +265,18 @@ func (n *Names[T]) ReadScope(scope string) error {
 	return nil
 }
 
+// IsInScope reports whether a scoped record exists, for a key that was denied reading it: until a project uses scopes, a tenant's key
+// can only list its scope. If it cannot do that either, the denial is returned.
+func (n *Names[T]) IsInScope(name string, denial error) (bool, error) {
+	if err := n.ReadScope(n.scopeOf(name)); api.IsDenied(err) {
+		return false, denial
+	} else if err != nil {
+		return false, err
+	}
+	_, exists := n.Known[name]
+	return exists, nil
+}
+
 // Expect prepares for reading so many scopes: it reads all scoped records instead, if that takes far fewer requests.
 func (n *Names[T]) Expect(scopes int) error {
 	_, err := n.Sample(AllScopes, scopes/requestsPerPage)
