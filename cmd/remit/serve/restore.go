@@ -122,7 +122,7 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated})
 	}
 	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
-	next := "Start the node with remit serve --data-dir " + cli.ShellPath(r.node.DataDir) + ". Then add other nodes with remit join HOST:PORT."
+	const next = "Start the node on this data directory. Then start the others, and add each with remit join HOST:PORT."
 	if generated == "" {
 		cmd.PrintErrln(done + "\n" + next)
 		return nil
