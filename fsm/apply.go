@@ -46,13 +46,14 @@ type batch struct {
 	ownsOrganisations, ownsKeys, ownsSweeps, ownsExpiring bool
 	requests                                              *index.Edit // of the remembered requests; nil before the first
 	// checkpoint says that the current command was a Checkpoint: publish this state and keep it.
-	checkpoint bool
-	changes    []Change // of the current command
-	causes     []Cause  // of these changes
-	unchanged  []Since  // since when nothing may have changed that matters to them
-	kept       int      // the bytes of deleted groups in them
-	entry      []byte   // the last entry of the history; its memory is used again
-	indexer    entryIndexer
+	checkpoint  bool
+	changes     []Change // of the current command
+	causes      []Cause  // of these changes
+	unchanged   []Since  // since when nothing may have changed that matters to them
+	kept        int      // the bytes of deleted groups in them
+	entry       []byte   // the last entry of the history; its memory is used again
+	indexer     entryIndexer
+	escalations escalations // of the current command
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool
@@ -74,7 +75,6 @@ type projectDraft struct {
 	before      Usage          // of the project, as it is counted in the organisation's usage
 	estimate    index.Estimate // of the organisation
 	firstExpiry int64          // its earliest expiry before this batch
-	escalations escalations
 	// These say that the expiries, the closed resources and the deletions are the draft's own copies.
 	ownsExpiries, ownsClosed, ownsDeletions bool
 }
@@ -102,6 +102,7 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 // execute authorizes the command and carries it out.
 func (b *batch) execute(c *Command) Result {
 	b.changes, b.causes, b.unchanged, b.kept, b.failsInLog = nil, nil, nil, 0, false
+	b.escalations = escalations{}
 	if err := b.authorize(c); err != nil {
 		return failed(err)
 	}

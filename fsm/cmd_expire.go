@@ -25,7 +25,7 @@ func (b *batch) changeExpiries(o *organisationDraft, d *projectDraft, principal,
 		b.changed(Change{
 			Action: Updated, Type: TypeGrant, Scope: Scope{o.ID, d.ID},
 			Grant:   Grant{principal, pattern, d.permissions.existing(moved), d.roles.existing(moved)},
-			Content: Content{Until: b.until}, Before: Content{Until: expiry}, Escalation: escalates && d.escalates(moved),
+			Content: Content{Until: b.until}, Before: Content{Until: expiry}, Escalation: escalates && b.escalates(d, moved),
 		})
 	}
 	for _, n := range numbers {

@@ -59,7 +59,7 @@ func (c *AddMembers) apply(b *batch) Result {
 	if err := firstOf(b.mayGive(o, p, c.Group, slices.Concat(members, longer), gained), b.checkQuotas(o, growth)); err != nil {
 		return failed(err)
 	}
-	escalates := p.escalates(gained.numbers) || gained.more && len(p.sensitive) > 0
+	escalates := b.escalates(p, gained.numbers) || gained.more && len(p.sensitive) > 0
 	p.editGroups().memberships = next.Index()
 	for _, member := range members {
 		p.setExpiry(membershipExpiry(member, c.Group), b.until)

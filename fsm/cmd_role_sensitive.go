@@ -35,43 +35,60 @@ func (p *Project) escalates(numbers []number) bool {
 		return len(numbers) > 0
 	}
 	return len(p.sensitive) > 0 && slices.ContainsFunc(numbers, func(n number) bool {
-		if !n.IsRole() {
-			_, found := slices.BinarySearch(p.sensitive, n)
-			return found
-		}
-		role, ok := p.roles.byNumber(n)
-		if !ok {
-			return false
-		}
-		found, isComplete := p.anyRole(role, func(r eval.Role) bool { return intersect(p.sensitive, r.Permissions) })
-		return found || !isComplete // one that was not looked at may have it
+		is, _ := p.givesSensitive(n)
+		return is
 	})
 }
 
-// escalations remember which roles that include others give a sensitive permission. The name caches identify the version of the
-// catalogues, since each change replaces them.
+// givesSensitive is escalates for one permission or role. It also returns how many roles it has looked at.
+func (p *Project) givesSensitive(n number) (is bool, visited int) {
+	if !n.IsRole() {
+		_, found := slices.BinarySearch(p.sensitive, n)
+		return found, 0
+	}
+	role, ok := p.roles.byNumber(n)
+	if !ok {
+		return false, 0
+	}
+	found, isComplete := p.anyRole(role, func(r eval.Role) bool {
+		visited++
+		return intersect(p.sensitive, r.Permissions)
+	})
+	return found || !isComplete, visited // one that was not looked at may have it
+}
+
+// escalations remember, for one command, which roles that include others give a sensitive permission. The name caches identify the version
+// of the catalogues, since each change replaces them.
 type escalations struct {
 	roles       *nameCache[*Role]
 	permissions *nameCache[*Permission]
 	byRole      map[number]bool
+	visited     int // roles, in all projects
 }
 
-// escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again.
-func (d *projectDraft) escalates(numbers []number) bool {
+// escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again. From
+// levelOfScopes on, once a command has visited maxVisitedRoles, every further role that includes others counts as an escalation.
+func (b *batch) escalates(d *projectDraft, numbers []number) bool {
 	if len(d.sensitive) == 0 || d.composed.len() == 0 {
-		return d.Project.escalates(numbers)
+		return d.escalates(numbers)
 	}
-	known := &d.escalations
+	known := &b.escalations
 	if known.roles != d.roles.nameCache || known.permissions != d.permissions.nameCache {
-		*known = escalations{d.roles.nameCache, d.permissions.nameCache, map[number]bool{}}
+		*known = escalations{d.roles.nameCache, d.permissions.nameCache, map[number]bool{}, known.visited}
 	}
 	return slices.ContainsFunc(numbers, func(n number) bool {
-		is, isKnown := known.byRole[n]
-		if !isKnown {
-			if is = d.Project.escalates([]number{n}); d.composed.has(n) {
-				known.byRole[n] = is
-			}
+		if !d.composed.has(n) {
+			return d.escalates([]number{n})
 		}
+		is, isKnown := known.byRole[n]
+		if isKnown {
+			return is
+		}
+		if known.visited >= maxVisitedRoles && b.state.Level >= levelOfScopes {
+			return true
+		}
+		is, visited := d.givesSensitive(n)
+		known.byRole[n], known.visited = is, known.visited+visited
 		return is
 	})
 }

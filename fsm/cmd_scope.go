@@ -50,9 +50,8 @@ func (b *batch) validateScopedName(p *projectDraft, full string, exists, optIn b
 		return err
 	}
 	name, scope := index.SplitScopedName(full)
-	before, _, hasSlash := strings.Cut(full, "/")
-	if name == GroupPrefix || scope == "" && (optIn || hasSlash && strings.HasSuffix(before, "@")) {
-		return scopedNameWrong.with(excerpt(full)) // a typing error must not create something for all tenants
+	if name == GroupPrefix || scope == "" && (optIn || strings.Contains(full, "@/")) {
+		return scopedNameWrong.with(excerpt(full)) // a typing error, or a tenant's text with a slash, must not create something for all tenants
 	}
 	if p.UsesScopes() {
 		return nil

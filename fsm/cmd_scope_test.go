@@ -63,7 +63,8 @@ func TestScopeRules(t *testing.T) {
 		{&PutGroup{m.scope, "group:all@/", ""}, scopedNameWrong},
 		{&PutGroup{m.scope, "group:@/ws/1", ""}, scopedNameWrong},
 		{&PutScopedGroup{m.scope, "group:plain", ""}, scopedNameWrong},
-		{&PutGroup{m.scope, "group:/eng/a@/b", ""}, nil},
+		{&PutGroup{m.scope, "group:dev/ops@/ws/1", ""}, scopedNameWrong},
+		{&PutGroup{m.scope, "group:/eng/backend", ""}, nil},
 
 		{&MoveResource{m.scope, "/ws/1", "/ws/2"}, scopeMoved},
 		{&MoveResource{m.scope, "/ws", "/archive"}, scopeMoved},

@@ -180,7 +180,7 @@ func (b *batch) grantChanged(action Action, o *organisationDraft, d *projectDraf
 		if what.HoldsAnything() { // what was deleted is gone already
 			b.changed(Change{
 				Action: action, Type: TypeGrant, Scope: Scope{o.ID, d.ID}, Grant: what, Content: Content{Until: expiry},
-				Escalation: action == Granted && d.escalates(numbers),
+				Escalation: action == Granted && b.escalates(d, numbers),
 			})
 		}
 	}

@@ -31,6 +31,8 @@ const (
 	// maxInspected limits how many grants, permissions and roles one command inspects. If a group has more, the caller needs the
 	// rights to all.
 	maxInspected = 5000
+	// maxVisitedRoles limits how many included roles one command visits to mark escalations. From level 18 on.
+	maxVisitedRoles = 200_000
 	// maxRemovedAtOnce limits how many grants one command removes. Sweep commands remove the rest, so that a large deletion
 	// does not delay other writes.
 	maxRemovedAtOnce = 1000

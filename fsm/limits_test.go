@@ -32,6 +32,7 @@ func TestLimitsNeverChange(t *testing.T) {
 		"groups of a principal":                   {MaxMemberships, 1000},
 		"members in a command":                    {MaxCallMembers, 1000},
 		"calls in a minute":                       {MaxRateLimit, 1_000_000_000},
+		"roles visited by a command":              {maxVisitedRoles, 200_000},
 		"memberships searched by a command":       {maxSearched, 50_000},
 		"grants judged by a command":              {maxInspected, 5000},
 		"grants removed by a command":             {maxRemovedAtOnce, 1000},

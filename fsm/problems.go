@@ -246,9 +246,11 @@ var (
 	localNameWrong = newProblem("INVALID_NAME.LOCAL", CodeInvalidArgument,
 		"invalid name %q: the name of a scoped role or group cannot be empty or contain '/'. Specify the scope separately", "name")
 	scopedNameWrong = newProblem("INVALID_NAME.SCOPED", CodeInvalidArgument,
-		"invalid scoped name %q: expected a name, '@' and a resource without wildcards or a trailing slash, as in reviewer@/ws/1 or group:eng@/ws/1", "name")
+		"invalid scoped name %q: expected a name without '/', then '@' and a resource without wildcards or a trailing slash, "+
+			"as in reviewer@/ws/1 or group:eng@/ws/1", "name")
 	scopedNameTaken = newProblem("SCOPED_NAME_IN_USE", CodeFailedPrecondition,
-		"project %q cannot start to use scopes, because the unscoped role or group %q has the form of a scoped name: rename or delete it first",
+		"project %q cannot start to use scopes, because the unscoped role or group %q has the form of a scoped name: "+
+			"rename or delete it, and revoke the grants to it",
 		"project_name", "name")
 	grantOutsideScope = newProblem("OUTSIDE_SCOPE", CodeInvalidArgument,
 		"%q can be used only on or below its scope '%s', not on '%s'", "name", "scope", "resource")

@@ -215,3 +215,30 @@ func TestEscalationsFollowIncludesOnce(t *testing.T) {
 		t.Errorf("the grants are escalations: %v", got)
 	}
 }
+
+// Thousands of different deep roles in one command cost a bounded walk. Beyond it, grants are marked as escalations to be safe.
+func TestEscalationsOfManyDeepRoles(t *testing.T) {
+	const depth, roles = MaxComposedRoles - 1, 1000
+	m := newFixture(t)
+	m.must(&PutPermission{m.scope, newID, "payroll.read", "", new(true)})
+	deepest := viewerID
+	m.mustAll(depth, func(i int) Body {
+		included := including(deepest)
+		deepest = nthID('d', i)
+		return &PutRole{m.scope, deepest, fmt.Sprint("deep ", i), "", nil, included}
+	})
+	m.putCustomRoles(roles, deepest)
+	bulk := &ChangeGrants{Scope: m.scope}
+	for i := range roles {
+		bulk.Rights = append(bulk.Rights, SharedRights{Roles: []ID{nthID('k', i)}})
+		bulk.Grants = append(bulk.Grants, GrantChange{fmt.Sprintf("u%04d", i), "/a", i})
+	}
+	results := m.apply(bulk, &PutGrant{m.scope, "zoe", "/a", nil, []ID{nthID('k', roles-1)}})
+	exact := slices.IndexFunc(results[0].Changes, func(c Change) bool { return c.Escalation })
+	if want := maxVisitedRoles/(depth+2) + 1; exact != want {
+		t.Errorf("%d grants are marked exactly, want %d", exact, want)
+	}
+	if results[1].Changes[0].Escalation {
+		t.Error("the next command of the batch has no budget of its own")
+	}
+}

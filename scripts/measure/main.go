@@ -124,7 +124,7 @@ func main() {
 	flag.DurationVar(&s.disk, "disk", 10*time.Minute, "how long to write while the disk is watched; a fifth of it again with frequent snapshots")
 	flag.IntVar(&s.rows, "rows", 1_000_000, "rows of the tables that are imported")
 	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), throughput (100000) and tenants (1000000, of what is deleted)")
-	flag.IntVar(&s.scopedTenants, "tenants", 100_000, "scopes: tenants in the large project")
+	flag.IntVar(&s.scopedTenants, "tenants", manyTenants, "scopes: tenants in the large project")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d calls at a time", streamsAtATime))
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
 	flag.IntVar(&s.projects, "projects", 10, "tenants: projects of each organisation")

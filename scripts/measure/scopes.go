@@ -24,6 +24,8 @@ const (
 
 const (
 	fewTenants = 100
+	// manyTenants is the size for which the memory is promised. In a smaller project, the history takes too large a share.
+	manyTenants = 100_000
 	// customPermission is what the tenants' roles add to the standard role.
 	customPermission = "document.comment"
 )
@@ -78,7 +80,7 @@ func measureScopes(ctx context.Context, s settings) error {
 		{"remit snapshot restore", seconds(large.restore), ""},
 		{"ready after a restart", seconds(large.restart), seconds(maxTenantsStart)},
 	})
-	if bytes := large.perItem(max(large.built, large.restarted)); s.promises && bytes > maxBytesPerItem {
+	if bytes := large.perItem(max(large.built, large.restarted)); s.promises && large.tenants >= manyTenants && bytes > maxBytesPerItem {
 		missed = append(missed, fmt.Errorf("a grant or membership takes %d bytes, and %d are promised", bytes, maxBytesPerItem))
 	}
 	return errors.Join(append(missed, s.promise("the restart", large.restart, maxTenantsStart))...)

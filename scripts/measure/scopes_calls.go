@@ -162,7 +162,7 @@ func (c tenantCall) measure(ctx context.Context, n *node) (cost tenantCost, err 
 	}
 	// Sweeps that the calls have caused count, too.
 	after := before
-	err = harness.Until(ctx, largePatience, 300*time.Millisecond, "the node keeps writing", func() (bool, error) {
+	err = harness.Until(ctx, largePatience, 0, "the node keeps writing", func() (bool, error) {
 		last := after
 		after, err = n.work(ctx)
 		return after.steps == last.steps && after.entries == last.entries, err
@@ -171,10 +171,16 @@ func (c tenantCall) measure(ctx context.Context, n *node) (cost tenantCost, err 
 	return cost, err
 }
 
+// metricsAge is longer than a node caches its metrics.
+const metricsAge = 1100 * time.Millisecond
+
 var readSteps = regexp.MustCompile(`(?m)^remit_read_steps_total (\S+)$`)
 
 // work returns the budget steps that the node has spent, and the log entries that it has applied.
 func (n *node) work(ctx context.Context) (total tenantCost, err error) {
+	if err := harness.Sleep(ctx, metricsAge); err != nil {
+		return total, err
+	}
 	metrics, err := harness.Request(ctx, n.Web, http.MethodGet, "http://"+n.Metrics+"/metrics", "", "")
 	if err != nil {
 		return total, err

@@ -50,8 +50,7 @@ func (s *state) requireGrantInScope(g grant) error {
 // validateScopedName rejects a name that only resembles a scoped one, which would be usable in all tenants.
 func (s *state) validateScopedName(full string) error {
 	name, scope := index.SplitScopedName(full)
-	before, _, hasSlash := strings.Cut(full, "/")
-	if s.usesScopes && (name == "group:" || scope == "" && hasSlash && strings.HasSuffix(before, "@")) {
+	if s.usesScopes && (name == "group:" || scope == "" && strings.Contains(full, "@/")) {
 		return refuse(codes.InvalidArgument, "INVALID_NAME", "invalid scoped name %q: expected a name such as reviewer@/ws/1 or group:eng@/ws/1", full)
 	}
 	return nil

@@ -42,7 +42,7 @@ export function requireGrantInScope(p: Project, { principal, pattern, kind, name
 /** Rejects a name that only resembles a scoped one, which would be usable in all tenants. */
 export function checkScopedName(p: Project, fullName: string): void {
   const [name, scope] = split(fullName);
-  if (!p.usesScopes || (name !== 'group:' && (scope || !/^[^/]*@\//.test(fullName)))) return;
+  if (!p.usesScopes || (name !== 'group:' && (scope || !fullName.includes('@/')))) return;
   const message = `invalid scoped name ${quote(fullName)}: expected a name such as reviewer@/ws/1 or group:eng@/ws/1`;
   throw invalid('INVALID_NAME', message, { name: fullName });
 }

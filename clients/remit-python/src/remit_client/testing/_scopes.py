@@ -49,8 +49,7 @@ def require_right_in_scope(project: Project, right: Right) -> None:
 def validate_name(project: Project, full_name: str) -> None:
     """Reject a name that only resembles a scoped one, which would be usable in all tenants."""
     name, scope = split(full_name)
-    before, slash, _ = full_name.partition("/")
-    if project.uses_scopes and (name == GROUP_PREFIX or (not scope and slash and before.endswith("@"))):
+    if project.uses_scopes and (name == GROUP_PREFIX or (not scope and "@/" in full_name)):
         raise invalid_name("scoped name", full_name, "is invalid: expected a name such as reviewer@/ws/1")
 
 
