@@ -313,6 +313,7 @@
     - {<<: *badlyNamed, changes: [{kind: create_scoped_group, name: eng, scope: /ws/1}]}
     - {<<: *badlyNamed, changes: [{kind: create_scoped_group, name: "group:", scope: /ws/1}]}
     - {<<: *badlyNamed, changes: [{kind: create_role, name: x@/ws/1/}]}
+    - {<<: *badlyNamed, changes: [{kind: create_role, name: dev/ops@/ws/1}]}
     - {<<: *badlyNamed, changes: [{kind: create_group, name: "group:x@/ws/*"}]}
 
 - name: a project opts in to scopes
