@@ -253,7 +253,7 @@ func TestEveryCommandIsDocumented(t *testing.T) {
 			variable := "(env REMIT_" + strings.ToUpper(strings.ReplaceAll(flag.Name, "-", "_")) + ")"
 			offered := flag.Name != "help" && (cmd.Name() == "serve" || slices.Contains(connectionFlags, flag.Name))
 			if path == "remit recover snapshot" { // it has some settings of the node that it prepares
-				offered = slices.Contains([]string{"tls-cert", "root-key", "no-rate-limits", "memory-limit"}, flag.Name)
+				offered = slices.Contains([]string{"tls-cert", "root-key", "no-rate-limits", "memory-limit", "output"}, flag.Name)
 			}
 			if strings.Contains(flag.Usage, "(env ") != offered || offered && !strings.HasSuffix(flag.Usage, variable) {
 				t.Errorf("%s --%s: usage %q", path, flag.Name, flag.Usage)

@@ -374,7 +374,6 @@ func TestRemoveLargeTenant_Long(t *testing.T) {
 }
 
 func TestMoveIsRejectedBeforeAnythingMoves(t *testing.T) {
-	t.Parallel()
 	p := startTenants(t)
 	p.grantMany("anna", "read", "/ws/1/doc/%03d", 600) // more than one batch
 	p.apply(grantRole("ben", "reviewer@/ws/1", "/ws/1/doc/z"))

@@ -204,7 +204,9 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 		o.tls.Hosts = o.certifiedHosts()
 	}
 	o.manager.tell(status("loading data"))
+	loaded := preferHugePages(o.node.DataDir, o.node.MemoryLimit)
 	n, err := node.Open(ctx, o.node)
+	loaded()
 	if err != nil {
 		if ctx.Err() != nil {
 			return nil // told to end while it opened

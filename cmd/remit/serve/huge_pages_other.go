@@ -1,0 +1,5 @@
+//go:build !linux
+
+package serve
+
+func preferHugePages(string, uint64) (done func()) { return func() {} }
