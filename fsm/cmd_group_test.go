@@ -153,13 +153,6 @@ func TestGroupLimits_Long(t *testing.T) {
 	}
 	m.apply(bodies...)
 	m.refuses(byCluster(&AddMembers{m.scope, "group:0", []string{"busy"}}), because(tooManyMemberships, "busy", MaxMemberships))
-	bodies = nil
-	for i := range MaxGroups {
-		bodies = append(bodies, &PutGroup{m.scope, fmt.Sprint("group:y", i), ""})
-	}
-	m.apply(bodies...)
-	m.refuses(byCluster(&PutGroup{m.scope, "group:z", ""}), because(tooManyGroups, "production", MaxGroups))
-	m.must(&PutGroup{m.scope, "group:0", "described anew"})
 
 	asserted := slices.Repeat([]string{"group:x1"}, MaxSubjectGroups)
 	if m.mayRead("other", "/top", asserted...) {

@@ -124,7 +124,7 @@ func TestBytes_Long(t *testing.T) {
 				}
 			}
 			check := func(how string, taken int64, s *State) {
-				said := s.Bytes() + s.HistoryBytes()/8*9
+				said := s.Bytes() + s.HistoryBytes()/8*9 + s.HistoryIndexBytes()
 				ratio := float64(said) / float64(taken)
 				t.Logf("%s: %d bytes each, %.2f of them", how, taken/int64(c.n), ratio)
 				if ratio < 1 || ratio > c.most {

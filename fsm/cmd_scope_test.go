@@ -216,6 +216,7 @@ func TestGroupsHaveNoLimitFromLevel18(t *testing.T) {
 	if r := m.apply(oneMore)[0]; !because(tooManyGroups).is(r.Err) {
 		t.Errorf("at level 17, it comes to %v", r.Err)
 	}
+	m.must(&PutGroup{m.scope, "group:0", "an existing one can change"})
 	m.must(&RaiseLevel{levelOfScopes})
 	m.must(oneMore)
 }

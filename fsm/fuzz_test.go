@@ -113,6 +113,7 @@ func FuzzCommand_Long(f *testing.F) {
 	_, _ = restoring.upload.parser.wait() // another store may stop its parser
 	old := *alive
 	old.Level, old.requests, old.sum = 1, idempotencyRecords{}, 0
+	old.recount(alive.Level)
 	states := []*State{{}, &old, alive, sweeping, arriving, restoring}
 	var snapshots, records [][]byte
 	for _, state := range states {
