@@ -262,7 +262,7 @@ func TestCommitWaitsForTheReading(t *testing.T) {
 		time.AfterFunc(time.Second, func() {
 			store.unread.Store(nil)
 			staged, _, _, _ := hidden.Restoring()
-			hidden.Try(&fsm.Command{Body: &fsm.CommitRestore{ID: staged, SHA256: sha256.Sum256(snapshot), Epoch: seed.NewID()}}) // reads it
+			_, _ = hidden.Try(&fsm.Command{Body: &fsm.CommitRestore{ID: staged, SHA256: sha256.Sum256(snapshot), Epoch: seed.NewID()}}) // reads it
 		})
 		err = took(time.Second, func() error {
 			_, err := api.commit(id, snapshot)
