@@ -26,6 +26,9 @@ type FSM interface {
 	Revision() uint64
 }
 
+// A verifyingFSM rejects a corrupt snapshot in Restore, so the node need not read the file twice when it starts.
+type verifyingFSM interface{ VerifiesSnapshots() }
+
 // Config says how to open a node. DataDir, RaftAddr and FSM are required.
 type Config struct {
 	// DataDir is the folder that holds everything durable. It is made where it is missing.

@@ -199,6 +199,9 @@ func (n *Node) startRaft(opts options) error {
 		log := n.storage.Log.ForRaft()
 		config := n.raftConfig()
 		config.LeaderLeaseTimeout = cmp.Or(opts.lease, config.LeaderLeaseTimeout)
+		if _, ok := n.cfg.FSM.(verifyingFSM); ok {
+			n.storage.Snapshots.SkipChecksumOnce()
+		}
 		if n.raft, err = raft.NewRaft(config, n.stateMachine(), log, log, n.storage.Snapshots, n.transport); err != nil {
 			err = n.storage.Damaged(err) // the settings are right, so it is what Raft read
 		}

@@ -153,7 +153,7 @@ func (p *Project) groupKey(name string) string { return p.roles.order.key(name) 
 
 // put adds a group, or replaces the one of the name.
 func (g *groups) put(order nameOrder, group *Group) {
-	old, replaced := g.records.tree.Set(order.key(group.Name), group)
+	old, replaced := g.records.tree.Load(order.key(group.Name), group) // Set, but faster in ascending order
 	if g.bytes += group.bytes() - old.bytes(); !replaced {
 		g.bytes += order.keyBytes(group.Name)
 	}

@@ -1,11 +1,9 @@
 package fsm
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -244,7 +242,7 @@ func FuzzSnapshot(f *testing.F) {
 
 // withTrailer replaces everything after the last valid record by the right trailer.
 func withTrailer(t *testing.T, data []byte) []byte {
-	in := &snapshotReader{r: bufio.NewReader(bytes.NewReader(data)), sum: crc32.New(castagnoli)}
+	in := newSnapshotReader(bytes.NewReader(data))
 	if err := in.header(&State{}); err != nil {
 		return data
 	}

@@ -303,13 +303,12 @@ func (w *snapshotWriter) flush() {
 func ReadSnapshot(r io.Reader) (*State, error) { return readSnapshot(r, roomGuard{}) }
 
 func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
-	in := &snapshotReader{r: bufio.NewReaderSize(r, 64<<10), sum: crc32.New(castagnoli)}
+	in := newSnapshotReader(r)
 	b := &snapshotLoader{inStep: guard.hasRoom != nil}
 	if err := in.header(&b.state); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
 	for {
-		sum := in.sum.Sum32()
 		kind, data, err := in.record()
 		if err == nil {
 			err = guard.admit(kind, len(data))
@@ -319,14 +318,13 @@ func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
 		}
 		if kind == recordTrailer {
 			// The trailer is compared as bytes, because the checksum does not cover it.
+			sum := in.sum.Sum32()
 			trailer, err := msgpack.Marshal(&trailerRecord{in.records - 1, sum})
 			if err != nil || !bytes.Equal(data, trailer) {
 				return nil, fmt.Errorf("read snapshot: the file is corrupt: its trailer does not match %d records with checksum %08x", in.records-1, sum)
 			}
-			if _, err := in.r.ReadByte(); err == nil {
-				return nil, fmt.Errorf("read snapshot: unexpected data after the trailer")
-			} else if err != io.EOF {
-				return nil, fmt.Errorf("read snapshot: after the trailer: %w", err)
+			if err := in.end(); err != nil {
+				return nil, fmt.Errorf("read snapshot: %w", err)
 			}
 			return b.finish()
 		}
@@ -370,66 +368,7 @@ func CheckSnapshot(r io.ReaderAt, size int64) error {
 // returns 0 if the data is not a snapshot.
 func snapshotLevel(r io.Reader) uint32 {
 	var s State
-	in := &snapshotReader{r: bufio.NewReader(r), sum: crc32.New(castagnoli)}
+	in := newSnapshotReader(r)
 	in.header(&s) // reading the snapshot reports the error
 	return s.Level
-}
-
-type snapshotReader struct {
-	r       *bufio.Reader
-	sum     hash.Hash32
-	records uint64
-	buffer  []byte
-}
-
-func (r *snapshotReader) header(s *State) error {
-	var b [len(snapshotMagic) + 1 + 4 + 16 + 8]byte
-	if _, err := io.ReadFull(r.r, b[:]); err != nil {
-		return err
-	}
-	r.sum.Write(b[:])
-	rest := b[len(snapshotMagic):]
-	if string(b[:len(snapshotMagic)]) != snapshotMagic {
-		return fmt.Errorf("this is not a remit snapshot")
-	}
-	if rest[0] != snapshotFormat {
-		return fmt.Errorf("unknown snapshot format %d: %w", rest[0], ErrUpgrade)
-	}
-	if s.Level = binary.BigEndian.Uint32(rest[1:]); s.Level > MaxLevel {
-		return fmt.Errorf("the snapshot requires level %d, but the highest supported is %d: %w", s.Level, MaxLevel, ErrUpgrade)
-	}
-	copy(s.Epoch[:], rest[5:])
-	s.Revision = binary.BigEndian.Uint64(rest[21:])
-	return nil
-}
-
-// record returns the next record. Its data is valid until the next call.
-func (r *snapshotReader) record() (recordKind, []byte, error) {
-	r.records++
-	kind, err := r.r.ReadByte()
-	if err != nil {
-		return 0, nil, unexpectedEOF(err)
-	}
-	n, err := binary.ReadUvarint(r.r)
-	if err != nil {
-		return 0, nil, unexpectedEOF(err)
-	}
-	if n > maxRecordBytes {
-		return 0, nil, fmt.Errorf("%d bytes exceeds the limit of %d", n, maxRecordBytes)
-	}
-	head := binary.AppendUvarint(append(r.buffer[:0], kind), n)
-	r.buffer = slices.Grow(head, int(n))[:len(head)+int(n)]
-	data := r.buffer[len(head):]
-	if _, err := io.ReadFull(r.r, data); err != nil {
-		return 0, nil, unexpectedEOF(err)
-	}
-	r.sum.Write(r.buffer)
-	return recordKind(kind), data, nil
-}
-
-func unexpectedEOF(err error) error {
-	if err == io.EOF {
-		return io.ErrUnexpectedEOF
-	}
-	return err
 }

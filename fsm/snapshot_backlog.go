@@ -1,15 +1,13 @@
 package fsm
 
-import (
-	"bytes"
-	"fmt"
-)
+import "fmt"
 
 // A backlog loads the catalogue records of a large project on another core, in order, while the reader goes on to the grants. Until
 // snapshotLoader.catchUp, the reader must not use anything that such records change.
 type backlog struct {
 	seen    int // how many catalogue records the project had so far
 	pending []heldRecord
+	data    []byte     // of the pending records
 	bytes   int        // of the records since the reader last waited
 	done    chan error // of the last batch that was started
 }
@@ -47,7 +45,11 @@ func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
 		l.done <- err // for the next batch
 		l.bytes = 0
 	}
-	if l.pending = append(l.pending, heldRecord{kind, bytes.Clone(data)}); len(l.pending) == backlogBatch {
+	if len(data) > cap(l.data)-len(l.data) {
+		l.data = make([]byte, 0, max(len(data), snapshotBlock))
+	}
+	l.data = append(l.data, data...)
+	if l.pending = append(l.pending, heldRecord{kind, l.data[len(l.data)-len(data):]}); len(l.pending) == backlogBatch {
 		b.startBatch()
 	}
 	return true
@@ -56,7 +58,7 @@ func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
 func (b *snapshotLoader) startBatch() {
 	l := &b.backlog
 	records, previous, done := l.pending, l.done, make(chan error, 1)
-	l.pending, l.done = nil, done
+	l.pending, l.done = make([]heldRecord, 0, backlogBatch), done
 	go func() {
 		var err error
 		if previous != nil {

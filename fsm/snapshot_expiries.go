@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"encoding/binary"
 	"slices"
 	"strings"
 )
@@ -17,6 +18,16 @@ func (l *expiryLoader) add(e expiryName, time int64) {
 	if time != 0 {
 		l.places = append(l.places, queueKey(time, e))
 	}
+}
+
+// addGrant is add for a grantExpiry. It allocates only the text that is kept.
+func (l *expiryLoader) addGrant(principal, pattern string, n number, time int64) {
+	var start [timeBytes + 1]byte
+	var end [1 + 4]byte
+	binary.BigEndian.PutUint64(start[:], uint64(time))
+	binary.BigEndian.PutUint32(end[1:], uint32(n))
+	start[timeBytes] = grantTag
+	l.places = append(l.places, string(start[:])+principal+"\x00"+pattern+string(end[:]))
 }
 
 // expiries returns what was added, or nil.

@@ -3,11 +3,14 @@ package fsm
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
@@ -22,6 +25,7 @@ type snapshotLoader struct {
 	project      *Project
 	grants       *index.Loader // of the project
 	memberships  *index.Loader
+	closed       []string
 	expiries     expiryLoader
 	grantIndex   chan index.Index // not nil once all grants of the project were read
 	backlog      backlog
@@ -321,7 +325,7 @@ func (c *catalogue[T]) load(t T) error {
 	}
 	id, name, n := t.identity()
 	_, sameID := c.ids.tree.Set(id.mapKey(), t)
-	_, sameName := c.names.tree.Set(c.order.key(name), t)
+	_, sameName := c.names.tree.Load(c.order.key(name), t)
 	_, sameNumber := c.numbers.Set(n, t)
 	c.bytes += c.sizeOf(t)
 	if sameID || sameName || sameNumber {
@@ -369,7 +373,7 @@ func (b *snapshotLoader) addExpiries(r *grantRecord, numbers []number) error {
 		if end.Until == 0 || !held || i > 0 && end.Number <= r.Ends[i-1].Number {
 			return fmt.Errorf("number %d in the grant to %q on %q has the invalid expiry %d", end.Number, r.Principal, excerpt(r.URI), end.Until)
 		}
-		b.expiries.add(grantExpiry(r.Principal, r.URI, end.Number), end.Until)
+		b.expiries.addGrant(r.Principal, r.URI, end.Number, end.Until)
 	}
 	return nil
 }
@@ -400,13 +404,15 @@ func (b *snapshotLoader) addMembership(r *membershipRecord) error {
 	if err := cmp.Or(b.loadMembership(r), b.validateExpiry(r.Until)); err != nil {
 		return err
 	}
-	b.expiries.add(membershipExpiry(r.Member, r.Group), r.Until)
+	if r.Until != 0 {
+		b.expiries.add(membershipExpiry(r.Member, r.Group), r.Until)
+	}
 	return nil
 }
 
 // validateMemberships fails if a membership names a group that does not exist. It looks each group up once, not for each member.
 func (p *Project) validateMemberships(memberships *index.Index) error {
-	exists := map[string]bool{} // the records are in another order than the memberships
+	exists := make(map[string]bool, p.groupRecords().len()) // the records are in another order than the memberships
 	for g := range p.Groups("") {
 		exists[g.Name] = true
 	}
@@ -446,10 +452,10 @@ func (b *snapshotLoader) addClosed(r *closedRecord) error {
 		return fmt.Errorf("%q is closed in a project or level that does not support closed resources", excerpt(r.URI))
 	}
 	uri, err := index.ParseURI(r.URI)
-	if err != nil || uri != r.URI || uri == "/" || uri <= b.project.closed.Last() {
+	if err != nil || uri != r.URI || uri == "/" || len(b.closed) > 0 && uri <= b.closed[len(b.closed)-1] {
 		return fmt.Errorf("invalid or misplaced closed resource %q", excerpt(r.URI))
 	}
-	b.project.closed, b.project.closedBytes = b.project.closed.Add(uri), b.project.closedBytes+bytesOfClosed(uri)
+	b.closed, b.project.closedBytes = append(b.closed, uri), b.project.closedBytes+bytesOfClosed(uri)
 	return nil
 }
 
@@ -496,20 +502,29 @@ func (b *snapshotLoader) endGrants() {
 	}
 }
 
-// finishIndexes gives the project its grants, memberships and expiries.
+// largeIndex is from how many grants on a garbage collection costs less than the fresh memory that it saves.
+const largeIndex = 1_000_000
+
+// finishIndexes gives the project its grants, memberships, expiries and closed resources.
 func (b *snapshotLoader) finishIndexes() error {
 	b.endGrants()
-	p, memberships := b.project, b.memberships.Index()
+	p := b.project
+	var loading sync.WaitGroup
+	defer loading.Wait()
+	loading.Go(func() {
+		p.expiries, b.expiries = b.expiries.expiries(), expiryLoader{}
+		p.closed, b.closed = eval.LoadClosed(b.closed), nil
+	})
+	p.grants, b.grantIndex = <-b.grantIndex, nil
+	p.toEveryone = p.grants.Has(Everyone)
+	if p.grants.Len() >= largeIndex {
+		runtime.GC() // so that the rest reuses the memory in which the grants were sorted
+	}
+	memberships := b.memberships.Index()
 	if p.groups != nil {
 		p.groups.memberships = memberships
 	}
-	if err := p.validateMemberships(&memberships); err != nil {
-		return err
-	}
-	p.expiries, b.expiries = b.expiries.expiries(), expiryLoader{}
-	p.grants, b.grantIndex = <-b.grantIndex, nil
-	p.toEveryone = p.grants.Has(Everyone)
-	return nil
+	return p.validateMemberships(&memberships)
 }
 
 func (b *snapshotLoader) finishOrganisation() error {

@@ -1,10 +1,8 @@
 package fsm
 
 import (
-	"bufio"
 	"bytes"
 	"errors"
-	"hash/crc32"
 	"maps"
 	"reflect"
 	"slices"
@@ -49,7 +47,7 @@ type storedRecord struct {
 }
 
 func recordsOf(t *testing.T, s *State) (all []storedRecord) {
-	in := &snapshotReader{r: bufio.NewReader(bytes.NewReader(snapshotOf(t, s))), sum: crc32.New(castagnoli)}
+	in := newSnapshotReader(bytes.NewReader(snapshotOf(t, s)))
 	if err := in.header(new(State)); err != nil {
 		t.Fatal(err)
 	}

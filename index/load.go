@@ -13,16 +13,23 @@ import (
 // fraction of the time of a Builder, which must find a place for each one. The result is the same,
 // except for how full the pages are.
 type Loader struct {
-	principal          []byte // of the last grant, like the next one
-	pattern            []byte
-	uuids              int    // in the principal
-	record             []byte // of the principal, as a page
-	records            spool
-	grants, principals int
-	byPrincipal        treeLoader[plain]
-	prefixes           uint64
-	bytes              sizes
+	principal    []byte // of the last grant, like the next one
+	pattern      []byte
+	record       []byte // of the principal, as a page
+	grants       int
+	byPrincipal  treeLoader[plain]
+	prefixes     uint64
+	batch, spare []byte // records by principal, for store
+
+	// The rest belongs to store, which runs on another core while a large index is read.
+	storing    sync.WaitGroup
+	records    spool
+	principals treeLoader[compact]
+	bytes      sizes
 }
+
+// batchBytes is how much is handed to store at a time.
+const batchBytes = 1 << 20
 
 // IsBefore reports whether all grants so far come before this one.
 func (l *Loader) IsBefore(principal, pattern string) bool {
@@ -31,45 +38,72 @@ func (l *Loader) IsBefore(principal, pattern string) bool {
 
 // Add adds a grant. It must come after all others, in order of principal and pattern. The loader keeps none of the texts.
 func (l *Loader) Add(principal, pattern, value string) {
-	if l.grants++; l.grants == 1 {
-		l.bytes = rootBytes
-	}
-	if principal != view(l.principal) {
+	if l.grants++; principal != view(l.principal) {
 		l.finishPrincipal()
 		l.principal = append(l.principal[:0], principal...)
-		l.principals, l.uuids = l.principals+1, countUUIDs(principal)
-		l.bytes = l.bytes.plus(principalBytes(principal))
 	}
-	l.bytes = l.bytes.plus(grantBytesOf(principal, l.uuids, pattern, value))
 	l.record, l.pattern = appendEntry(l.record, pattern, value), append(l.pattern[:0], pattern...)
 }
 
-// finishPrincipal spools the principal's record. If that is a prefix in the tree, the grants follow, each as a record of its own.
+// finishPrincipal queues the principal's record. If that is a prefix in the tree, the grants follow, each as a record of its own.
 func (l *Loader) finishPrincipal() {
 	principal, record := view(l.principal), view(l.record)
 	if len(record) > maxRecord {
 		prefix := treePrefix(l.prefixes)
 		l.prefixes++
-		l.records.add(principal, prefix)
+		l.queue(principal, prefix)
 		for off := 0; off < len(record); {
 			pattern, value, next := entryAt(record, off)
 			l.byPrincipal.add(value, prefix, pattern)
-			l.records.add(principal, record[off:next])
+			l.queue(principal, record[off:next])
 			off = next
 		}
 	} else if record != "" {
-		l.records.add(principal, record)
+		l.queue(principal, record)
 	}
 	l.record = l.record[:0]
+}
+
+func (l *Loader) queue(principal string, record page) {
+	if l.batch = appendEntry(l.batch, principal, record); len(l.batch) >= batchBytes {
+		l.storing.Wait()
+		batch := l.batch
+		l.batch, l.spare = l.spare[:0], batch
+		l.storing.Go(func() { l.store(view(batch)) })
+	}
+}
+
+// store spools a batch of records, and accounts for their principals and grants.
+func (l *Loader) store(batch page) {
+	for at := 0; at < len(batch); {
+		var principal, record string
+		principal, record, at = entryAt(batch, at)
+		l.records.add(principal, record)
+		uuids := countUUIDs(principal)
+		if l.principals.len == 0 || principal != view(l.principals.key) {
+			l.principals.add("", principal)
+			l.bytes = l.bytes.plus(principalBytesOf(principal, uuids))
+		}
+		for off := 0; off < len(record) && !inTree(record); {
+			var pattern, value string
+			pattern, value, off = entryAt(record, off)
+			l.bytes = l.bytes.plus(grantBytesOf(principal, uuids, pattern, value))
+		}
+	}
 }
 
 // Index returns the index. Do not use the loader afterwards.
 func (l *Loader) Index() Index {
 	l.finishPrincipal()
+	l.storing.Wait()
+	l.store(view(l.batch))
 	l.records.flush()
-	x := Index{byPrincipal: l.byPrincipal.tree(), prefixes: l.prefixes, bytes: l.bytes}
+	x := Index{byPrincipal: l.byPrincipal.tree(), principals: l.principals.tree(), prefixes: l.prefixes}
+	if l.grants > 0 {
+		x.bytes = l.bytes.plus(rootBytes)
+	}
 	var loading sync.WaitGroup
-	loading.Go(func() { x.records, x.principals = l.loadPrincipals() })
+	loading.Go(func() { x.records = l.loadRecords() })
 	var byPattern treeLoader[compact]
 	l.records.inOrder(l.records.refs(l.grants), make([]ref, l.grants), 0, func(g Grant) {
 		byPattern.add(copied(g.Value), g.Pattern, separator, g.Principal)
@@ -80,16 +114,14 @@ func (l *Loader) Index() Index {
 	return x
 }
 
-func (l *Loader) loadPrincipals() (Table, tree[compact]) {
-	var principals treeLoader[compact]
-	records := make([]Entry, 0, l.principals)
+func (l *Loader) loadRecords() Table {
+	records := make([]Entry, 0, l.principals.len)
 	for _, e := range l.records.all() {
 		if len(records) == 0 || e.Key != records[len(records)-1].Key {
 			records = append(records, e)
-			principals.add("", e.Key)
 		}
 	}
-	return LoadTable(records), principals.tree()
+	return LoadTable(records)
 }
 
 func appendEntry(p []byte, key, value string) []byte {

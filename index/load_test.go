@@ -97,3 +97,27 @@ func TestLoadedSizes_Long(t *testing.T) {
 		}())
 	}
 }
+
+// A large index is stored in several batches, and sorted in groups of every size.
+func TestLoaderInBatches_Long(t *testing.T) {
+	r, m := rand.New(rand.NewPCG(1, 12)), model{}
+	for len(m) < 40_000 {
+		principal := fmt.Sprintf("%08x-0000-0000-0000-000000000000", r.IntN(1+r.IntN(1+r.IntN(10_000))))
+		m[[2]string{principal, fmt.Sprintf("/workspace/%d/document/%040d", r.IntN(1+r.IntN(20)), r.IntN(3000))}] = "v"
+	}
+	x, b := load(m), Index{}.Build()
+	for k, value := range m {
+		b.Put(k[0], k[1], value)
+	}
+	built := b.Index()
+	checkInvariants(t, &x)
+	if x.bytes != built.bytes || x.Holders() != built.Holders() {
+		t.Errorf("the loaded index has %v bytes and %d principals, want %v and %d", x.bytes, x.Holders(), built.bytes, built.Holders())
+	}
+	all := func(x *Index) []Grant {
+		return slices.AppendSeq(slices.Collect(x.Grants(Grant{})), x.ByPattern("/", true, nil, Grant{}))
+	}
+	if !slices.Equal(all(&x), all(&built)) {
+		t.Error("the loaded index has other grants than the built one")
+	}
+}

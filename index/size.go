@@ -95,8 +95,12 @@ func valueBytes(value string) sizes {
 // principalBytes returns what a principal takes besides, in the table and in the tree of principals. A bucket of the table costs 32
 // bytes, and has at least 128 on average.
 func principalBytes(principal string) sizes {
+	return principalBytesOf(principal, countUUIDs(principal))
+}
+
+func principalBytesOf(principal string, uuids int) sizes {
 	n := len(principal)
-	return sizesOf(n, int64(n+n/8+n/4+8)+treeBytes(n, countUUIDs(principal)))
+	return sizesOf(n, int64(n+n/8+n/4+8)+treeBytes(n, uuids))
 }
 
 // sizesOf returns both estimates for a key of n bytes.

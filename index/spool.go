@@ -12,6 +12,8 @@ import (
 type spool struct {
 	full []page
 	last []byte
+	// decoded has the grants of the group that is being sorted, if that is small. The page of its refs is then a position here.
+	decoded []Grant
 }
 
 // spoolPage is the size of those pages. Only a page with a single entry can be larger.
@@ -20,6 +22,7 @@ const spoolPage = 32 << 10
 func (s *spool) add(principal string, record page) {
 	if len(s.last)+entryBytes(principal, record) > spoolPage {
 		s.flush()
+		s.last = make([]byte, 0, spoolPage) // only now, since most projects are small
 	}
 	s.last = appendEntry(s.last, principal, record)
 }
@@ -27,7 +30,7 @@ func (s *spool) add(principal string, record page) {
 // flush ends the last page. The spool can be read only after that.
 func (s *spool) flush() {
 	if len(s.last) > 0 {
-		s.full, s.last = append(s.full, page(s.last)), s.last[:0]
+		s.full, s.last = append(s.full, view(s.last)), nil
 	}
 }
 
@@ -54,7 +57,17 @@ func (s *spool) all() iter.Seq2[ref, Entry] {
 	}
 }
 
+func (s *spool) pattern(r ref) string {
+	if len(s.decoded) > 0 {
+		return s.decoded[r.page].Pattern
+	}
+	return s.grant(r).Pattern
+}
+
 func (s *spool) grant(r ref) (g Grant) {
+	if len(s.decoded) > 0 {
+		return s.decoded[r.page]
+	}
 	principal, record, _ := entryAt(s.full[r.page], int(r.record))
 	g.Pattern, g.Value, _ = entryAt(record, int(r.entry))
 	g.Principal = principal
@@ -97,12 +110,15 @@ func (s *spool) inOrder(refs, space []ref, off int, visit func(Grant)) {
 		for n < len(refs) && refs[n].word == refs[0].word {
 			n++
 		}
-		if fetched < n {
+		if fetched < n && len(s.decoded) == 0 {
 			fetched = min(max(n, fetchedAtATime), len(refs))
 			s.fetch(refs[:min(fetched, maxFetched)])
 		}
 		if group := refs[:n]; n > 1 && byte(group[0].word) != 0 {
-			s.inOrder(group, space, s.nextWords(group, off+8), visit)
+			isDecoded := s.decode(group)
+			if s.inOrder(group, space, s.nextWords(group, off+8), visit); isDecoded {
+				s.decoded = s.decoded[:0]
+			}
 		} else {
 			for _, r := range group {
 				visit(s.grant(r))
@@ -110,6 +126,19 @@ func (s *spool) inOrder(refs, space []ref, off int, visit func(Grant)) {
 		}
 		refs, fetched = refs[n:], fetched-n
 	}
+}
+
+// decode decodes the grants of a small group once, for all the passes that sort it, and reports whether it did.
+func (s *spool) decode(refs []ref) bool {
+	if len(refs) > maxFetched || len(s.decoded) > 0 {
+		return false
+	}
+	decoded := s.decoded
+	for i, r := range refs {
+		decoded, refs[i].page = append(decoded, s.grant(r)), uint32(i)
+	}
+	s.decoded = decoded
+	return true
 }
 
 // A fetch takes enough refs for their cache misses to overlap, and no more than the cache keeps.
@@ -180,15 +209,15 @@ func sortWords(refs, space []ref) {
 
 // nextWords gives the refs the words behind the common prefix of their patterns, and returns its length, which is at least from.
 func (s *spool) nextWords(refs []ref, from int) (off int) {
-	common := s.grant(refs[0]).Pattern[from:]
+	common := s.pattern(refs[0])[from:]
 	for _, r := range refs[1:] {
-		if common = common[:commonPrefix(common, s.grant(r).Pattern[from:])]; common == "" {
+		if common = common[:commonPrefix(common, s.pattern(r)[from:])]; common == "" {
 			break
 		}
 	}
 	off = from + len(common)
 	for i, r := range refs {
-		refs[i].word = wordAt(s.grant(r).Pattern, off)
+		refs[i].word = wordAt(s.pattern(r), off)
 	}
 	return off
 }

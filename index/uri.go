@@ -4,6 +4,7 @@
 package index
 
 import (
+	"encoding/binary"
 	"fmt"
 	"strconv"
 	"strings"
@@ -139,8 +140,17 @@ func isPlain(uri string) bool {
 	if len(uri) > MaxURIBytes {
 		return false
 	}
-	segments, previous := 0, byte(0)
-	for i := range len(uri) {
+	segments, previous, i := 0, byte(0), 0
+	for afterSlash := uint64(0); i+8 <= len(uri); i += 8 {
+		x := binary.LittleEndian.Uint64([]byte(uri[i : i+8]))
+		slashes := bytesEqual(x, '/')
+		notPrintable := x | (x + eachByte) | ^(x + (0x80-0x20)*eachByte)
+		if (notPrintable|bytesEqual(x, '*')|(slashes<<8|afterSlash)&(slashes|bytesEqual(x, '.')))&(0x80*eachByte) != 0 {
+			return false
+		}
+		segments, previous, afterSlash = segments+int(slashes>>7*eachByte>>56), byte(x>>56), slashes>>56
+	}
+	for ; i < len(uri); i++ {
 		c := uri[i]
 		switch {
 		case '/' < c && c < 0x7f: // most characters, so it comes first
@@ -154,6 +164,11 @@ func isPlain(uri string) bool {
 		previous = c
 	}
 	return previous != '/' && segments <= MaxURISegments
+}
+
+// bytesEqual returns the high bit of each byte of a word that equals c. The word must be ASCII.
+func bytesEqual(x uint64, c byte) uint64 {
+	return ^((x ^ uint64(c)*eachByte) + 0x7f*eachByte) & (0x80 * eachByte)
 }
 
 // cutSegment splits "/a/b/c" into "a" and "/b/c". The text must start with '/'.

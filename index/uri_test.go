@@ -228,6 +228,21 @@ func naiveParse(s string, wildcards bool) (string, bool) {
 	return s, true
 }
 
+// isPlain reads eight bytes at a time, so each special text is tried at every offset.
+func TestParseAtEveryOffset(t *testing.T) {
+	special := []string{"//", "/./", "/../", "/.a", "/*/", "a.", "é", strings.Repeat("/a", 63), strings.Repeat("/a", 64)}
+	for c := range 256 {
+		special = append(special, string([]byte{byte(c)}))
+	}
+	for _, text := range special {
+		for before := range 17 {
+			for after := range 9 {
+				fuzzParse(t, "/"+strings.Repeat("x", before)+text+strings.Repeat("y", after), ParseURI, false)
+			}
+		}
+	}
+}
+
 func FuzzURI(f *testing.F) {
 	for _, seed := range [][2]string{
 		{"/project/*/documents", "/project/456/documents/789"},

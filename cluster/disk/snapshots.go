@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,7 +42,8 @@ type Snapshots struct {
 	hungAfter     time.Duration          // a write that takes longer is logged
 	afterSnapshot func(id string)
 
-	unsealed bool // the newest was one of the release before
+	unsealed      bool // the newest was one of the release before
+	skipsChecksum atomic.Bool
 
 	mu sync.Mutex // one Create at a time
 
@@ -104,7 +106,7 @@ func (s *Snapshots) completed(one Snapshot) {
 // reader is closed; a snapshot that the log does not follow is of no use.
 func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	transfer := s.transfers.begin()
-	meta, file, err := s.FileSnapshotStore.Open(id)
+	meta, file, err := s.open(id)
 	if err != nil {
 		transfer.end()
 		return nil, nil, err
@@ -122,6 +124,22 @@ func (s *Snapshots) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 		return nil, nil, errors.Join(err, reader.Close())
 	}
 	return meta, reader, nil
+}
+
+// SkipChecksumOnce makes the next Open of the newest snapshot skip Raft's checksum, which takes a pass over the whole file. Call it
+// before Raft starts, and only if the state machine verifies what it restores.
+func (s *Snapshots) SkipChecksumOnce() { s.skipsChecksum.Store(s.Newest().Index > 0) }
+
+func (s *Snapshots) open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	if !s.skipsChecksum.Swap(false) {
+		return s.FileSnapshotStore.Open(id)
+	}
+	meta, err := s.readMeta(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	file, err := os.Open(filepath.Join(s.path, id, stateFile))
+	return meta, file, err
 }
 
 // unfinished names the snapshots that are being written, or were.

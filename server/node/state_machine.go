@@ -49,6 +49,9 @@ func (m stateMachine) Restore(r io.ReadCloser) error {
 	return m.Store.Restore(r)
 }
 
+// VerifiesSnapshots tells the cluster that Restore checks the snapshot's own checksum.
+func (stateMachine) VerifiesSnapshots() {}
+
 // A recovering state machine takes snapshots in a new epoch.
 type recovering struct {
 	stateMachine

@@ -30,14 +30,31 @@ func (c *Closed) Clone() *Closed {
 	return &Closed{c.uris, *order.Copy(), new(index.Edit), c.depths}
 }
 
+// LoadClosed returns the set of resources that are in ascending order. It is faster than adding each.
+func LoadClosed(uris []string) *Closed {
+	if len(uris) == 0 {
+		return nil
+	}
+	c, entries := &Closed{edit: new(index.Edit)}, make([]index.Entry, len(uris))
+	for i, uri := range uris {
+		entries[i].Key = uri
+		c.order.Load(uri)
+		c.depths |= depthBit(uri)
+	}
+	c.uris = index.LoadTable(entries)
+	return c
+}
+
+func depthBit(uri string) uint64 { return 1 << (strings.Count(uri, "/") - 1) }
+
 // Add adds a resource. Like append, it may change the set, and returns it.
 func (c *Closed) Add(uri string) *Closed {
 	if c == nil {
 		c = &Closed{edit: new(index.Edit)}
 	}
 	c.uris.Put(c.edit, uri, "")
-	c.order.Load(uri) // Insert, but faster in ascending order, as in a snapshot
-	c.depths |= 1 << (strings.Count(uri, "/") - 1)
+	c.order.Insert(uri)
+	c.depths |= depthBit(uri)
 	return c
 }
 
@@ -56,14 +73,6 @@ func (c *Closed) Len() int {
 		return 0
 	}
 	return c.order.Len()
-}
-
-// Last returns the closed resource that sorts last, or "".
-func (c *Closed) Last() (uri string) {
-	if c != nil {
-		uri, _ = c.order.Max()
-	}
-	return uri
 }
 
 // Has reports whether exactly this resource is closed.
