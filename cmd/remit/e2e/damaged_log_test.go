@@ -53,7 +53,7 @@ func TestDamagedLogEntry(t *testing.T) {
 func TestDamagedSnapshot(t *testing.T) {
 	t.Parallel()
 	dir, name := t.TempDir(), []byte("document.read")
-	p := serve(dir, "--snapshot-interval", "100ms").start(t).ready()
+	p := serve(dir, "--snapshot-interval", "100ms", "--snapshot-threshold", "1").start(t).ready()
 	if err := create(t.Context(), p, rootKey, string(name)); err != nil {
 		t.Fatal(err)
 	}
