@@ -18,6 +18,7 @@ type Result struct {
 	Removed      int      // how many grants and memberships a removal ended, or moved
 	More         bool     // whether there are more: one command removes a limited number
 	isRemoval    bool     // these two count
+	IsClosed     bool     // whether a linked resource is closed, so that the link has no effect
 	// Repeated says that this request was applied before. The command changed nothing this time,
 	// and Outcome is that of the first time.
 	Repeated bool
@@ -75,8 +76,8 @@ type projectDraft struct {
 	before      Usage          // of the project, as it is counted in the organisation's usage
 	estimate    index.Estimate // of the organisation
 	firstExpiry int64          // its earliest expiry before this batch
-	// These say that the expiries, the closed resources and the deletions are the draft's own copies.
-	ownsExpiries, ownsClosed, ownsDeletions bool
+	// These say that the expiries, the closed resources, the deletions and the display names are the draft's own copies.
+	ownsExpiries, ownsClosed, ownsDeletions, ownsDisplayNames bool
 }
 
 func newBatch(s *State) *batch {

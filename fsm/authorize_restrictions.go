@@ -157,6 +157,10 @@ type inheritance struct {
 // add collects the grants from above a canonical URI, and those that match it with wildcards, as far as they count below a closed
 // resource, which may be empty.
 func (h *inheritance) add(uri, closed string) {
+	if h.project.isLinkedBelow(uri, closed) { // a link that takes effect can pass on anything, as in mayLink
+		h.inspected = maxInspected + 1
+		return
+	}
 	if h.seen == nil {
 		h.seen = map[string]bool{}
 	}

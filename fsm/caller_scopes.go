@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
@@ -27,14 +28,18 @@ func (a Caller) Subtrees(p *Project, right string) []string {
 	for pattern := range a.grantsTouching(root, management.named[right]) {
 		all = append(all, "/"+strings.TrimPrefix(index.Narrow(pattern, root)[len(root):], "/"))
 	}
+	return outermost(all)
+}
+
+// outermost sorts resources, and returns those that are not below another.
+func outermost(all []string) (kept []string) {
 	slices.SortFunc(all, byAncestry)
-	var outermost []string
 	for _, uri := range all {
-		if len(outermost) == 0 || !index.Covers(outermost[len(outermost)-1], uri) {
-			outermost = append(outermost, uri)
+		if len(kept) == 0 || !index.Covers(kept[len(kept)-1], uri) {
+			kept = append(kept, uri)
 		}
 	}
-	return outermost
+	return kept
 }
 
 // grantsTouching yields the patterns of the caller's admin grants that give any of a set on a URI or below it.
@@ -91,6 +96,25 @@ func (a Caller) ReadsRole(p *Project, role *Role) bool {
 // ReadsGroup reports whether the caller may read a group, whether or not it exists.
 func (a Caller) ReadsGroup(p *Project, name string) bool {
 	return a.Holds("principal.assignment.list", p.groupURI(a.Organisation.ID, "principal", name))
+}
+
+// ReadsGrantsOn reports whether the caller may read the grants that apply to a resource.
+func (a Caller) ReadsGrantsOn(p *Project, uri string) bool {
+	return a.Holds("principal.assignment.get", p.resourceURI(a.Organisation.ID, uri)) ||
+		a.Holds("principal.assignment.list", ManagementURI(a.Organisation.ID, "principal"))
+}
+
+// ReadableSubtrees returns disjoint subtrees of the canonical URI outside of which ReadsGrantsOn is false.
+func (a Caller) ReadableSubtrees(p *Project, uri string) []string {
+	if a.ReadsGrantsOn(p, uri) {
+		return []string{uri}
+	}
+	root, within := p.resourceURI(a.Organisation.ID, "/"), p.resourceURI(a.Organisation.ID, uri)
+	var all []string
+	for pattern := range a.grantsTouching(within, management.named["principal.assignment.get"]) {
+		all = append(all, eval.Plain(index.Narrow(pattern, within)[len(root):]))
+	}
+	return outermost(all)
 }
 
 // A memberFilter says which groups have members in one read.

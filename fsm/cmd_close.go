@@ -47,7 +47,7 @@ func (b *batch) close(o *organisationDraft, p *projectDraft, most int, uris ...s
 		return err
 	}
 	for _, uri := range uris {
-		p.closed, p.closedBytes = p.editClosed().Add(uri), p.closedBytes+bytesOfClosed(uri)
+		p.closed, p.resourceBytes = p.editClosed().Add(uri), p.resourceBytes+bytesOfClosed(uri)
 		b.changed(Change{Action: Closed, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}})
 	}
 	return nil
@@ -59,7 +59,7 @@ func (b *batch) open(o *organisationDraft, p *projectDraft, uris ...string) {
 		if !p.IsClosed(uri) {
 			continue
 		}
-		p.closed, p.closedBytes = p.editClosed().Remove(uri), p.closedBytes-bytesOfClosed(uri)
+		p.closed, p.resourceBytes = p.editClosed().Remove(uri), p.resourceBytes-bytesOfClosed(uri)
 		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}, Escalation: len(p.sensitive) > 0})
 	}
 }

@@ -29,7 +29,8 @@ import "fmt"
 // causes; Envelope.Undo.
 // Level 18: PutScopedRole, PutScopedGroup, RemovePrincipalFrom; no limits on groups, roles that include others, closed resources,
 // stops and kept deletions; EndAccessInProjects; a lower estimate of bytes.
-const MaxLevel = 18
+// Level 19: LinkResource, UnlinkResource, SetDisplayName.
+const MaxLevel = 19
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

@@ -24,7 +24,8 @@ type RemovePrincipalFrom struct {
 	URI       string `msgpack:"uri"`
 }
 
-// RemoveResource revokes all that was granted on a resource and below it, and deletes the roles and groups whose scope is there.
+// RemoveResource revokes all that was granted on a resource and below it, removes the links and display names there, and deletes the
+// roles and groups whose scope is there.
 type RemoveResource struct {
 	Scope
 	URI string `msgpack:"uri"`
@@ -178,7 +179,9 @@ func (c *RemoveResource) apply(b *batch) Result {
 	found, left, more := p.atOnce(maxRemovedAtOnce, p.within(uri))
 	first := len(b.changes)
 	b.remove(o, p, found)
-	more = more || b.deleteScoped(c.Scope, p, uri, left)
+	last := len(b.changes) + left
+	more = more || b.unlinkWithin(c.Scope, p, uri, left) || b.removeDisplayNames(c.Scope, p, uri, last-len(b.changes)) ||
+		b.deleteScoped(c.Scope, p, uri, last-len(b.changes))
 	b.caused(first, Cause{Kind: ResourceRemoved, Project: p.ID, From: uri, More: more})
 	return Result{Removed: len(found), More: more, isRemoval: true}
 }
@@ -198,8 +201,15 @@ func (c *MoveResource) apply(b *batch) Result {
 	if err := firstOf(b.requireOn("principal.assignment.delete", o, p, from), b.requireOn("principal.assignment.create", o, p, to)); err != nil {
 		return failed(err)
 	}
-	found, _, more := p.atOnce(maxRemovedAtOnce/2, p.within(from)) // each is a revoke and a grant
-	if err := firstOf(b.requireMoveInScope(o, p, from, to, found, more), b.mayMove(o, p, found, from, to)); err != nil {
+	found, left, more := p.atOnce(maxRemovedAtOnce/2, p.within(from)) // each is a revoke and a grant
+	var named []NamedResource
+	if !more {
+		named, more = p.namedAtOnce(from, left, len(to))
+	}
+	if err := firstOf(
+		p.requireNoLinks(from), p.requireNoLinks(to), b.requireMoveInScope(o, p, from, to, found, more), b.mayMove(o, p, found, from, to),
+		b.mayMoveDisplayNames(o, p, named, from, to),
+	); err != nil {
 		return failed(err)
 	}
 	first := len(b.changes)
@@ -208,6 +218,10 @@ func (c *MoveResource) apply(b *batch) Result {
 	}
 	for _, g := range found {
 		b.move(o, p, g, g.Principal, to+strings.TrimPrefix(g.Pattern, from))
+	}
+	for _, r := range named {
+		b.setDisplayName(c.Scope, p, NamedResource{rebase(r.URI, from, to), r.Name})
+		b.setDisplayName(c.Scope, p, NamedResource{URI: r.URI})
 	}
 	b.caused(first, Cause{Kind: ResourceMoved, Project: p.ID, From: from, To: to, More: more})
 	return Result{Removed: len(found), More: more, isRemoval: true}

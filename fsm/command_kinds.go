@@ -62,6 +62,9 @@ const (
 	KindPutScopedRole
 	KindPutScopedGroup
 	KindEndAccessInProjects
+	KindLinkResource
+	KindUnlinkResource
+	KindSetDisplayName
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -130,6 +133,9 @@ var commandTypes = [...]struct {
 	KindPutScopedRole:       {new(PutScopedRole), inTransaction},
 	KindPutScopedGroup:      {new(PutScopedGroup), inTransaction},
 	KindEndAccessInProjects: {new(EndAccessInProjects), 0},
+	KindLinkResource:        {new(LinkResource), inTransaction},
+	KindUnlinkResource:      {new(UnlinkResource), inTransaction},
+	KindSetDisplayName:      {new(SetDisplayName), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -46,6 +46,7 @@ type Content struct {
 	Review      Review
 	Conditions  string // of a role, a line each
 	Actor       string // of a key: who acts with it
+	Parent      string // of a link
 	Until       int64  // when a grant, a membership or a key expires; 0 if it does not
 }
 
@@ -78,6 +79,8 @@ const (
 	Opened      Action = "opened"
 	Stopped     Action = "stopped" // a principal
 	Started     Action = "started"
+	Linked      Action = "linked"
+	Unlinked    Action = "unlinked"
 )
 
 // A RecordType says what kind of record changed.
@@ -110,6 +113,10 @@ const (
 	TypePushedGroup RecordType = "pushed group"
 	// TypePushedMembership is like TypeMembership.
 	TypePushedMembership RecordType = "pushed membership"
+	// TypeLink is linked and unlinked. Grant has the child, and the content the parent.
+	TypeLink RecordType = "link"
+	// TypeDisplayName is created, updated and deleted. Grant has the resource.
+	TypeDisplayName RecordType = "display name"
 )
 
 // A recordType declares how the history and conflict detection treat one type of record.
@@ -159,6 +166,8 @@ var recordTypes = []recordType{
 	{TypePushedUser, ofProvider, byID},
 	{TypePushedGroup, ofProvider, byID},
 	{TypePushedMembership, ofProvider, byID},
+	{TypeLink, ofOrganisation, byURI},
+	{TypeDisplayName, ofOrganisation, byURI},
 }
 
 func (t RecordType) index() int {

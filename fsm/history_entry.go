@@ -71,11 +71,11 @@ const (
 )
 
 // stored returns pointers to the fields of a content. The number of a field is its index plus one, so only append to them.
-func (c *Content) stored() [18]any {
+func (c *Content) stored() [19]any {
 	return [...]any{
 		&c.Name, &c.Description, &c.Sensitive, &c.Quotas.Grants, &c.Quotas.Bytes, &c.Quotas.Keys, &c.Quotas.Projects,
 		&c.History.Bytes, &c.History.Age, &c.RateLimits.Checks, &c.RateLimits.Management, &c.RateLimits.Bulk,
-		&c.Review.Report, &c.Review.Kept, &c.Review.Removed, &c.Until, &c.Conditions, &c.Actor,
+		&c.Review.Report, &c.Review.Kept, &c.Review.Removed, &c.Until, &c.Conditions, &c.Actor, &c.Parent,
 	}
 }
 
@@ -85,7 +85,7 @@ func (c *Cause) stored() [7]any {
 }
 
 // Actions are stored as their indexes in this list, so only append to it.
-var storedActions = []Action{"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started}
+var storedActions = []Action{"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started, Linked, Unlinked}
 
 // A fieldWriter appends fields. It leaves out those with the zero value.
 type fieldWriter []byte

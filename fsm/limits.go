@@ -24,6 +24,10 @@ const (
 	MaxMemberships = 1000   // groups that a principal is in directly
 	MaxCallMembers = 1000   // added or removed by one call
 
+	MaxParents = 16 // of one resource
+	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
+	MaxAncestorLinks = 10_000
+
 	MaxRateLimit = 1_000_000_000
 
 	// maxSearched limits how many memberships one command looks at, to find out what its new members lead to.
@@ -51,5 +55,6 @@ const (
 const (
 	MaxCallRights   = 1000    // permissions in one call, and roles
 	MaxCheckPairs   = 10_000  // resources times permissions
+	MaxRequestLinks = 20_000  // parents in one check or list
 	MaxCommandBytes = 1 << 20 // of an encoded command
 )

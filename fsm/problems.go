@@ -326,6 +326,29 @@ func newQuotaProblem(figure, what, instead string) *problem {
 		"organisation", "figure", "used", "needed", "quota")
 }
 
+// Links and display names.
+var (
+	linksInBuiltIn = newProblem("BUILT_IN_PROJECT.LINKS", CodePermissionDenied,
+		"Permission denied: resources in project %q cannot have links or display names: admin permissions follow paths only", "project_name")
+	parentNotNamed = newProblem("INVALID_LINK.NO_PARENT", CodeInvalidArgument, "the link from %q has no parent: specify the parent's path", "resource")
+	childNotNamed  = newProblem("INVALID_LINK.NO_RESOURCE", CodeInvalidArgument,
+		"the link to %q has no resource, and the request is not about one: specify the resource that inherits", "parent")
+	rootLinked = newProblem("INVALID_LINK.ROOT", CodeInvalidArgument,
+		"invalid link from %q to %q: '/' is already above every resource, so specify two resources below it", "resource", "parent")
+	notAParent = newProblem("LINK_NOT_FOUND", CodeFailedPrecondition,
+		"%q is not linked to %q, so nothing was moved: look up its current parents", "resource", "parent")
+	linkCycle = newProblem("LINK_CYCLE", CodeFailedPrecondition,
+		"linking %q to %q would create the inheritance cycle %s: choose a parent that does not inherit from the resource", "resource", "parent", "cycle")
+	linksMoved = newProblem("RESOURCE_LINKED", CodeFailedPrecondition,
+		"cannot move by path, because there are links on or below %q: link the resource to a new parent instead, or unlink them first", "resource")
+	tooManyParents = newProblem("LIMIT_REACHED.PARENTS", CodeResourceExhausted,
+		"%q has reached the limit of %s parents: unlink one, or grant on the resource itself", "resource", "limit")
+	tooManyAncestors = newProblem("LIMIT_REACHED.ANCESTORS", CodeResourceExhausted,
+		"%q inherits through more than %s links, so it cannot become a parent: use a flatter hierarchy", "resource", "limit")
+	tooManyRequestLinks = newProblem("INVALID_LINK.TOO_MANY", CodeInvalidArgument,
+		"the request has more than %s parents in total: split it into several", "limit")
+)
+
 // Backups and restores.
 var (
 	backupSizeWrong   = newProblem("INVALID_BACKUP.SIZE", CodeInvalidArgument, "invalid backup size of %s bytes: expected 1 to %s", "bytes", "limit")

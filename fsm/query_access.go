@@ -13,6 +13,7 @@ import (
 type Source struct {
 	Grant           // with only that of it which does. It is that of the subject's principal, or of one of its groups
 	Groups []string // through which the subject has it: the principal is in the first, that in the next, and so on
+	Links  []Link   // through which the resource inherits it, if it does not apply by its path
 }
 
 // maxNamed is how many permissions and roles Giving names at most, or a few more.
@@ -21,26 +22,47 @@ const maxNamed = 10_000
 // Giving yields the grants that give the subject a permission on the canonical URI, those of the nearest groups first.
 // Without a permission, it is whatever they give. If there were too many to look at or to name, it yields an error.
 func (p *Project) Giving(who Subject, uri string, wanted *Permission) iter.Seq2[Source, error] {
-	return p.holders(who).giving(uri, wanted)
-}
-
-// giving is Project.Giving for holders that may be known already.
-func (h *holders) giving(uri string, wanted *Permission) iter.Seq2[Source, error] {
 	return func(yield func(Source, error) bool) {
-		p, named := h.project, 0
-		for i, name := range h.each {
-			for pattern, value := range p.walk(name, uri) {
-				if pattern == "" || named > maxNamed {
-					yield(Source{}, tooManyWildcards.with(h.all[0].name, excerpt(uri), index.MaxCovering))
-					return
-				}
-				a := p.giving(&h.who, name, pattern, packed.Set(value), wanted)
-				named += len(a.Permissions) + len(a.Roles)
-				if a.HoldsAnything() && !yield(Source{a, h.path(i)}, nil) {
-					return
-				}
+		for by, err := range p.holders(who).giving(p.ancestry(nil, uri, who.Parents), wanted) {
+			if !by.isRepeated && !yield(by.Source, err) {
+				return
 			}
 		}
+	}
+}
+
+// A routedSource is a source with one of the ways in which it applies. If it is repeated, it has no groups or links.
+type routedSource struct {
+	Source
+	entry      string // the linked resource that inherits it, on or above the requested one; empty if it applies by its path
+	isRepeated bool
+}
+
+// giving is Project.Giving for holders that may be known already. It yields a grant again for each further route.
+func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[routedSource, error] {
+	return func(yield func(routedSource, error) bool) {
+		p, named, goesOn := h.project, 0, true
+		h.each(func(i int, name string) bool {
+			p.walkAncestry(ancestry, name, func(r route, value string) bool {
+				if r.pattern == "" || named > maxNamed {
+					yield(routedSource{}, tooManyWildcards.with(h.all[0].name, excerpt(ancestry[0].URI), index.MaxCovering))
+					goesOn = false
+					return false
+				}
+				by := routedSource{entry: ancestry.Entry(r.ancestor), isRepeated: r.isRepeated}
+				if by.Grant = p.giving(&h.who, name, r.pattern, packed.Set(value), wanted); !by.HoldsAnything() {
+					return true
+				}
+				if !r.isRepeated {
+					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor)
+					named += len(by.Permissions) + len(by.Roles) + len(by.Links)/8
+					p.budget.Spend(len(by.Links))
+				}
+				goesOn = yield(by, nil)
+				return goesOn
+			})
+			return goesOn
+		})
 	}
 }
 
@@ -123,6 +145,8 @@ type Grantee struct {
 	Principal  string
 	Grant      index.Grant
 	Membership // of the principal, if the grant is that of a group above it
+	// InheritedOn is the resource that inherits the grant through links. It is empty if the grant applies by its path.
+	InheritedOn string
 }
 
 // GranteesNear yields who was granted something where, in order of resource, starting after the given one. It skips many
@@ -130,12 +154,15 @@ type Grantee struct {
 // the wanted permission. If members is true, the members of a group follow it, as far as its grant gives the permission, or any.
 func (p *Project) GranteesNear(uri string, below, members bool, wanted *Permission, after Grantee) iter.Seq[Grantee] {
 	return func(yield func(Grantee) bool) {
+		if after.InheritedOn != "" { // InheritedGrantees has taken over
+			return
+		}
 		expand := func(grant index.Grant, after Grantee) bool {
 			if !members || !IsGroup(grant.Principal) || !p.gives(&anyCondition, grant, uri, below, wanted) {
 				return true
 			}
 			for m := range p.AllMembers(grant.Principal, after.Membership) {
-				if !yield(Grantee{m.Member, grant, m}) {
+				if !yield(Grantee{Principal: m.Member, Grant: grant, Membership: m}) {
 					return false
 				}
 			}

@@ -1,8 +1,8 @@
 package fsm
 
 import (
+	"cmp"
 	"iter"
-	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
@@ -17,13 +17,19 @@ type BothHolding struct {
 	last          Pair // whose own grant was looked at last
 	lastHolding   Holding
 	lastIsHolding bool
+	descendants   Descendants // of the actor, in the last holding
 }
 
 // A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
 type Pair struct {
 	Principal   string
 	Own, Acting index.Grant
+	// OwnOn and ActingOn are the Grantee.InheritedOn of each.
+	OwnOn, ActingOn string
 }
+
+// HasActing reports whether the pair has something of who acts.
+func (p Pair) HasActing() bool { return p.Acting.Principal != "" || p.ActingOn != "" }
 
 // BothHolding returns one for subjects with an actor, on the parent and below it. They differ in their principals only.
 func (p *Project) BothHolding(who Subject, parent string, wanted *Permission) *BothHolding {
@@ -41,42 +47,70 @@ func (b *BothHolding) PairsOf(after Pair) iter.Seq[Pair] {
 	return func(yield func(Pair) bool) {
 		pair := after
 		if held, ok := b.holding(pair); ok {
-			plain, _, _ := strings.Cut(held.URI+"/", "/"+index.Wildcard+"/")
-			plain = "/" + strings.Trim(plain, "/")
+			plain := eval.Plain(held.URI)
 			for pair.Acting = range b.project.GrantsOf(b.acting, plain, nil, after.Acting) {
+				if after.ActingOn != "" {
+					break
+				}
+				if !yield(pair) {
+					return
+				}
+			}
+			pair.Acting = index.Grant{}
+			for pair.ActingOn = range b.inheritedNear(plain, after.ActingOn) {
 				if !yield(pair) {
 					return
 				}
 			}
 		}
-		pair.Acting = index.Grant{}
+		pair.Acting, pair.ActingOn = index.Grant{}, ""
 		yield(pair)
+	}
+}
+
+// inheritedNear yields where the actor may inherit the permission above a resource, on it and below it, in order, after the given one.
+func (b *BothHolding) inheritedNear(uri, after string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		p, top := b.project, b.actors.parent
+		if !p.followsLinks(b.acting.Parents) {
+			return
+		}
+		for end := len(top); end < len(uri); end++ {
+			above := uri[:end]
+			if above > after && (above == top || uri[end] == '/' && len(p.parentsWith(above, b.acting.Parents)) > 0) && !yield(above) {
+				return
+			}
+		}
+		if b.descendants.URI != uri {
+			b.descendants = Descendants{Subject: b.acting, URI: uri, Wanted: b.actors.wanted}
+		}
+		b.descendants.After(p, after)(yield)
 	}
 }
 
 // holding is Holdings.Of for the own grant of a pair, which comes again with each grant of who acts.
 func (b *BothHolding) holding(pair Pair) (Holding, bool) {
-	if pair.Acting = (index.Grant{}); pair != b.last {
+	if pair.Acting, pair.ActingOn = (index.Grant{}), ""; pair != b.last {
 		b.last = pair
-		b.lastHolding, b.lastIsHolding = b.own.Of(pair.Principal, pair.Own)
+		b.lastHolding, b.lastIsHolding = b.own.OfGrantee(Grantee{Principal: pair.Principal, Grant: pair.Own, InheritedOn: pair.OwnOn})
 	}
 	return b.lastHolding, b.lastIsHolding
 }
 
 // Of returns where both hold the permission by a pair. What gives it is that of the principal.
 func (b *BothHolding) Of(pair Pair) (h Holding, ok bool) {
-	if pair.Acting.Principal == "" {
+	if !pair.HasActing() {
 		return h, false
 	}
 	h, ok = b.holding(pair)
 	if !ok {
 		return h, false
 	}
-	other, ok := b.actors.Of(b.acting.Principal, pair.Acting)
+	other, ok := b.actors.OfGrantee(Grantee{Principal: b.acting.Principal, Grant: pair.Acting, InheritedOn: pair.ActingOn})
 	if !ok {
 		return h, false
 	}
 	h.URI, ok = index.Meet(h.URI, other.URI)
 	closed := b.project.ClosedAbove(h.URI)
-	return h, ok && eval.Counts(pair.Own.Pattern, closed) && eval.Counts(pair.Acting.Pattern, closed)
+	return h, ok && eval.Counts(cmp.Or(pair.OwnOn, pair.Own.Pattern), closed) && eval.Counts(cmp.Or(pair.ActingOn, pair.Acting.Pattern), closed)
 }

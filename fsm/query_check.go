@@ -182,10 +182,15 @@ func (c *Checker) check(who *Subject, uris, permissions []string, used func(hold
 		}
 		held = append(held[:0], make([]bool, len(permissions))...)
 		count, ok := 0, true
-		if !isStopped {
+		switch {
+		case isStopped:
+		case p.followsLinks(who.Parents):
+			count, ok = c.markWithLinks(who, canonical, want, held, used)
+		default:
 			count, ok = p.markHeld(who, who.Principal, canonical, want, held, len(held), used)
-		}
-		if ok && count < len(held) && !isStopped && p.isInGroups(who) {
+			if !ok || count == len(held) || !p.isInGroups(who) {
+				break
+			}
 			var more int
 			if c.groups == nil {
 				c.groups = p.holders(*who)

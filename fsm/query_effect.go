@@ -61,6 +61,8 @@ type side struct {
 	pending string
 	// places has the closed resources under the paths that are reported.
 	places *Project
+	// inherited caches inherits. relinked has, by pattern, the places on which its grants are compared too: see addInherited.
+	inherited, relinked map[string][]string
 }
 
 // limited is a permission, maybe on conditions.
@@ -86,6 +88,7 @@ func newSide(p *Project) side {
 	return side{
 		project: p, places: p, above: p.aboveIn(&Subject{}),
 		gives: map[string][]limited{}, items: map[packed.Set][]limited{}, groups: map[string]*grantList{},
+		inherited: map[string][]string{}, relinked: map[string][]string{},
 	}
 }
 
@@ -116,9 +119,9 @@ func (e *Effect) compare(had, has *grantList) (all []Difference) {
 		these, others *grantList
 		gained        bool
 	}{{&e.before, &e.after, had, has, false}, {&e.after, &e.before, has, had, true}} {
-		for _, g := range e.beyond(d.side.places, d.other.places, d.these, d.others, d.gained) {
+		for _, g := range e.beyond(d.side.places, d.other, d.these, d.others, d.gained) {
 			found := e.difference(d.side, g)
-			found.Gained, found.Otherwise = d.gained, e.otherwise(d.other.places, g, d.others)
+			found.Gained, found.Otherwise = d.gained, e.otherwise(d.other, g, d.others)
 			if d.gained && g.until != noExpiry {
 				found.GainedUntil = g.until
 			}
@@ -145,11 +148,11 @@ func (g granted) compare(other granted) int {
 
 // beyond returns what one list, of a project, has beyond the other: its patterns that no pattern of the same permission covers there. It
 // leaves out those that another of them covers, with byExpiry only if that one lasts as long.
-func (e *Effect) beyond(project, other *Project, these, others *grantList, byExpiry bool) (all []granted) {
+func (e *Effect) beyond(project *Project, other *side, these, others *grantList, byExpiry bool) (all []granted) {
 	var further []granted
 	for _, g := range these.all {
 		_, same := slices.BinarySearchFunc(others.all, g, granted.compare)
-		if !same && !slices.ContainsFunc(others.near(g, project.budget), func(i int) bool { return e.covers(other, others.all[i], g) }) {
+		if !same && !slices.ContainsFunc(other.near(others, g), func(i int) bool { return e.reaches(other, others.all[i], g) }) {
 			further = append(further, g)
 		}
 	}

@@ -31,18 +31,25 @@ func (l *limits) of(conditions []eval.Condition) limit {
 	return n
 }
 
-// covers reports whether who has one thing that was granted in a project has another one by that.
+// covers reports whether who has one thing that was granted in a project has another one by that, without links.
 func (e *Effect) covers(p *Project, g, other granted) bool {
-	return p.Applies(g.pattern, other.pattern) && (g.limit == other.limit || eval.Implies(e.limits.all[other.limit], e.limits.all[g.limit]))
+	return p.Applies(g.pattern, other.pattern) && e.limits.implies(other.limit, g.limit)
 }
 
+// reaches is covers with links.
+func (e *Effect) reaches(s *side, g, other granted) bool {
+	return s.applies(g.pattern, other.pattern) && e.limits.implies(other.limit, g.limit)
+}
+
+func (l *limits) implies(a, b limit) bool { return a == b || eval.Implies(l.all[a], l.all[b]) }
+
 // otherwise returns the conditions on which somebody has a permission there on the other side, if it has it at all.
-func (e *Effect) otherwise(other *Project, g granted, others *grantList) []Condition {
+func (e *Effect) otherwise(other *side, g granted, others *grantList) []Condition {
 	if len(e.limits.all) == 1 {
 		return nil
 	}
-	for _, i := range others.near(g, other.budget) {
-		if o := others.all[i]; other.Applies(o.pattern, g.pattern) {
+	for _, i := range other.near(others, g) {
+		if o := others.all[i]; other.applies(o.pattern, g.pattern) {
 			return conditionsOf(e.limits.all[o.limit])
 		}
 	}

@@ -65,8 +65,8 @@ func (e *Effect) changedExpiries(hadList, hasList *grantList) (all []Difference)
 
 // heldUntil returns until when a list gives all that one grant does, or 0 if it does not now.
 func (e *Effect) heldUntil(s *side, list *grantList, wanted granted) (until int64) {
-	for _, i := range list.near(wanted, s.project.budget) {
-		if g := list.all[i]; g.until > until && e.covers(s.places, g, wanted) {
+	for _, i := range s.near(list, wanted) {
+		if g := list.all[i]; g.until > until && e.reaches(s, g, wanted) {
 			until = g.until
 		}
 	}

@@ -18,7 +18,13 @@ const lookSteps = 2
 func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
 	var space [1]string // enough for most grants, without an allocation
 	for pattern, value := range e.grantsToCompare(s, principal) {
-		places := e.appendPlaces(space[:0], s, pattern)
+		places := space[:0]
+		if there, ok := s.report(pattern); ok {
+			places = e.appendPlaces(places, s, there)
+		}
+		for _, there := range s.relinked[pattern] {
+			places = e.appendPlaces(places, s, there)
+		}
 		if len(places) == 0 {
 			continue
 		}
@@ -47,6 +53,11 @@ func (e *Effect) grantsToCompare(s *side, principal string) iter.Seq2[string, st
 	return func(yield func(pattern, value string) bool) {
 		grants, budget := s.project.grantsOf(principal), s.project.budget
 		if s.within != "" {
+			for pattern := range s.relinked {
+				if value, ok := grants.Get(principal, pattern); !budget.Spend(holdingSteps) || ok && !yield(pattern, value) {
+					return
+				}
+			}
 			for _, uri := range [...]string{s.within, s.pending} {
 				if uri == "" {
 					return
@@ -118,10 +129,6 @@ func (e *Effect) coversPlace(pattern string) bool {
 
 // appendPlaces appends where a grant on a pattern is compared: there, and on the resources that are closed on one side only, if it counts.
 func (e *Effect) appendPlaces(places []string, s *side, pattern string) []string {
-	pattern, ok := s.report(pattern)
-	if !ok {
-		return places
-	}
 	if places = append(places, pattern); e.closed == nil {
 		return places
 	}
@@ -199,12 +206,8 @@ func newGrantList(all []granted) *grantList {
 
 // near returns the places of at least those in the list that have the same permission and cover the pattern, ascending.
 func (l *grantList) near(g granted, budget *eval.Budget) (places []int) {
-	find := func(n number, pattern string) int {
-		i, _ := slices.BinarySearchFunc(l.all, granted{limited: limited{n, 0}, pattern: pattern}, granted.compare)
-		return i
-	}
 	const few = 8
-	if from, to := find(g.permission, ""), find(g.permission+1, ""); to-from <= few {
+	if from, to := l.find(g.permission, ""), l.find(g.permission+1, ""); to-from <= few {
 		for i := from; i < to && budget.Spend(1); i++ {
 			places = append(places, i)
 		}
@@ -223,13 +226,23 @@ func (l *grantList) near(g granted, budget *eval.Budget) (places []int) {
 	}
 	places = slices.Clone(l.wild[g.permission])
 	for uri := eval.Plain(g.pattern); budget.Spend(resourceSteps); uri = eval.Parent(uri) {
-		for i := find(g.permission, uri); i < len(l.all) && l.all[i].permission == g.permission && l.all[i].pattern == uri; i++ {
-			places = append(places, i)
-		}
-		if uri == "/" {
+		if places = l.appendOn(places, g.permission, uri); uri == "/" {
 			break
 		}
 	}
 	slices.Sort(places)
+	return places
+}
+
+func (l *grantList) find(permission number, pattern string) int {
+	i, _ := slices.BinarySearchFunc(l.all, granted{limited: limited{permission, 0}, pattern: pattern}, granted.compare)
+	return i
+}
+
+// appendOn appends the places of a permission on exactly one pattern.
+func (l *grantList) appendOn(places []int, permission number, pattern string) []int {
+	for i := l.find(permission, pattern); i < len(l.all) && l.all[i].permission == permission && l.all[i].pattern == pattern; i++ {
+		places = append(places, i)
+	}
 	return places
 }

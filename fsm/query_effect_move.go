@@ -116,6 +116,7 @@ func effectOfMove(before, after *Project, m move, unfinished bool) *Effect {
 	}
 	found := newSearch(e)
 	for _, s := range []*side{&e.before, &e.after} {
+		found.addInherited(s, s.within, s.as, func(string) bool { return true })
 		for g := range s.project.GranteesNear(s.within, true, false, nil, Grantee{}) {
 			if !s.project.budget.Spend(1) {
 				break

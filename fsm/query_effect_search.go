@@ -15,13 +15,14 @@ type effectSearch struct {
 	*Effect
 	budget  *eval.Budget
 	holders map[string]bool
-	found   map[string]bool // the patterns for Effect.places; nil once they are too many to help
-	read    map[sideHolder]bool
+	found   map[string]bool   // the patterns for Effect.places; nil once they are too many to help
+	read    map[sideName]bool // principals whose patterns were added
+	listed  map[sideName]bool // patterns whose principals were added
 	// lastStep is the step of the budget by which all holders should be compared, or 0 if the search must find them all.
 	lastStep int
 }
 
-type sideHolder struct {
+type sideName struct {
 	*side
 	name string
 }
@@ -36,7 +37,10 @@ const (
 )
 
 func newSearch(e *Effect) *effectSearch {
-	return &effectSearch{Effect: e, budget: e.before.project.budget, holders: map[string]bool{}, found: map[string]bool{}, read: map[sideHolder]bool{}}
+	return &effectSearch{
+		Effect: e, budget: e.before.project.budget,
+		holders: map[string]bool{}, found: map[string]bool{}, read: map[sideName]bool{}, listed: map[sideName]bool{},
+	}
 }
 
 // EffectOf returns the effect of changes that led from one version of a project to another.
@@ -51,6 +55,7 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 		s.lastStep = s.budget.Used() + steps
 	}
 	var scopes []string // in which grants may give something else than before
+	relinked := map[string]bool{}
 	for i := range changes {
 		c := &changes[i]
 		switch {
@@ -71,11 +76,17 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 				scopes = append(scopes, scope)
 			}
 		case c.Type == TypeResource:
-			e.closed, e.all = e.closed.Add(c.Grant.URI), true
+			e.closed, relinked[c.Grant.URI], e.all = e.closed.Add(c.Grant.URI), true, true
+		case c.Type == TypeLink:
+			relinked[c.Grant.URI], e.all = true, true
 		}
 	}
 	s.addRedefined(scopes)
+	for _, uri := range slices.Sorted(maps.Keys(relinked)) {
+		s.addRelinked(uri)
+	}
 	s.addClosed()
+	s.addAncestors()
 	if e.principals = s.principals(); s.found != nil && !e.isPartial && s.budget.Spend(sortSteps*len(s.found)) {
 		e.places = slices.AppendSeq(make([]string, 0, len(s.found)), maps.Keys(s.found))
 		slices.Sort(e.places)
@@ -168,14 +179,14 @@ func (s *effectSearch) addPlace(pattern string) {
 func (s *effectSearch) addAll(holder, principal string) {
 	s.holders[holder], s.all = true, true
 	for _, side := range []*side{&s.before, &s.after} {
-		if s.read[sideHolder{side, principal}] {
+		if s.read[sideName{side, principal}] {
 			continue
 		}
 		for name := range side.project.Holders(Subject{Principal: principal}) {
-			if s.read[sideHolder{side, name}] {
+			if s.read[sideName{side, name}] {
 				continue
 			}
-			s.read[sideHolder{side, name}] = true
+			s.read[sideName{side, name}] = true
 			for pattern := range side.project.grantsOf(name).Held(name, "") {
 				if s.found == nil || !s.budget.Spend(lookSteps) {
 					return

@@ -117,14 +117,14 @@ func (p *Permission) target() eval.Target {
 	return eval.Target(p.number)
 }
 
-// walk yields the grants of a principal that apply to the URI.
+// walk yields the grants of a principal that apply to the URI, each once.
 func (p *Project) walk(principal, uri string) iter.Seq2[string, string] {
 	return func(yield func(pattern, value string) bool) {
-		p.closed.Walk(p.grantsOf(principal), principal, uri, p.budget, yield)
+		p.walkAncestry(p.ancestry(nil, uri, nil), principal, func(r route, value string) bool { return r.isRepeated || yield(r.pattern, value) })
 	}
 }
 
-// patternsAbove yields the patterns on which anybody has a grant that applies to the URI.
+// patternsAbove yields the patterns on which anybody has a grant that applies to the URI by its path.
 func (p *Project) patternsAbove(uri string) iter.Seq[string] {
 	return p.closed.Patterns(&p.grants, uri, p.budget)
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
 
@@ -34,9 +35,10 @@ type Holdings struct {
 	isMixed  bool
 	asserted map[string]int // the places of the groups that the caller named
 
-	last      index.Grant // the last grant that was asked about
-	lastGives bool        // whether it gives the permission
-	holders   *holders    // of the last principal if they are few. Then it is quickest to look at each
+	last      index.Grant   // the last grant that was asked about
+	lastGives bool          // whether it gives the permission
+	holders   *holders      // of the last principal if they are few. Then it is quickest to look at each
+	ancestry  eval.Ancestry // of the last holding
 
 	// What follows is kept up to maxKept entries.
 	givers map[string]givers      // by pattern
@@ -91,33 +93,98 @@ func (l *Holdings) Of(principal string, by index.Grant) (h Holding, ok bool) {
 	if !l.lastGives || first != "" && first < by.Principal || l.project.IsStopped(principal) {
 		return h, false
 	}
-	if principal != l.subject.Principal {
-		l.subject.Principal = principal
-		l.holders = l.fewHolders()
-	}
 	h.Principal = principal
 	if h.URI, ok = l.project.Narrow(by.Pattern, l.parent); !ok {
 		return Holding{}, false
 	}
-	holders := l.holders
-	if holders == nil && l.isMixed {
-		holders = l.project.holders(l.subject)
+	holders, ok := l.holdersOf(principal, h.URI, by)
+	if !ok {
+		return Holding{}, false
 	}
-	if holders == nil {
-		if holders, ok = l.holdersOn(h.URI, by); !ok {
-			return Holding{}, false
-		}
-	}
-	for source, err := range holders.giving(h.URI, l.wanted) {
+	for source, err := range holders.giving(l.ancestry, l.wanted) {
 		if h.More = err != nil; h.More {
 			break
 		}
-		if l.hides(source.URI, source.Principal, h.URI, by) && (!l.isMixed || !source.isConditional() || index.Narrow(source.URI, l.parent) == h.URI) {
+		if l.isAbove(source, h.URI) {
+			if l.hidesBelow(source) {
+				return Holding{}, false
+			}
+		} else if source.entry == "" && isBefore(source.URI, source.Principal, by) {
 			return Holding{}, false
 		}
-		h.By = append(h.By, source)
+		if !source.isRepeated {
+			h.By = append(h.By, source.Source)
+		}
 	}
 	return h, true
+}
+
+// OfGrantee is Of for a grant that may be inherited through links. Such a grantee needs no grant, and then stands for any that it inherits
+// there. Grants that apply there by their path come first.
+func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
+	if g.InheritedOn == "" {
+		return l.Of(g.Principal, g.Grant)
+	}
+	by, isAny := g.Grant, g.Grant == index.Grant{}
+	if g.Principal == "" || !l.project.budget.Spend(holdingSteps) || !isAny && !l.project.givesOn(&l.subject, by.Principal, by.Pattern, l.wanted) {
+		return h, false
+	}
+	h.Principal, h.URI = g.Principal, g.InheritedOn
+	holders, _ := l.holdersOf(g.Principal, h.URI, index.Grant{})
+	for source, err := range holders.giving(l.ancestry, l.wanted) {
+		if h.More = err != nil; h.More {
+			return h, len(h.By) > 0
+		}
+		switch {
+		case l.isAbove(source, h.URI):
+			if l.hidesBelow(source) {
+				return Holding{}, false
+			}
+		case source.isRepeated:
+		case source.entry == "" || isBefore(source.URI, source.Principal, by):
+			return Holding{}, false
+		default:
+			ok = ok || isAny || source.URI == by.Pattern && source.Principal == by.Principal
+		}
+		if !source.isRepeated {
+			h.By = append(h.By, source.Source)
+		}
+	}
+	return h, ok
+}
+
+// holdersOf returns what a principal can have the permission on the URI from, and sets the ancestry. It is not ok if it finds that a
+// group's grant hides the given one, if there is one.
+func (l *Holdings) holdersOf(principal, uri string, by index.Grant) (_ *holders, ok bool) {
+	if principal != l.subject.Principal {
+		l.subject.Principal = principal
+		l.holders = l.fewHolders()
+	}
+	if len(l.ancestry) == 0 || l.ancestry[0].URI != uri {
+		l.ancestry = l.project.ancestry(l.ancestry[:0], uri, l.subject.Parents)
+	}
+	switch {
+	case l.holders != nil:
+		return l.holders, true
+	case l.isMixed:
+		return l.project.holders(l.subject), true
+	}
+	return l.holdersOn(uri, by)
+}
+
+// isAbove reports whether a source gives a holding above the URI, not on it.
+func (l *Holdings) isAbove(source routedSource, uri string) bool {
+	return index.Narrow(cmp.Or(source.entry, source.URI), l.parent) != uri
+}
+
+// hidesBelow reports whether a source makes the holdings below it redundant.
+func (l *Holdings) hidesBelow(source routedSource) bool {
+	return l.isShortest && (!l.isMixed || !source.isConditional())
+}
+
+// isBefore is the order of grants that give the same holding, of which only the first is listed.
+func isBefore(pattern, principal string, other index.Grant) bool {
+	return cmp.Or(strings.Compare(pattern, other.Pattern), strings.Compare(principal, other.Principal)) < 0
 }
 
 // isConditional reports whether all that a grant gives depends on conditions.
@@ -130,7 +197,7 @@ func (l *Holdings) hides(pattern, principal, uri string, by index.Grant) bool {
 	if index.Narrow(pattern, l.parent) != uri {
 		return l.isShortest
 	}
-	return cmp.Or(strings.Compare(pattern, by.Pattern), strings.Compare(principal, by.Principal)) < 0
+	return isBefore(pattern, principal, by)
 }
 
 // fewHolders returns what the subject's permissions can come from, or nil if that is much.
@@ -149,7 +216,7 @@ func (l *Holdings) fewHolders() *holders {
 func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 	var on []givers
 	patterns := 0
-	for pattern := range l.project.patternsAbove(uri) {
+	for pattern := range chained(l.project.patternsAbove(uri), slices.Values(l.project.inheritedPatterns(uri, l.subject.Parents))) {
 		g := l.giversOn(pattern)
 		if patterns++; patterns > index.MaxCovering || g == nil { // too much to look at
 			return l.project.holders(l.subject), true
@@ -162,7 +229,7 @@ func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 		if first == "" {
 			continue
 		}
-		if l.hides(pattern, first, uri, by) {
+		if by.Pattern != "" && l.project.Applies(pattern, uri) && l.hides(pattern, first, uri, by) {
 			return nil, false
 		}
 		on = append(on, g)

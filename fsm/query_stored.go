@@ -19,13 +19,22 @@ func (p *Project) StoredGrantsOf(principal, below string, after index.Grant) ite
 				continue
 			}
 			for g := range p.AllGrants(holder.name, below, after.Pattern) {
-				if !yield(Source{g, h.path(i)}) {
+				if !yield(Source{Grant: g, Groups: h.path(i)}) {
 					return
 				}
 			}
 			after = index.Grant{}
 		}
 	}
+}
+
+// StoredHolders returns the principals whose grants StoredGrantsOf yields, each with its Source.Groups.
+func (p *Project) StoredHolders(principal string) map[string][]string {
+	h, all := p.storedHolders(principal), map[string][]string{}
+	for i, holder := range slices.Backward(h.all) {
+		all[holder.name] = h.path(i)
+	}
+	return all
 }
 
 // storedHolders returns a principal, its groups, and everyone last. Of several paths to a group it takes the one that expires last, so that

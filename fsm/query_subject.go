@@ -26,6 +26,8 @@ type Subject struct {
 	OnConditions bool
 	// WithoutEveryone leaves out what everyone was granted. So a list of holders has everyone once, and not with each of them.
 	WithoutEveryone bool
+	// Parents are links that the request adds to the stored ones.
+	Parents *RequestLinks
 }
 
 // Apart returns the principal alone, and who acts for it, as subjects of their own.
@@ -37,9 +39,10 @@ func (s *Subject) Apart() (principal, actor Subject) {
 
 // acting returns who acts for the subject.
 func (s *Subject) acting() Subject {
-	return Subject{Principal: s.Actor, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone}
+	return Subject{Principal: s.Actor, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone, Parents: s.Parents}
 }
 
+// equal ignores Parents, which nothing that a Checker keeps depends on.
 func (s *Subject) equal(other *Subject) bool {
 	return s.Principal == other.Principal && s.Actor == other.Actor && s.OnConditions == other.OnConditions &&
 		s.WithoutGroups == other.WithoutGroups && s.WithoutEveryone == other.WithoutEveryone &&

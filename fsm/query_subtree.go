@@ -47,6 +47,12 @@ func (s *Subtree) Bytes() int64 {
 	return s.bytes
 }
 
+// Result returns what Reuse takes.
+func (s *Subtree) Result() any { return s.survey }
+
+// Reuse takes the survey of an equal subtree.
+func (s *Subtree) Reuse(result any) { s.survey = result.(*survey) }
+
 // IsLarge reports whether the subtree is too large for a survey. Then the other methods yield more than it needs, but no record that is
 // scoped beside it.
 func (s *Subtree) IsLarge(p *Project) bool {

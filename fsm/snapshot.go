@@ -48,6 +48,8 @@ const (
 	recordProvisionedMembership
 	recordDeletions // from level 18 on, like the next one; of the project before it
 	recordDeletedGroup
+	recordLinks // from level 19 on, like the next one; of the project before it
+	recordDisplayName
 	recordTrailer recordKind = 0xff
 )
 
@@ -227,6 +229,7 @@ func (w *snapshotWriter) project(p *Project, level uint32) {
 	}
 	if !p.IsBuiltIn() {
 		w.catalogue(p)
+		w.resources(p)
 	}
 	for principal := range p.Stopped("") {
 		w.record(recordStopped, &stoppedRecord{principal})

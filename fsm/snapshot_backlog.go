@@ -25,7 +25,7 @@ const maxBacklogBytes = 256 << 20
 
 func (k recordKind) isOfCatalogue() bool {
 	switch k {
-	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup:
+	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup, recordLinks, recordDisplayName:
 		return true
 	}
 	return false

@@ -26,6 +26,8 @@ type snapshotLoader struct {
 	grants       *index.Loader // of the project
 	memberships  *index.Loader
 	closed       []string
+	links        eval.LinkLoader
+	lastLinked   string
 	expiries     expiryLoader
 	grantIndex   chan index.Index // not nil once all grants of the project were read
 	backlog      backlog
@@ -62,6 +64,8 @@ var recordLoaders = [...]struct {
 	recordProvisionedMembership: {decoding((*snapshotLoader).addProvisionedMembership), false},
 	recordDeletions:             {decoding((*snapshotLoader).addDeletions), true},
 	recordDeletedGroup:          {decoding((*snapshotLoader).addDeletedGroup), true},
+	recordLinks:                 {decoding((*snapshotLoader).addLinks), true},
+	recordDisplayName:           {decoding((*snapshotLoader).addDisplayName), true},
 }
 
 func (b *snapshotLoader) add(kind recordKind, data []byte) error {
@@ -455,7 +459,7 @@ func (b *snapshotLoader) addClosed(r *closedRecord) error {
 	if err != nil || uri != r.URI || uri == "/" || len(b.closed) > 0 && uri <= b.closed[len(b.closed)-1] {
 		return fmt.Errorf("invalid or misplaced closed resource %q", excerpt(r.URI))
 	}
-	b.closed, b.project.closedBytes = append(b.closed, uri), b.project.closedBytes+bytesOfClosed(uri)
+	b.closed, b.project.resourceBytes = append(b.closed, uri), b.project.resourceBytes+bytesOfClosed(uri)
 	return nil
 }
 
@@ -505,7 +509,7 @@ func (b *snapshotLoader) endGrants() {
 // largeIndex is from how many grants on a garbage collection costs less than the fresh memory that it saves.
 const largeIndex = 1_000_000
 
-// finishIndexes gives the project its grants, memberships, expiries and closed resources.
+// finishIndexes gives the project its grants, memberships, expiries, closed resources and links.
 func (b *snapshotLoader) finishIndexes() error {
 	b.endGrants()
 	p := b.project
@@ -514,6 +518,8 @@ func (b *snapshotLoader) finishIndexes() error {
 	loading.Go(func() {
 		p.expiries, b.expiries = b.expiries.expiries(), expiryLoader{}
 		p.closed, b.closed = eval.LoadClosed(b.closed), nil
+		p.links = b.links.Links()
+		b.links, b.lastLinked = eval.LinkLoader{}, ""
 	})
 	p.grants, b.grantIndex = <-b.grantIndex, nil
 	p.toEveryone = p.grants.Has(Everyone)

@@ -67,26 +67,29 @@ type Organisation struct {
 
 // A Project has permissions, roles and grants.
 type Project struct {
-	ID          ID
-	Name        string
-	Created     int64 // Unix milliseconds
-	keys        keyList
-	permissions catalogue[*Permission]
-	roles       catalogue[*Role]
-	sensitive   []number // its sensitive permissions, ascending
-	grants      index.Index
-	groups      *groups      // nil if there never were any
-	deletions   *deletions   // nil if there are none
-	expiries    *expiries    // nil if there never were any
-	closed      *eval.Closed // nil if no resource is closed
-	closedBytes int64        // what they count as in quotas
-	nextNumber  number       // the next that is free
-	toEveryone  bool         // whether everyone was granted something
-	stopped     stops
-	providers   *providers // of its organisation; nil if it has none
-	sweep       sweep
-	budget      *eval.Budget  // limits one read; nil in a published state
-	members     *memberFilter // of one read; nil in a published state
+	ID            ID
+	Name          string
+	Created       int64 // Unix milliseconds
+	keys          keyList
+	permissions   catalogue[*Permission]
+	roles         catalogue[*Role]
+	sensitive     []number // its sensitive permissions, ascending
+	grants        index.Index
+	groups        *groups            // nil if there never were any
+	deletions     *deletions         // nil if there are none
+	expiries      *expiries          // nil if there never were any
+	closed        *eval.Closed       // nil if no resource is closed
+	links         *eval.Links        // nil if there are none
+	displayNames  orderedMap[string] // by canonical URI
+	resourceBytes int64              // what closed resources and display names count as in quotas
+	nextNumber    number             // the next that is free
+	toEveryone    bool               // whether everyone was granted something
+	stopped       stops
+	providers     *providers // of its organisation; nil if it has none
+	sweep         sweep
+	budget        *eval.Budget  // limits one read; nil in a published state
+	members       *memberFilter // of one read; nil in a published state
+	redaction     *Redaction    // likewise
 	roleIndexes
 }
 
@@ -226,8 +229,8 @@ func (p *Project) AllGrants(principal, below, after string) iter.Seq[Grant] {
 }
 
 // Reaching yields the principal's grants that apply to the canonical URI: those on it and on
-// resources above it, wildcards included. If there were too many to look at, the last one has no
-// URI.
+// resources above it, wildcards included, and then those that it inherits through stored links. If there were too many to look at, the
+// last one has no URI.
 func (p *Project) Reaching(principal, uri string) iter.Seq[Grant] {
 	return holding(p.resolved(principal, p.walk(principal, uri)))
 }

@@ -154,6 +154,12 @@ func (d digest) project(p *Project, level uint32) {
 	for uri := range p.ClosedBelow("/", "") {
 		d.add("closed", []byte(uri))
 	}
+	for link := range p.LinksFrom("/", Link{}) {
+		d.add("link", []byte(link.Child), []byte(link.Parent))
+	}
+	for r := range p.NamedResources("/", "") {
+		d.add("display name", []byte(r.URI), []byte(r.Name))
+	}
 	for g := range p.Groups("") {
 		d.add("group", []byte(g.Name), []byte(g.Description))
 		for member := range p.Members(g.Name, "") {

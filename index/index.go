@@ -141,6 +141,28 @@ func (x *Index) Walk(principal, uri string, spend func(steps int) bool) iter.Seq
 	}
 }
 
+// WalkEach is Walk for the URIs at positions 0 to n-1, in that order. It finds the principal's grants only once.
+func (x *Index) WalkEach(
+	principal string, n int, uriAt func(i int) string, spend func(steps int) bool, yield func(i int, pattern, value string) bool,
+) {
+	record, goesOn := x.records.Get(principal)
+	goesOn = spend(placeSteps) && goesOn
+	for i := 0; i < n && goesOn && spend(1+len(record)/stepBytes); i++ {
+		uri := uriAt(i)
+		if inTree(record) {
+			x.walkTree(record, uri, spend, func(pattern, value string) bool {
+				goesOn = yield(i, pattern, value)
+				return goesOn
+			})
+			continue
+		}
+		for off := 0; off < len(record) && goesOn; {
+			pattern, value, next := entryAt(record, off)
+			goesOn, off = !Covers(pattern, uri) || yield(i, pattern, value), next
+		}
+	}
+}
+
 func (x *Index) walkTree(prefix, uri string, spend func(steps int) bool, yield func(pattern, value string) bool) {
 	var keys [keySpace]byte
 	space := leapSpace(keys[:], prefix, uri)
@@ -196,11 +218,15 @@ func (x *Index) ByPattern(uri string, below bool, wanted Wanted, after Grant) it
 
 // Within yields every grant whose pattern is the URI or starts with it, in order of pattern
 // and principal. A wildcard counts as text.
-func (x *Index) Within(uri string) iter.Seq2[string, string] {
+func (x *Index) Within(uri string) iter.Seq2[string, string] { return x.WithinAfter(uri, Grant{}) }
+
+// WithinAfter is Within, starting after the given grant.
+func (x *Index) WithinAfter(uri string, after Grant) iter.Seq2[string, string] {
 	return func(yield func(pattern, principal string) bool) {
+		from := after.Pattern + separator + after.Principal + separator
 		for _, prefix := range []string{uri + separator, strings.TrimSuffix(uri, "/") + "/"} {
 			var c compactCursor
-			for c.seek(&x.byPattern, prefix); c.has(prefix); c.advance() {
+			for c.seek(&x.byPattern, max(prefix, from)); c.has(prefix); c.advance() {
 				pattern, principal, _ := strings.Cut(strings.Clone(c.key()), separator)
 				if (pattern != uri || prefix[len(prefix)-1] != '/') && !yield(pattern, principal) {
 					return

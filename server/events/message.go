@@ -57,6 +57,9 @@ var calls = map[fsm.Kind]string{
 	fsm.KindUndeletePermission:  "Undelete",
 	fsm.KindUndeleteRole:        "Undelete",
 	fsm.KindCloseResource:       "CloseResource",
+	fsm.KindLinkResource:        "LinkResource",
+	fsm.KindUnlinkResource:      "UnlinkResource",
+	fsm.KindSetDisplayName:      "SetDisplayName",
 	fsm.KindSetConditions:       "SetRoleConditions",
 	fsm.KindStop:                "StopPrincipal",
 	fsm.KindPutProvider:         "ConfigureProvider",
@@ -140,6 +143,9 @@ func recordMessage(c fsm.Content) *historyv1.Record {
 		return nil
 	}
 	m := &historyv1.Record{Name: c.Name, Description: c.Description, Sensitive: c.Sensitive, ActorId: c.Actor, Until: convert.Until(c.Until)}
+	if c.Parent != "" {
+		m.ParentUri = new(c.Parent)
+	}
 	if c.Conditions != "" {
 		m.Conditions = strings.Split(c.Conditions, "\n")
 	}

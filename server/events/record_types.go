@@ -25,6 +25,8 @@ var recordTypes = map[fsm.RecordType]struct {
 	fsm.TypeGrant:            {historyv1.RecordType_GRANT, (*Viewer).readsResource, false},
 	fsm.TypeReview:           {historyv1.RecordType_REVIEW, (*Viewer).readsResource, false},
 	fsm.TypeResource:         {historyv1.RecordType_RESOURCE, (*Viewer).readsResource, false},
+	fsm.TypeLink:             {historyv1.RecordType_LINK, (*Viewer).readsLink, false},
+	fsm.TypeDisplayName:      {historyv1.RecordType_DISPLAY_NAME, (*Viewer).readsResource, false},
 	fsm.TypePrincipal:        {historyv1.RecordType_PRINCIPAL, onOrganisation("principal.list"), false},
 	fsm.TypeGroup:            {historyv1.RecordType_GROUP, (*Viewer).readsGroup, true},
 	fsm.TypeMembership:       {historyv1.RecordType_MEMBERSHIP, (*Viewer).readsMembers, true},
@@ -64,10 +66,15 @@ func (v *Viewer) readsMembers(c *fsm.Change) bool {
 	return v.holdsOn("principal.list", c, v.scopeOf(c)) && v.readsGroup(c)
 }
 
-func (v *Viewer) readsResource(c *fsm.Change) bool {
+func (v *Viewer) readsResource(c *fsm.Change) bool { return v.readsOn(c, c.Grant.URI) }
+
+// readsLink accepts either end, since the owner of either can remove the link.
+func (v *Viewer) readsLink(c *fsm.Change) bool { return v.readsResource(c) || v.readsOn(c, c.Parent) }
+
+func (v *Viewer) readsOn(c *fsm.Change, uri string) bool {
 	resource := fsm.ManagementURI(v.Organisation.ID, v.place(c)...)
 	if v.exists(c) {
-		resource += "/resource" + strings.TrimSuffix(c.Grant.URI, "/")
+		resource += "/resource" + strings.TrimSuffix(uri, "/")
 	}
-	return v.holdsOn("principal.list", c, c.Grant.URI) && v.Holds("principal.assignment.get", resource)
+	return v.holdsOn("principal.list", c, uri) && v.Holds("principal.assignment.get", resource)
 }

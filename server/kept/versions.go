@@ -54,11 +54,11 @@ type Versions struct {
 // A place has one version.
 type place struct {
 	Version
-	id           uint64 // differs from all others, also from those before the node started again
-	used         time.Duration
-	isShared     bool // by more than one list
-	subtrees     map[subtreeKey]fsm.Subtree
-	subtreeBytes int64
+	id          uint64 // differs from all others, also from those before the node started again
+	used        time.Duration
+	isShared    bool // by more than one list
+	surveys     map[surveyKey]any
+	surveyBytes int64
 }
 
 // Keep keeps a version for one more list, and returns its id. Lists of the same project share one.

@@ -12,20 +12,22 @@ import (
 func accessRoutes(conn grpc.ClientConnInterface) []route {
 	const service base = "/access-service/v1"
 	client := accessv1.NewAccessServiceClient(conn)
-	// Their groups can be too many for a query. So these calls take their fields from a body, too.
+	// Their groups and parents do not fit into a query. So these calls take their fields from a body, too.
 	explain, listResources := unary(client.Explain), unary(client.ListResources)
-	listHeldPermissions := unary(client.ListHeldPermissions)
+	listHeldPermissions, listHolders := unary(client.ListHeldPermissions), unary(client.ListHolders)
 	removeMembers := withEnd(conn, client.RemoveGroupMembers, "remove_members")
 	return []route{
 		service.at("/batch-check", methods{http.MethodPost: unary(client.BatchCheck)}),
 		service.at("/filter", methods{http.MethodPost: unary(client.Filter)}),
 		service.at("/explanation", methods{http.MethodGet: explain, http.MethodPost: explain}),
-		service.at("/holders", methods{http.MethodGet: unary(client.ListHolders)}),
+		service.at("/holders", methods{http.MethodGet: listHolders, http.MethodPost: listHolders}),
 		service.at("/resources", methods{http.MethodGet: listResources, http.MethodPost: listResources}),
 		service.at("/held-permissions", methods{http.MethodGet: listHeldPermissions, http.MethodPost: listHeldPermissions}),
 		service.at("/grant-descriptions", methods{http.MethodPost: unary(client.DescribeGrants)}),
 		service.at("/search", methods{http.MethodGet: unary(client.Search)}),
 		service.at("/child-resources", methods{http.MethodGet: unary(client.ListChildResources)}),
+		service.at("/resource-descriptions", methods{http.MethodPost: unary(client.DescribeResources)}),
+		service.at("/links", methods{http.MethodGet: unary(client.ListLinks)}),
 		service.at("/endings", methods{http.MethodGet: unary(client.ListEndings)}),
 		service.at("/reviews", methods{http.MethodPost: unary(client.SignReview)}),
 		service.at("/roles/{role}/conditions", methods{http.MethodPut: unary(client.SetRoleConditions)}),

@@ -32,6 +32,9 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 		service.at("/resources/move", methods{http.MethodPost: unary(client.MoveResource)}),
 		service.at("/resources/close", methods{http.MethodPost: unary(client.CloseResource)}),
 		service.at("/resources/open", methods{http.MethodPost: unary(client.OpenResource)}),
+		service.at("/resources/link", methods{http.MethodPost: unary(client.LinkResource)}),
+		service.at("/resources/unlink", methods{http.MethodPost: unary(client.UnlinkResource)}),
+		service.at("/resources/display-name", methods{http.MethodPost: unary(client.SetDisplayName)}),
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package eval has the rules of an access decision: which grants apply to a resource (closed.go), whether a grant gives a permission
-// (grant.go, includes.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go). Checks,
+// Package eval has the rules of an access decision: which grants apply to a resource (closed.go, ancestors.go), whether a grant gives a
+// permission (grant.go, includes.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go). Checks,
 // explanations, lists and previews all call it. It knows nothing of commands, snapshots or history.
 //
 // A check that passes must not allocate. So the types are concrete, and nothing here keeps an argument.

@@ -191,7 +191,10 @@ type Question struct {
 	Acting *v1.Acting `protobuf:"bytes,7,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
 	// Up to 50 named values against which role conditions are evaluated. Write numbers in decimal,
 	// such as 12.50.
-	Values        map[string]string `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Values map[string]string `protobuf:"bytes,8,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of the requested resource.
+	Parents       []*v1.Link `protobuf:"bytes,9,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -278,6 +281,13 @@ func (x *Question) GetActing() *v1.Acting {
 func (x *Question) GetValues() map[string]string {
 	if x != nil {
 		return x.Values
+	}
+	return nil
+}
+
+func (x *Question) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
 	}
 	return nil
 }
@@ -490,7 +500,10 @@ type FilterRequest struct {
 	Acting *v1.Acting `protobuf:"bytes,9,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
 	// Up to 50 named values against which role conditions are evaluated. Write numbers in decimal,
 	// such as 12.50.
-	Values        map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Values map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of every requested resource.
+	Parents       []*v1.Link `protobuf:"bytes,11,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -595,6 +608,13 @@ func (x *FilterRequest) GetValues() map[string]string {
 	return nil
 }
 
+func (x *FilterRequest) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 // FilterResponse contains the allowed resources.
 type FilterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -675,7 +695,10 @@ type ExplainRequest struct {
 	Acting *v1.Acting `protobuf:"bytes,9,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
 	// Up to 50 named values against which role conditions are evaluated. Write numbers in decimal,
 	// such as 12.50.
-	Values        map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Values map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of the requested resource.
+	Parents       []*v1.Link `protobuf:"bytes,11,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -780,6 +803,13 @@ func (x *ExplainRequest) GetValues() map[string]string {
 	return nil
 }
 
+func (x *ExplainRequest) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 // ExplainResponse contains either sources or a denial.
 type ExplainResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -798,7 +828,10 @@ type ExplainResponse struct {
 	ClosedResource string `protobuf:"bytes,6,opt,name=closed_resource,json=closedResource,proto3" json:"closed_resource,omitempty"`
 	// The explanation for the actor, if the request has one. The other fields then describe only the
 	// principal, except allowed, which is true only if both have the permission.
-	Actor         *ExplainResponse `protobuf:"bytes,7,opt,name=actor,proto3,oneof" json:"actor,omitempty"`
+	Actor *ExplainResponse `protobuf:"bytes,7,opt,name=actor,proto3,oneof" json:"actor,omitempty"`
+	// True if the resource inherits from a linked resource whose grants the caller cannot read. Those
+	// count for allowed, but are omitted from the sources and the denial.
+	Redacted      *bool `protobuf:"varint,8,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -882,6 +915,13 @@ func (x *ExplainResponse) GetActor() *ExplainResponse {
 	return nil
 }
 
+func (x *ExplainResponse) GetRedacted() bool {
+	if x != nil && x.Redacted != nil {
+		return *x.Redacted
+	}
+	return false
+}
+
 // Source is a grant that provides access.
 type Source struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -906,7 +946,14 @@ type Source struct {
 	// Unset if it does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Whether this is a grant to everyone. If so, groups is empty.
-	Everyone      bool `protobuf:"varint,8,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,8,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The chain of links through which the resource inherits the grant, up to 100. The first starts on
+	// the resource or above it, each further one on or above the previous parent, and the grant
+	// applies to the last parent. Empty if the grant applies by its path. A link is left empty if the
+	// caller can read neither of its ends.
+	Links []*v1.Link `protobuf:"bytes,9,rep,name=links,proto3" json:"links,omitempty"`
+	// True if the chain of links was truncated.
+	MoreLinks     *bool `protobuf:"varint,10,opt,name=more_links,json=moreLinks,proto3,oneof" json:"more_links,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -993,6 +1040,20 @@ func (x *Source) GetUntil() *timestamppb.Timestamp {
 func (x *Source) GetEveryone() bool {
 	if x != nil {
 		return x.Everyone
+	}
+	return false
+}
+
+func (x *Source) GetLinks() []*v1.Link {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Source) GetMoreLinks() bool {
+	if x != nil && x.MoreLinks != nil {
+		return *x.MoreLinks
 	}
 	return false
 }
@@ -1228,8 +1289,9 @@ type ListHoldersRequest struct {
 	ActorId string `protobuf:"bytes,13,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
 	// List stored grants instead of effective access. This includes roles with conditions or without
 	// permissions, and the grants of stopped and deactivated principals. Each grant is returned as a
-	// holder with one source, once per membership if groups are expanded. Cannot be combined with
-	// actor_id or values.
+	// holder with one source, once per membership if groups are expanded. A grant outside of the
+	// resource is listed on each resource whose link lets it in. Cannot be combined with actor_id or
+	// values.
 	Stored bool `protobuf:"varint,14,opt,name=stored,proto3" json:"stored,omitempty"`
 	// With accept_closed_resources: the client applies the closed_resources of each page to all later
 	// pages too. Those of one entry can then span several pages, so their number is not limited.
@@ -1237,8 +1299,11 @@ type ListHoldersRequest struct {
 	// Return at most about this many closed resources per entry. 0 means all. For display only: a
 	// truncated list overstates access.
 	MaxClosedResources int32 `protobuf:"varint,16,opt,name=max_closed_resources,json=maxClosedResources,proto3" json:"max_closed_resources,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of the requested resource.
+	Parents       []*v1.Link `protobuf:"bytes,17,rep,name=parents,proto3" json:"parents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListHoldersRequest) Reset() {
@@ -1383,6 +1448,13 @@ func (x *ListHoldersRequest) GetMaxClosedResources() int32 {
 	return 0
 }
 
+func (x *ListHoldersRequest) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 // ListHoldersResponse is one page of holders.
 type ListHoldersResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1409,8 +1481,11 @@ type ListHoldersResponse struct {
 	Stored *bool `protobuf:"varint,8,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
 	// True if max_closed_resources truncated closed_resources.
 	MoreClosedResources *bool `protobuf:"varint,9,opt,name=more_closed_resources,json=moreClosedResources,proto3,oneof" json:"more_closed_resources,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// True if a resource on this page inherits from a linked resource whose grants the caller cannot
+	// read. Those are omitted, so other principals may have access.
+	Redacted      *bool `protobuf:"varint,10,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListHoldersResponse) Reset() {
@@ -1502,6 +1577,13 @@ func (x *ListHoldersResponse) GetStored() bool {
 func (x *ListHoldersResponse) GetMoreClosedResources() bool {
 	if x != nil && x.MoreClosedResources != nil {
 		return *x.MoreClosedResources
+	}
+	return false
+}
+
+func (x *ListHoldersResponse) GetRedacted() bool {
+	if x != nil && x.Redacted != nil {
+		return *x.Redacted
 	}
 	return false
 }
@@ -1639,7 +1721,9 @@ type ListResourcesRequest struct {
 	// List stored grants instead of effective access: every applicable grant to the principal, its
 	// groups or everyone. This includes roles with conditions or without permissions, and works for
 	// stopped and deactivated principals. The grants are returned in holders, and resource_uris is
-	// empty. Cannot be combined with permission, groups, acting or values.
+	// empty. A grant outside of below is also listed on each resource whose link lets it in; if it is
+	// redacted, that holder has no source. Cannot be combined with permission, groups, acting, values or
+	// parents.
 	Stored bool `protobuf:"varint,15,opt,name=stored,proto3" json:"stored,omitempty"`
 	// With accept_closed_resources: the client applies the closed_resources of each page to all later
 	// pages too. Those of one entry can then span several pages, so their number is not limited.
@@ -1647,8 +1731,11 @@ type ListResourcesRequest struct {
 	// Return at most about this many closed resources per entry. 0 means all. For display only: a
 	// truncated list overstates access.
 	MaxClosedResources int32 `protobuf:"varint,17,opt,name=max_closed_resources,json=maxClosedResources,proto3" json:"max_closed_resources,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Links that apply to this request only, in addition to the stored ones. Each needs a
+	// resource_uri.
+	Parents       []*v1.Link `protobuf:"bytes,18,rep,name=parents,proto3" json:"parents,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResourcesRequest) Reset() {
@@ -1800,6 +1887,13 @@ func (x *ListResourcesRequest) GetMaxClosedResources() int32 {
 	return 0
 }
 
+func (x *ListResourcesRequest) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 // ListResourcesResponse is a page of resources.
 type ListResourcesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1820,8 +1914,11 @@ type ListResourcesResponse struct {
 	Stored *bool `protobuf:"varint,6,opt,name=stored,proto3,oneof" json:"stored,omitempty"`
 	// True if max_closed_resources truncated closed_resources.
 	MoreClosedResources *bool `protobuf:"varint,7,opt,name=more_closed_resources,json=moreClosedResources,proto3,oneof" json:"more_closed_resources,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	// True if holders omits sources on linked resources whose grants the caller cannot read. The list
+	// of resources is still complete.
+	Redacted      *bool `protobuf:"varint,8,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListResourcesResponse) Reset() {
@@ -1903,6 +2000,13 @@ func (x *ListResourcesResponse) GetMoreClosedResources() bool {
 	return false
 }
 
+func (x *ListResourcesResponse) GetRedacted() bool {
+	if x != nil && x.Redacted != nil {
+		return *x.Redacted
+	}
+	return false
+}
+
 // ListHeldPermissionsRequest selects a page of the permissions that a principal has on a resource.
 type ListHeldPermissionsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1928,7 +2032,10 @@ type ListHeldPermissionsRequest struct {
 	Acting *v1.Acting `protobuf:"bytes,9,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
 	// Up to 50 named values against which role conditions are evaluated. Write numbers in decimal,
 	// such as 12.50.
-	Values        map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Values map[string]string `protobuf:"bytes,10,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of the requested resource.
+	Parents       []*v1.Link `protobuf:"bytes,11,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2029,6 +2136,13 @@ func (x *ListHeldPermissionsRequest) GetActing() *v1.Acting {
 func (x *ListHeldPermissionsRequest) GetValues() map[string]string {
 	if x != nil {
 		return x.Values
+	}
+	return nil
+}
+
+func (x *ListHeldPermissionsRequest) GetParents() []*v1.Link {
+	if x != nil {
+		return x.Parents
 	}
 	return nil
 }
@@ -2490,9 +2604,11 @@ type SearchResponse struct {
 	LookAlikes []string `protobuf:"bytes,8,rep,name=look_alikes,json=lookAlikes,proto3" json:"look_alikes,omitempty"`
 	// The search string without invisible characters and without leading or trailing whitespace in
 	// the name or its path segments. Unset if there was nothing to remove.
-	Plain         *string `protobuf:"bytes,9,opt,name=plain,proto3,oneof" json:"plain,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Plain *string `protobuf:"bytes,9,opt,name=plain,proto3,oneof" json:"plain,omitempty"`
+	// Resources whose display name matches.
+	NamedResources []*Resource `protobuf:"bytes,10,rep,name=named_resources,json=namedResources,proto3" json:"named_resources,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SearchResponse) Reset() {
@@ -2586,6 +2702,13 @@ func (x *SearchResponse) GetPlain() string {
 		return *x.Plain
 	}
 	return ""
+}
+
+func (x *SearchResponse) GetNamedResources() []*Resource {
+	if x != nil {
+		return x.NamedResources
+	}
+	return nil
 }
 
 // ListChildResourcesRequest selects a page of the children of a resource.
@@ -5526,6 +5649,372 @@ func (x *ListScopedGroupsResponse) GetToken() string {
 	return ""
 }
 
+// DescribeResourcesRequest identifies the resources to describe.
+type DescribeResourcesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resources, 1 to 100, without wildcards.
+	ResourceUris []string `protobuf:"bytes,2,rep,name=resource_uris,json=resourceUris,proto3" json:"resource_uris,omitempty"`
+	// The consistency level of the read.
+	Consistency v1.Consistency `protobuf:"varint,3,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The data read is at least as fresh.
+	Token         string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeResourcesRequest) Reset() {
+	*x = DescribeResourcesRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeResourcesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeResourcesRequest) ProtoMessage() {}
+
+func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeResourcesRequest.ProtoReflect.Descriptor instead.
+func (*DescribeResourcesRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
+}
+
+func (x *DescribeResourcesRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *DescribeResourcesRequest) GetResourceUris() []string {
+	if x != nil {
+		return x.ResourceUris
+	}
+	return nil
+}
+
+func (x *DescribeResourcesRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *DescribeResourcesRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// DescribeResourcesResponse describes the resources.
+type DescribeResourcesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resources that the caller is allowed to read, in request order.
+	Resources []*Resource `protobuf:"bytes,1,rep,name=resources,proto3" json:"resources,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DescribeResourcesResponse) Reset() {
+	*x = DescribeResourcesResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DescribeResourcesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DescribeResourcesResponse) ProtoMessage() {}
+
+func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DescribeResourcesResponse.ProtoReflect.Descriptor instead.
+func (*DescribeResourcesResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *DescribeResourcesResponse) GetResources() []*Resource {
+	if x != nil {
+		return x.Resources
+	}
+	return nil
+}
+
+func (x *DescribeResourcesResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// Resource is what remit stores about a resource besides its grants.
+type Resource struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource.
+	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The display name, if it has one.
+	DisplayName string `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// The parents that it is linked to, sorted. The links of resources above it are not included.
+	ParentUris []string `protobuf:"bytes,3,rep,name=parent_uris,json=parentUris,proto3" json:"parent_uris,omitempty"`
+	// Whether it is closed. If so, its links have no effect.
+	Closed        bool `protobuf:"varint,4,opt,name=closed,proto3" json:"closed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Resource) Reset() {
+	*x = Resource{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Resource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Resource) ProtoMessage() {}
+
+func (x *Resource) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Resource.ProtoReflect.Descriptor instead.
+func (*Resource) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *Resource) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *Resource) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *Resource) GetParentUris() []string {
+	if x != nil {
+		return x.ParentUris
+	}
+	return nil
+}
+
+func (x *Resource) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+// ListLinksRequest selects a page of stored links.
+type ListLinksRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource, without wildcards.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// List the links in which the resource is the parent, sorted by parent and child. By default, it
+	// is the child, and the links are sorted by child and parent.
+	Children bool `protobuf:"varint,3,opt,name=children,proto3" json:"children,omitempty"`
+	// Also list the links of the resources whose path is below this one.
+	IncludeBelow bool `protobuf:"varint,4,opt,name=include_below,json=includeBelow,proto3" json:"include_below,omitempty"`
+	// The page to return.
+	Pagination *v12.PaginationRequest `protobuf:"bytes,5,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The consistency level of the first page. Later pages are read at the same revision.
+	Consistency v1.Consistency `protobuf:"varint,6,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The first page is at least as fresh.
+	Token         string `protobuf:"bytes,7,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLinksRequest) Reset() {
+	*x = ListLinksRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLinksRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLinksRequest) ProtoMessage() {}
+
+func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
+func (*ListLinksRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
+}
+
+func (x *ListLinksRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ListLinksRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *ListLinksRequest) GetChildren() bool {
+	if x != nil {
+		return x.Children
+	}
+	return false
+}
+
+func (x *ListLinksRequest) GetIncludeBelow() bool {
+	if x != nil {
+		return x.IncludeBelow
+	}
+	return false
+}
+
+func (x *ListLinksRequest) GetPagination() *v12.PaginationRequest {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListLinksRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *ListLinksRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// ListLinksResponse is one page of links.
+type ListLinksResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The links.
+	Links []*v1.Link `protobuf:"bytes,1,rep,name=links,proto3" json:"links,omitempty"`
+	// The cursor for the next page.
+	Pagination *v12.PaginationResponse `protobuf:"bytes,2,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
+	// The revision token at which the list was read.
+	Token         string `protobuf:"bytes,3,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListLinksResponse) Reset() {
+	*x = ListLinksResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListLinksResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListLinksResponse) ProtoMessage() {}
+
+func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
+func (*ListLinksResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
+}
+
+func (x *ListLinksResponse) GetLinks() []*v1.Link {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *ListLinksResponse) GetPagination() *v12.PaginationResponse {
+	if x != nil {
+		return x.Pagination
+	}
+	return nil
+}
+
+func (x *ListLinksResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
@@ -5535,7 +6024,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12+\n" +
 	"\x06checks\x18\x02 \x03(\v2\x13.access.v1.QuestionR\x06checks\x12=\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x04 \x01(\tR\x05token\"\x86\x03\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\"\xb6\x03\n" +
 	"\bQuestion\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
 	"\n" +
@@ -5546,7 +6035,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\bexpected\x18\x05 \x01(\bH\x00R\bexpected\x88\x01\x01\x12\x1a\n" +
 	"\beveryone\x18\x06 \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18\a \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x127\n" +
-	"\x06values\x18\b \x03(\v2\x1f.access.v1.Question.ValuesEntryR\x06values\x1a9\n" +
+	"\x06values\x18\b \x03(\v2\x1f.access.v1.Question.ValuesEntryR\x06values\x12.\n" +
+	"\aparents\x18\t \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
@@ -5565,7 +6055,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\bmetadata\x18\x04 \x03(\v2 .access.v1.Problem.MetadataEntryR\bmetadata\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xdc\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8c\x04\n" +
 	"\rFilterRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -5579,14 +6069,15 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\beveryone\x18\b \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18\t \x01(\v2\x16.permissions.v1.ActingH\x00R\x06acting\x88\x01\x01\x12<\n" +
 	"\x06values\x18\n" +
-	" \x03(\v2$.access.v1.FilterRequest.ValuesEntryR\x06values\x1a9\n" +
+	" \x03(\v2$.access.v1.FilterRequest.ValuesEntryR\x06values\x12.\n" +
+	"\aparents\x18\v \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
 	"\a_acting\"K\n" +
 	"\x0eFilterResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xdc\x03\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\x8c\x04\n" +
 	"\x0eExplainRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -5600,11 +6091,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\beveryone\x18\b \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18\t \x01(\v2\x16.permissions.v1.ActingH\x00R\x06acting\x88\x01\x01\x12=\n" +
 	"\x06values\x18\n" +
-	" \x03(\v2%.access.v1.ExplainRequest.ValuesEntryR\x06values\x1a9\n" +
+	" \x03(\v2%.access.v1.ExplainRequest.ValuesEntryR\x06values\x12.\n" +
+	"\aparents\x18\v \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
-	"\a_acting\"\xa6\x02\n" +
+	"\a_acting\"\xd4\x02\n" +
 	"\x0fExplainResponse\x12\x18\n" +
 	"\aallowed\x18\x01 \x01(\bR\aallowed\x12+\n" +
 	"\asources\x18\x02 \x03(\v2\x11.access.v1.SourceR\asources\x12)\n" +
@@ -5612,8 +6104,10 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\x04 \x01(\tR\x05token\x12!\n" +
 	"\fmore_sources\x18\x05 \x01(\bR\vmoreSources\x12'\n" +
 	"\x0fclosed_resource\x18\x06 \x01(\tR\x0eclosedResource\x125\n" +
-	"\x05actor\x18\a \x01(\v2\x1a.access.v1.ExplainResponseH\x00R\x05actor\x88\x01\x01B\b\n" +
-	"\x06_actor\"\xf7\x02\n" +
+	"\x05actor\x18\a \x01(\v2\x1a.access.v1.ExplainResponseH\x00R\x05actor\x88\x01\x01\x12\x1f\n" +
+	"\bredacted\x18\b \x01(\bH\x01R\bredacted\x88\x01\x01B\b\n" +
+	"\x06_actorB\v\n" +
+	"\t_redacted\"\xd6\x03\n" +
 	"\x06Source\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x129\n" +
 	"\vpermissions\x18\x02 \x03(\v2\x17.history.v1.NamedRecordR\vpermissions\x12-\n" +
@@ -5622,8 +6116,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06groups\x18\x05 \x03(\tR\x06groups\x12>\n" +
 	"\x0eincluded_roles\x18\x06 \x03(\v2\x17.history.v1.NamedRecordR\rincludedRoles\x125\n" +
 	"\x05until\x18\a \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1a\n" +
-	"\beveryone\x18\b \x01(\bR\beveryoneB\b\n" +
-	"\x06_until\"\x9a\x03\n" +
+	"\beveryone\x18\b \x01(\bR\beveryone\x12*\n" +
+	"\x05links\x18\t \x03(\v2\x14.permissions.v1.LinkR\x05links\x12\"\n" +
+	"\n" +
+	"more_links\x18\n" +
+	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
+	"\x06_untilB\r\n" +
+	"\v_more_links\"\x9a\x03\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -5641,7 +6140,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\tcondition\x18\x03 \x01(\tR\tcondition\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x19\n" +
 	"\x05value\x18\x05 \x01(\tH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value\"\x92\x06\n" +
+	"\x06_value\"\xc2\x06\n" +
 	"\x12ListHoldersRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x1e\n" +
 	"\n" +
@@ -5663,11 +6162,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\bactor_id\x18\r \x01(\tR\aactorId\x12\x16\n" +
 	"\x06stored\x18\x0e \x01(\bR\x06stored\x12A\n" +
 	"\x1daccept_paged_closed_resources\x18\x0f \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
-	"\x14max_closed_resources\x18\x10 \x01(\x05R\x12maxClosedResources\x1a9\n" +
+	"\x14max_closed_resources\x18\x10 \x01(\x05R\x12maxClosedResources\x12.\n" +
+	"\aparents\x18\x11 \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
-	"\v_pagination\"\xc6\x03\n" +
+	"\v_pagination\"\xf4\x03\n" +
 	"\x13ListHoldersResponse\x12+\n" +
 	"\aholders\x18\x01 \x03(\v2\x11.access.v1.HolderR\aholders\x12F\n" +
 	"\n" +
@@ -5679,17 +6179,20 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0fclosed_resource\x18\x06 \x01(\tR\x0eclosedResource\x12\x19\n" +
 	"\bactor_id\x18\a \x01(\tR\aactorId\x12\x1b\n" +
 	"\x06stored\x18\b \x01(\bH\x01R\x06stored\x88\x01\x01\x127\n" +
-	"\x15more_closed_resources\x18\t \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01B\r\n" +
+	"\x15more_closed_resources\x18\t \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01\x12\x1f\n" +
+	"\bredacted\x18\n" +
+	" \x01(\bH\x03R\bredacted\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
-	"\x16_more_closed_resources\"\xd4\x01\n" +
+	"\x16_more_closed_resourcesB\v\n" +
+	"\t_redacted\"\xd4\x01\n" +
 	"\x06Holder\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12+\n" +
 	"\asources\x18\x03 \x03(\v2\x11.access.v1.SourceR\asources\x12!\n" +
 	"\fmore_sources\x18\x04 \x01(\bR\vmoreSources\x12\x1a\n" +
 	"\beveryone\x18\x05 \x01(\bR\beveryone\x12\x18\n" +
-	"\astopped\x18\x06 \x01(\bR\astopped\"\xd0\x06\n" +
+	"\astopped\x18\x06 \x01(\bR\astopped\"\x80\a\n" +
 	"\x14ListResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -5712,12 +6215,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x13include_conditional\x18\x0e \x01(\bR\x12includeConditional\x12\x16\n" +
 	"\x06stored\x18\x0f \x01(\bR\x06stored\x12A\n" +
 	"\x1daccept_paged_closed_resources\x18\x10 \x01(\bR\x1aacceptPagedClosedResources\x120\n" +
-	"\x14max_closed_resources\x18\x11 \x01(\x05R\x12maxClosedResources\x1a9\n" +
+	"\x14max_closed_resources\x18\x11 \x01(\x05R\x12maxClosedResources\x12.\n" +
+	"\aparents\x18\x12 \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
 	"\v_paginationB\t\n" +
-	"\a_acting\"\xfc\x02\n" +
+	"\a_acting\"\xaa\x03\n" +
 	"\x15ListResourcesResponse\x12#\n" +
 	"\rresource_uris\x18\x01 \x03(\tR\fresourceUris\x12F\n" +
 	"\n" +
@@ -5727,10 +6231,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\aholders\x18\x04 \x03(\v2\x11.access.v1.HolderR\aholders\x12)\n" +
 	"\x10closed_resources\x18\x05 \x03(\tR\x0fclosedResources\x12\x1b\n" +
 	"\x06stored\x18\x06 \x01(\bH\x01R\x06stored\x88\x01\x01\x127\n" +
-	"\x15more_closed_resources\x18\a \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01B\r\n" +
+	"\x15more_closed_resources\x18\a \x01(\bH\x02R\x13moreClosedResources\x88\x01\x01\x12\x1f\n" +
+	"\bredacted\x18\b \x01(\bH\x03R\bredacted\x88\x01\x01B\r\n" +
 	"\v_paginationB\t\n" +
 	"\a_storedB\x18\n" +
-	"\x16_more_closed_resources\"\xaa\x04\n" +
+	"\x16_more_closed_resourcesB\v\n" +
+	"\t_redacted\"\xda\x04\n" +
 	"\x1aListHeldPermissionsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
@@ -5744,7 +6250,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\beveryone\x18\b \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18\t \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x12I\n" +
 	"\x06values\x18\n" +
-	" \x03(\v21.access.v1.ListHeldPermissionsRequest.ValuesEntryR\x06values\x1a9\n" +
+	" \x03(\v21.access.v1.ListHeldPermissionsRequest.ValuesEntryR\x06values\x12.\n" +
+	"\aparents\x18\v \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\r\n" +
@@ -5783,7 +6290,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x16\n" +
 	"\x06search\x18\x02 \x01(\tR\x06search\x12=\n" +
 	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\x04 \x01(\tR\x05token\"\x95\x02\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\"\xd3\x02\n" +
 	"\x0eSearchResponse\x12\x1e\n" +
 	"\n" +
 	"principals\x18\x01 \x03(\tR\n" +
@@ -5796,7 +6303,9 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05token\x18\a \x01(\tR\x05token\x12\x1f\n" +
 	"\vlook_alikes\x18\b \x03(\tR\n" +
 	"lookAlikes\x12\x19\n" +
-	"\x05plain\x18\t \x01(\tH\x00R\x05plain\x88\x01\x01B\b\n" +
+	"\x05plain\x18\t \x01(\tH\x00R\x05plain\x88\x01\x01\x12<\n" +
+	"\x0fnamed_resources\x18\n" +
+	" \x03(\v2\x13.access.v1.ResourceR\x0enamedResourcesB\b\n" +
 	"\x06_plain\"\xb4\x02\n" +
 	"\x19ListChildResourcesRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -6074,6 +6583,38 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xb7\x01\n" +
+	"\x18DescribeResourcesRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12#\n" +
+	"\rresource_uris\x18\x02 \x03(\tR\fresourceUris\x12=\n" +
+	"\vconsistency\x18\x03 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\x04 \x01(\tR\x05token\"d\n" +
+	"\x19DescribeResourcesResponse\x121\n" +
+	"\tresources\x18\x01 \x03(\v2\x13.access.v1.ResourceR\tresources\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\x89\x01\n" +
+	"\bResource\x12!\n" +
+	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12!\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\x12\x1f\n" +
+	"\vparent_uris\x18\x03 \x03(\tR\n" +
+	"parentUris\x12\x16\n" +
+	"\x06closed\x18\x04 \x01(\bR\x06closed\"\xc4\x02\n" +
+	"\x10ListLinksRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1a\n" +
+	"\bchildren\x18\x03 \x01(\bR\bchildren\x12#\n" +
+	"\rinclude_below\x18\x04 \x01(\bR\fincludeBelow\x12E\n" +
+	"\n" +
+	"pagination\x18\x05 \x01(\v2 .pagination.v1.PaginationRequestH\x00R\n" +
+	"pagination\x88\x01\x01\x12=\n" +
+	"\vconsistency\x18\x06 \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\a \x01(\tR\x05tokenB\r\n" +
+	"\v_pagination\"\xac\x01\n" +
+	"\x11ListLinksResponse\x12*\n" +
+	"\x05links\x18\x01 \x03(\v2\x14.permissions.v1.LinkR\x05links\x12F\n" +
+	"\n" +
+	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
+	"pagination\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
 	"\v_pagination*\x9e\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
@@ -6082,7 +6623,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0eHELD_ELSEWHERE\x10\x03\x12\f\n" +
 	"\bNOT_HELD\x10\x04\x12\v\n" +
 	"\aSTOPPED\x10\x05\x12\x15\n" +
-	"\x11CONDITION_NOT_MET\x10\x062\xa6\x11\n" +
+	"\x11CONDITION_NOT_MET\x10\x062\xce\x12\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
@@ -6112,7 +6653,9 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x10CreateScopedRole\x12\".access.v1.CreateScopedRoleRequest\x1a#.access.v1.CreateScopedRoleResponse\x12X\n" +
 	"\x0fListScopedRoles\x12!.access.v1.ListScopedRolesRequest\x1a\".access.v1.ListScopedRolesResponse\x12^\n" +
 	"\x11CreateScopedGroup\x12#.access.v1.CreateScopedGroupRequest\x1a$.access.v1.CreateScopedGroupResponse\x12[\n" +
-	"\x10ListScopedGroups\x12\".access.v1.ListScopedGroupsRequest\x1a#.access.v1.ListScopedGroupsResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
+	"\x10ListScopedGroups\x12\".access.v1.ListScopedGroupsRequest\x1a#.access.v1.ListScopedGroupsResponse\x12^\n" +
+	"\x11DescribeResources\x12#.access.v1.DescribeResourcesRequest\x1a$.access.v1.DescribeResourcesResponse\x12F\n" +
+	"\tListLinks\x12\x1b.access.v1.ListLinksRequest\x1a\x1c.access.v1.ListLinksResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
 
 var (
 	file_proto_access_v1_access_service_proto_rawDescOnce sync.Once
@@ -6127,7 +6670,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(*BatchCheckRequest)(nil),             // 1: access.v1.BatchCheckRequest
@@ -6195,174 +6738,198 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*CreateScopedGroupResponse)(nil),     // 63: access.v1.CreateScopedGroupResponse
 	(*ListScopedGroupsRequest)(nil),       // 64: access.v1.ListScopedGroupsRequest
 	(*ListScopedGroupsResponse)(nil),      // 65: access.v1.ListScopedGroupsResponse
-	nil,                                   // 66: access.v1.Question.ValuesEntry
-	nil,                                   // 67: access.v1.Problem.MetadataEntry
-	nil,                                   // 68: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 69: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 70: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 71: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 72: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	(v1.Consistency)(0),                   // 73: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 74: permissions.v1.Acting
-	(*v11.NamedRecord)(nil),               // 75: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 76: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 77: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 78: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 79: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 80: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 81: permissions.v1.IncludedRoles
+	(*DescribeResourcesRequest)(nil),      // 66: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 67: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 68: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 69: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 70: access.v1.ListLinksResponse
+	nil,                                   // 71: access.v1.Question.ValuesEntry
+	nil,                                   // 72: access.v1.Problem.MetadataEntry
+	nil,                                   // 73: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 74: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 75: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 76: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 77: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	(v1.Consistency)(0),                   // 78: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 79: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 80: permissions.v1.Link
+	(*v11.NamedRecord)(nil),               // 81: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 82: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 83: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 84: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 85: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 86: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 87: permissions.v1.IncludedRoles
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	2,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	73,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	66,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	4,   // 4: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
-	5,   // 5: access.v1.Answer.error:type_name -> access.v1.Problem
-	67,  // 6: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	73,  // 7: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 8: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	68,  // 9: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	73,  // 10: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 11: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	69,  // 12: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	10,  // 13: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
-	11,  // 14: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
-	9,   // 15: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	75,  // 16: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	75,  // 17: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	76,  // 18: access.v1.Source.granted:type_name -> history.v1.Event
-	75,  // 19: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	77,  // 20: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	0,   // 21: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	75,  // 22: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	76,  // 23: access.v1.Denial.revoked:type_name -> history.v1.Event
-	10,  // 24: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	12,  // 25: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	75,  // 26: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	78,  // 27: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 28: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	70,  // 29: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	15,  // 30: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	79,  // 31: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	10,  // 32: access.v1.Holder.sources:type_name -> access.v1.Source
-	78,  // 33: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 34: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 35: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	71,  // 36: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	79,  // 37: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	15,  // 38: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	78,  // 39: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 40: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	74,  // 41: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	72,  // 42: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	79,  // 43: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	21,  // 44: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	73,  // 45: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	23,  // 46: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	77,  // 47: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	76,  // 48: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	77,  // 49: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	73,  // 50: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	78,  // 51: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 52: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 53: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	78,  // 54: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 55: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	30,  // 56: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	79,  // 57: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	77,  // 58: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	75,  // 59: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	75,  // 60: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	77,  // 61: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	33,  // 62: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	73,  // 63: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 64: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	78,  // 65: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 66: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 67: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	79,  // 68: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	77,  // 69: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	77,  // 70: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	78,  // 71: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 72: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	48,  // 73: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	79,  // 74: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	77,  // 75: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	80,  // 76: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	53,  // 77: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	77,  // 78: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	78,  // 79: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 80: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 81: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	81,  // 82: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	80,  // 83: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	78,  // 84: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 85: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	80,  // 86: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	79,  // 87: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	33,  // 88: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	78,  // 89: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	73,  // 90: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 91: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	79,  // 92: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,   // 93: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	6,   // 94: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	8,   // 95: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	13,  // 96: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	16,  // 97: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	18,  // 98: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	20,  // 99: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	24,  // 100: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	26,  // 101: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	28,  // 102: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	31,  // 103: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	34,  // 104: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	36,  // 105: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	38,  // 106: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	40,  // 107: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	42,  // 108: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	44,  // 109: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	46,  // 110: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	49,  // 111: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	51,  // 112: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	54,  // 113: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	56,  // 114: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	58,  // 115: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	60,  // 116: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	62,  // 117: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	64,  // 118: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	3,   // 119: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	7,   // 120: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	9,   // 121: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	14,  // 122: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	17,  // 123: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	19,  // 124: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	22,  // 125: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	25,  // 126: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	27,  // 127: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	29,  // 128: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	32,  // 129: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	35,  // 130: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	37,  // 131: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	39,  // 132: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	41,  // 133: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	43,  // 134: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	45,  // 135: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	47,  // 136: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	50,  // 137: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	52,  // 138: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	55,  // 139: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	57,  // 140: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	59,  // 141: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	61,  // 142: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	63,  // 143: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	65,  // 144: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	119, // [119:145] is the sub-list for method output_type
-	93,  // [93:119] is the sub-list for method input_type
-	93,  // [93:93] is the sub-list for extension type_name
-	93,  // [93:93] is the sub-list for extension extendee
-	0,   // [0:93] is the sub-list for field type_name
+	78,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	71,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	80,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	4,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
+	5,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
+	72,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	78,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	73,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	80,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	78,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	74,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	80,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	10,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
+	11,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
+	9,   // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
+	81,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	81,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	82,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
+	81,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	83,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	80,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
+	0,   // 25: access.v1.Denial.reason:type_name -> access.v1.DenialReason
+	81,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	82,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
+	10,  // 28: access.v1.Denial.closed_off:type_name -> access.v1.Source
+	12,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	81,  // 30: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	84,  // 31: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 32: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	75,  // 33: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	80,  // 34: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	15,  // 35: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	85,  // 36: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	10,  // 37: access.v1.Holder.sources:type_name -> access.v1.Source
+	84,  // 38: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 39: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 40: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	76,  // 41: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	80,  // 42: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	85,  // 43: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	15,  // 44: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	84,  // 45: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 46: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	79,  // 47: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	77,  // 48: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	80,  // 49: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	85,  // 50: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	21,  // 51: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	78,  // 52: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	23,  // 53: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	83,  // 54: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	82,  // 55: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	83,  // 56: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	78,  // 57: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	68,  // 58: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	84,  // 59: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 60: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	85,  // 61: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	84,  // 62: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 63: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	30,  // 64: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	85,  // 65: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	83,  // 66: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	81,  // 67: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	81,  // 68: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	83,  // 69: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	33,  // 70: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	78,  // 71: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	33,  // 72: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	84,  // 73: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 74: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	33,  // 75: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	85,  // 76: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	83,  // 77: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	83,  // 78: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	84,  // 79: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 80: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	48,  // 81: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	85,  // 82: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	83,  // 83: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	86,  // 84: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	53,  // 85: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	83,  // 86: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	84,  // 87: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 88: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	85,  // 89: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	87,  // 90: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	86,  // 91: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	84,  // 92: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 93: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	86,  // 94: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	85,  // 95: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	33,  // 96: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	84,  // 97: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 98: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	33,  // 99: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	85,  // 100: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	78,  // 101: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	68,  // 102: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	84,  // 103: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	78,  // 104: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 105: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	85,  // 106: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	1,   // 107: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	6,   // 108: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	8,   // 109: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	13,  // 110: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	16,  // 111: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	18,  // 112: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	20,  // 113: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	24,  // 114: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	26,  // 115: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	28,  // 116: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	31,  // 117: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	34,  // 118: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	36,  // 119: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	38,  // 120: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	40,  // 121: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	42,  // 122: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	44,  // 123: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	46,  // 124: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	49,  // 125: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	51,  // 126: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	54,  // 127: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	56,  // 128: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	58,  // 129: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	60,  // 130: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	62,  // 131: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	64,  // 132: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	66,  // 133: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	69,  // 134: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	3,   // 135: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	7,   // 136: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	9,   // 137: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	14,  // 138: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	17,  // 139: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	19,  // 140: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	22,  // 141: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	25,  // 142: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	27,  // 143: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	29,  // 144: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	32,  // 145: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	35,  // 146: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	37,  // 147: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	39,  // 148: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	41,  // 149: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	43,  // 150: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	45,  // 151: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	47,  // 152: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	50,  // 153: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	52,  // 154: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	55,  // 155: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	57,  // 156: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	59,  // 157: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	61,  // 158: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	63,  // 159: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	65,  // 160: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	67,  // 161: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	70,  // 162: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	135, // [135:163] is the sub-list for method output_type
+	107, // [107:135] is the sub-list for method input_type
+	107, // [107:107] is the sub-list for extension type_name
+	107, // [107:107] is the sub-list for extension extendee
+	0,   // [0:107] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -6408,13 +6975,15 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[68].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   72,
+			NumMessages:   77,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -47,6 +47,8 @@ const (
 	AccessService_ListScopedRoles_FullMethodName       = "/access.v1.AccessService/ListScopedRoles"
 	AccessService_CreateScopedGroup_FullMethodName     = "/access.v1.AccessService/CreateScopedGroup"
 	AccessService_ListScopedGroups_FullMethodName      = "/access.v1.AccessService/ListScopedGroups"
+	AccessService_DescribeResources_FullMethodName     = "/access.v1.AccessService/DescribeResources"
+	AccessService_ListLinks_FullMethodName             = "/access.v1.AccessService/ListLinks"
 )
 
 // AccessServiceClient is the client API for AccessService service.
@@ -131,6 +133,13 @@ type AccessServiceClient interface {
 	// ListScopedGroups lists the groups whose scope is on or below a resource, sorted by scope and
 	// name.
 	ListScopedGroups(ctx context.Context, in *ListScopedGroupsRequest, opts ...grpc.CallOption) (*ListScopedGroupsResponse, error)
+	// DescribeResources returns the display names and stored parents of up to 100 resources. It omits
+	// those that the caller is not allowed to read.
+	DescribeResources(ctx context.Context, in *DescribeResourcesRequest, opts ...grpc.CallOption) (*DescribeResourcesResponse, error)
+	// ListLinks lists the stored links from a resource to its parents, or those from its children to
+	// it. A short or empty page is not necessarily the last. All pages are read at the revision of the
+	// first page.
+	ListLinks(ctx context.Context, in *ListLinksRequest, opts ...grpc.CallOption) (*ListLinksResponse, error)
 }
 
 type accessServiceClient struct {
@@ -401,6 +410,26 @@ func (c *accessServiceClient) ListScopedGroups(ctx context.Context, in *ListScop
 	return out, nil
 }
 
+func (c *accessServiceClient) DescribeResources(ctx context.Context, in *DescribeResourcesRequest, opts ...grpc.CallOption) (*DescribeResourcesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(DescribeResourcesResponse)
+	err := c.cc.Invoke(ctx, AccessService_DescribeResources_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *accessServiceClient) ListLinks(ctx context.Context, in *ListLinksRequest, opts ...grpc.CallOption) (*ListLinksResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListLinksResponse)
+	err := c.cc.Invoke(ctx, AccessService_ListLinks_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AccessServiceServer is the server API for AccessService service.
 // All implementations should embed UnimplementedAccessServiceServer
 // for forward compatibility.
@@ -483,6 +512,13 @@ type AccessServiceServer interface {
 	// ListScopedGroups lists the groups whose scope is on or below a resource, sorted by scope and
 	// name.
 	ListScopedGroups(context.Context, *ListScopedGroupsRequest) (*ListScopedGroupsResponse, error)
+	// DescribeResources returns the display names and stored parents of up to 100 resources. It omits
+	// those that the caller is not allowed to read.
+	DescribeResources(context.Context, *DescribeResourcesRequest) (*DescribeResourcesResponse, error)
+	// ListLinks lists the stored links from a resource to its parents, or those from its children to
+	// it. A short or empty page is not necessarily the last. All pages are read at the revision of the
+	// first page.
+	ListLinks(context.Context, *ListLinksRequest) (*ListLinksResponse, error)
 }
 
 // UnimplementedAccessServiceServer should be embedded to have
@@ -569,6 +605,12 @@ func (UnimplementedAccessServiceServer) CreateScopedGroup(context.Context, *Crea
 }
 func (UnimplementedAccessServiceServer) ListScopedGroups(context.Context, *ListScopedGroupsRequest) (*ListScopedGroupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListScopedGroups not implemented")
+}
+func (UnimplementedAccessServiceServer) DescribeResources(context.Context, *DescribeResourcesRequest) (*DescribeResourcesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method DescribeResources not implemented")
+}
+func (UnimplementedAccessServiceServer) ListLinks(context.Context, *ListLinksRequest) (*ListLinksResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListLinks not implemented")
 }
 func (UnimplementedAccessServiceServer) testEmbeddedByValue() {}
 
@@ -1058,6 +1100,42 @@ func _AccessService_ListScopedGroups_Handler(srv interface{}, ctx context.Contex
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_DescribeResources_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(DescribeResourcesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).DescribeResources(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_DescribeResources_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).DescribeResources(ctx, req.(*DescribeResourcesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _AccessService_ListLinks_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListLinksRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).ListLinks(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_ListLinks_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).ListLinks(ctx, req.(*ListLinksRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AccessService_ServiceDesc is the grpc.ServiceDesc for AccessService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1168,6 +1246,14 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListScopedGroups",
 			Handler:    _AccessService_ListScopedGroups_Handler,
+		},
+		{
+			MethodName: "DescribeResources",
+			Handler:    _AccessService_DescribeResources_Handler,
+		},
+		{
+			MethodName: "ListLinks",
+			Handler:    _AccessService_ListLinks_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

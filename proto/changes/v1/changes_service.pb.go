@@ -391,6 +391,9 @@ type Change struct {
 	//	*Change_CreateScopedRole
 	//	*Change_CreateScopedGroup
 	//	*Change_RemovePrincipalFromResource
+	//	*Change_LinkResource
+	//	*Change_UnlinkResource
+	//	*Change_SetDisplayName
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
@@ -693,6 +696,33 @@ func (x *Change) GetRemovePrincipalFromResource() *RemovePrincipalFromResourceRe
 	return nil
 }
 
+func (x *Change) GetLinkResource() *LinkResourceRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_LinkResource); ok {
+			return x.LinkResource
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetUnlinkResource() *UnlinkResourceRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_UnlinkResource); ok {
+			return x.UnlinkResource
+		}
+	}
+	return nil
+}
+
+func (x *Change) GetSetDisplayName() *SetDisplayNameRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_SetDisplayName); ok {
+			return x.SetDisplayName
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -845,6 +875,21 @@ type Change_RemovePrincipalFromResource struct {
 	RemovePrincipalFromResource *RemovePrincipalFromResourceRequest `protobuf:"bytes,29,opt,name=remove_principal_from_resource,json=removePrincipalFromResource,proto3,oneof"`
 }
 
+type Change_LinkResource struct {
+	// Link a resource to a parent, or move it from one parent to another.
+	LinkResource *LinkResourceRequest `protobuf:"bytes,30,opt,name=link_resource,json=linkResource,proto3,oneof"`
+}
+
+type Change_UnlinkResource struct {
+	// Remove a link.
+	UnlinkResource *UnlinkResourceRequest `protobuf:"bytes,31,opt,name=unlink_resource,json=unlinkResource,proto3,oneof"`
+}
+
+type Change_SetDisplayName struct {
+	// Set or remove the display name of a resource.
+	SetDisplayName *SetDisplayNameRequest `protobuf:"bytes,32,opt,name=set_display_name,json=setDisplayName,proto3,oneof"`
+}
+
 func (*Change_CreatePermission) isChange_Change() {}
 
 func (*Change_UpdatePermission) isChange_Change() {}
@@ -900,6 +945,12 @@ func (*Change_CreateScopedRole) isChange_Change() {}
 func (*Change_CreateScopedGroup) isChange_Change() {}
 
 func (*Change_RemovePrincipalFromResource) isChange_Change() {}
+
+func (*Change_LinkResource) isChange_Change() {}
+
+func (*Change_UnlinkResource) isChange_Change() {}
+
+func (*Change_SetDisplayName) isChange_Change() {}
 
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
@@ -998,7 +1049,10 @@ type Effect struct {
 	// The number of principals whose access expires later than before, or no longer expires.
 	ExpiringLater int64 `protobuf:"varint,11,opt,name=expiring_later,json=expiringLater,proto3" json:"expiring_later,omitempty"`
 	// Whether the deadline of the call cut the preview short. If so, more is true.
-	TimedOut      bool `protobuf:"varint,12,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	TimedOut bool `protobuf:"varint,12,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
+	// True if a changed resource inherits from a linked resource whose grants the caller cannot read.
+	// Their principals are omitted, and more is true.
+	Redacted      *bool `protobuf:"varint,13,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1117,8 +1171,16 @@ func (x *Effect) GetTimedOut() bool {
 	return false
 }
 
+func (x *Effect) GetRedacted() bool {
+	if x != nil && x.Redacted != nil {
+		return *x.Redacted
+	}
+	return false
+}
+
 // Difference is a permission that a principal would gain or lose on and below a resource, except
-// where the principal already had it or still keeps it.
+// where the principal already had it or still keeps it. It also applies to the resources that
+// inherit from there through links, which are not listed separately.
 type Difference struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The principal.
@@ -1299,6 +1361,9 @@ type Result struct {
 	//	*Result_CreateScopedRole
 	//	*Result_CreateScopedGroup
 	//	*Result_RemovePrincipalFromResource
+	//	*Result_LinkResource
+	//	*Result_UnlinkResource
+	//	*Result_SetDisplayName
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1584,6 +1649,33 @@ func (x *Result) GetRemovePrincipalFromResource() *RemovePrincipalFromResourceRe
 	return nil
 }
 
+func (x *Result) GetLinkResource() *LinkResourceResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_LinkResource); ok {
+			return x.LinkResource
+		}
+	}
+	return nil
+}
+
+func (x *Result) GetUnlinkResource() *UnlinkResourceResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_UnlinkResource); ok {
+			return x.UnlinkResource
+		}
+	}
+	return nil
+}
+
+func (x *Result) GetSetDisplayName() *SetDisplayNameResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_SetDisplayName); ok {
+			return x.SetDisplayName
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -1723,6 +1815,21 @@ type Result_RemovePrincipalFromResource struct {
 	RemovePrincipalFromResource *RemovePrincipalFromResourceResponse `protobuf:"bytes,29,opt,name=remove_principal_from_resource,json=removePrincipalFromResource,proto3,oneof"`
 }
 
+type Result_LinkResource struct {
+	// Whether the links changed.
+	LinkResource *LinkResourceResponse `protobuf:"bytes,30,opt,name=link_resource,json=linkResource,proto3,oneof"`
+}
+
+type Result_UnlinkResource struct {
+	// Whether the link existed.
+	UnlinkResource *UnlinkResourceResponse `protobuf:"bytes,31,opt,name=unlink_resource,json=unlinkResource,proto3,oneof"`
+}
+
+type Result_SetDisplayName struct {
+	// Whether the display name changed.
+	SetDisplayName *SetDisplayNameResponse `protobuf:"bytes,32,opt,name=set_display_name,json=setDisplayName,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -1776,6 +1883,12 @@ func (*Result_CreateScopedRole) isResult_Result() {}
 func (*Result_CreateScopedGroup) isResult_Result() {}
 
 func (*Result_RemovePrincipalFromResource) isResult_Result() {}
+
+func (*Result_LinkResource) isResult_Result() {}
+
+func (*Result_UnlinkResource) isResult_Result() {}
+
+func (*Result_SetDisplayName) isResult_Result() {}
 
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
@@ -2183,8 +2296,12 @@ type RemoveResourceResponse struct {
 	DeletedRoles *int32 `protobuf:"varint,4,opt,name=deleted_roles,json=deletedRoles,proto3,oneof" json:"deleted_roles,omitempty"`
 	// The number of scoped groups deleted, likewise.
 	DeletedGroups *int32 `protobuf:"varint,5,opt,name=deleted_groups,json=deletedGroups,proto3,oneof" json:"deleted_groups,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The number of links removed, likewise.
+	RemovedLinks *int32 `protobuf:"varint,6,opt,name=removed_links,json=removedLinks,proto3,oneof" json:"removed_links,omitempty"`
+	// The number of display names removed, likewise.
+	RemovedDisplayNames *int32 `protobuf:"varint,7,opt,name=removed_display_names,json=removedDisplayNames,proto3,oneof" json:"removed_display_names,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *RemoveResourceResponse) Reset() {
@@ -2248,6 +2365,20 @@ func (x *RemoveResourceResponse) GetDeletedRoles() int32 {
 func (x *RemoveResourceResponse) GetDeletedGroups() int32 {
 	if x != nil && x.DeletedGroups != nil {
 		return *x.DeletedGroups
+	}
+	return 0
+}
+
+func (x *RemoveResourceResponse) GetRemovedLinks() int32 {
+	if x != nil && x.RemovedLinks != nil {
+		return *x.RemovedLinks
+	}
+	return 0
+}
+
+func (x *RemoveResourceResponse) GetRemovedDisplayNames() int32 {
+	if x != nil && x.RemovedDisplayNames != nil {
+		return *x.RemovedDisplayNames
 	}
 	return 0
 }
@@ -4078,6 +4209,435 @@ func (x *Row) GetEveryone() bool {
 	return false
 }
 
+// LinkResourceRequest identifies a resource and its new parent.
+type LinkResourceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource, without wildcards.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The parent to inherit from, without wildcards.
+	ParentUri string `protobuf:"bytes,3,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// For a move, the parent to unlink. The call fails if it is not a parent of the resource.
+	PreviousParentUri *string `protobuf:"bytes,4,opt,name=previous_parent_uri,json=previousParentUri,proto3,oneof" json:"previous_parent_uri,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,6,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkResourceRequest) Reset() {
+	*x = LinkResourceRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkResourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkResourceRequest) ProtoMessage() {}
+
+func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
+func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+}
+
+func (x *LinkResourceRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *LinkResourceRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *LinkResourceRequest) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *LinkResourceRequest) GetPreviousParentUri() string {
+	if x != nil && x.PreviousParentUri != nil {
+		return *x.PreviousParentUri
+	}
+	return ""
+}
+
+func (x *LinkResourceRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *LinkResourceRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// LinkResourceResponse reports what changed.
+type LinkResourceResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether a link was added or removed. Unset if the request is a retry of an earlier one.
+	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
+	// The revision token of this write.
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// Whether the resource is closed. If so, the link has no effect until it is reopened.
+	Closed        bool `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LinkResourceResponse) Reset() {
+	*x = LinkResourceResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LinkResourceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LinkResourceResponse) ProtoMessage() {}
+
+func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
+func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+}
+
+func (x *LinkResourceResponse) GetChanged() bool {
+	if x != nil && x.Changed != nil {
+		return *x.Changed
+	}
+	return false
+}
+
+func (x *LinkResourceResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *LinkResourceResponse) GetClosed() bool {
+	if x != nil {
+		return x.Closed
+	}
+	return false
+}
+
+// UnlinkResourceRequest identifies the link to remove.
+type UnlinkResourceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The parent.
+	ParentUri string `protobuf:"bytes,3,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlinkResourceRequest) Reset() {
+	*x = UnlinkResourceRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlinkResourceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlinkResourceRequest) ProtoMessage() {}
+
+func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
+func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *UnlinkResourceRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *UnlinkResourceRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *UnlinkResourceRequest) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
+	}
+	return ""
+}
+
+func (x *UnlinkResourceRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *UnlinkResourceRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// UnlinkResourceResponse reports what changed.
+type UnlinkResourceResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the link existed. Unset if the request is a retry of an earlier one.
+	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UnlinkResourceResponse) Reset() {
+	*x = UnlinkResourceResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UnlinkResourceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UnlinkResourceResponse) ProtoMessage() {}
+
+func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
+func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *UnlinkResourceResponse) GetChanged() bool {
+	if x != nil && x.Changed != nil {
+		return *x.Changed
+	}
+	return false
+}
+
+func (x *UnlinkResourceResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// SetDisplayNameRequest identifies a resource and its display name.
+type SetDisplayNameRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The resource, without wildcards.
+	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The name, up to 256 bytes. It does not have to be unique. If empty, the name is removed.
+	DisplayName string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	// The reason for the change, up to 256 bytes. Recorded in the history.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The person on whose behalf the call is made, up to 256 bytes. Recorded in the history.
+	OnBehalfOf    string `protobuf:"bytes,5,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetDisplayNameRequest) Reset() {
+	*x = SetDisplayNameRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetDisplayNameRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetDisplayNameRequest) ProtoMessage() {}
+
+func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
+func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *SetDisplayNameRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *SetDisplayNameRequest) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *SetDisplayNameRequest) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
+func (x *SetDisplayNameRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *SetDisplayNameRequest) GetOnBehalfOf() string {
+	if x != nil {
+		return x.OnBehalfOf
+	}
+	return ""
+}
+
+// SetDisplayNameResponse reports what changed.
+type SetDisplayNameResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the name changed. Unset if the request is a retry of an earlier one.
+	Changed *bool `protobuf:"varint,1,opt,name=changed,proto3,oneof" json:"changed,omitempty"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetDisplayNameResponse) Reset() {
+	*x = SetDisplayNameResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetDisplayNameResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetDisplayNameResponse) ProtoMessage() {}
+
+func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
+func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+}
+
+func (x *SetDisplayNameResponse) GetChanged() bool {
+	if x != nil && x.Changed != nil {
+		return *x.Changed
+	}
+	return false
+}
+
+func (x *SetDisplayNameResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
@@ -4110,7 +4670,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xc5\x11\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xaa\x13\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -4145,7 +4705,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10create_actor_key\x18\x1a \x01(\v2&.organisation.v1.CreateActorKeyRequestH\x00R\x0ecreateActorKey\x12R\n" +
 	"\x12create_scoped_role\x18\x1b \x01(\v2\".access.v1.CreateScopedRoleRequestH\x00R\x10createScopedRole\x12U\n" +
 	"\x13create_scoped_group\x18\x1c \x01(\v2#.access.v1.CreateScopedGroupRequestH\x00R\x11createScopedGroup\x12u\n" +
-	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2..changes.v1.RemovePrincipalFromResourceRequestH\x00R\x1bremovePrincipalFromResource\x12\x19\n" +
+	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2..changes.v1.RemovePrincipalFromResourceRequestH\x00R\x1bremovePrincipalFromResource\x12F\n" +
+	"\rlink_resource\x18\x1e \x01(\v2\x1f.changes.v1.LinkResourceRequestH\x00R\flinkResource\x12L\n" +
+	"\x0funlink_resource\x18\x1f \x01(\v2!.changes.v1.UnlinkResourceRequestH\x00R\x0eunlinkResource\x12M\n" +
+	"\x10set_display_name\x18  \x01(\v2!.changes.v1.SetDisplayNameRequestH\x00R\x0esetDisplayName\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\x8f\x01\n" +
@@ -4153,7 +4716,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01B\t\n" +
-	"\a_effect\"\xa8\x04\n" +
+	"\a_effect\"\xd6\x04\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -4169,8 +4732,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10expiring_earlier\x18\n" +
 	" \x01(\x03R\x0fexpiringEarlier\x12%\n" +
 	"\x0eexpiring_later\x18\v \x01(\x03R\rexpiringLater\x12\x1b\n" +
-	"\ttimed_out\x18\f \x01(\bR\btimedOutB\r\n" +
-	"\v_pagination\"\xd8\x04\n" +
+	"\ttimed_out\x18\f \x01(\bR\btimedOut\x12\x1f\n" +
+	"\bredacted\x18\r \x01(\bH\x01R\bredacted\x88\x01\x01B\r\n" +
+	"\v_paginationB\v\n" +
+	"\t_redacted\"\xd8\x04\n" +
 	"\n" +
 	"Difference\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -4193,7 +4758,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x16_previous_resource_uriB\b\n" +
 	"\x06_untilB\x11\n" +
 	"\x0f_previous_untilB\x0f\n" +
-	"\r_gained_until\"\x88\x11\n" +
+	"\r_gained_until\"\xf0\x12\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -4227,7 +4792,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10create_actor_key\x18\x1a \x01(\v2'.organisation.v1.CreateActorKeyResponseH\x00R\x0ecreateActorKey\x12S\n" +
 	"\x12create_scoped_role\x18\x1b \x01(\v2#.access.v1.CreateScopedRoleResponseH\x00R\x10createScopedRole\x12V\n" +
 	"\x13create_scoped_group\x18\x1c \x01(\v2$.access.v1.CreateScopedGroupResponseH\x00R\x11createScopedGroup\x12v\n" +
-	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2/.changes.v1.RemovePrincipalFromResourceResponseH\x00R\x1bremovePrincipalFromResourceB\b\n" +
+	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2/.changes.v1.RemovePrincipalFromResourceResponseH\x00R\x1bremovePrincipalFromResource\x12G\n" +
+	"\rlink_resource\x18\x1e \x01(\v2 .changes.v1.LinkResourceResponseH\x00R\flinkResource\x12M\n" +
+	"\x0funlink_resource\x18\x1f \x01(\v2\".changes.v1.UnlinkResourceResponseH\x00R\x0eunlinkResource\x12N\n" +
+	"\x10set_display_name\x18  \x01(\v2\".changes.v1.SetDisplayNameResponseH\x00R\x0esetDisplayNameB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -4262,17 +4830,21 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\x12\x1c\n" +
-	"\toperation\x18\x05 \x01(\tR\toperation\"\xe8\x01\n" +
+	"\toperation\x18\x05 \x01(\tR\toperation\"\xf7\x02\n" +
 	"\x16RemoveResourceResponse\x12\x1d\n" +
 	"\aremoved\x18\x01 \x01(\x05H\x00R\aremoved\x88\x01\x01\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05token\x12(\n" +
 	"\rdeleted_roles\x18\x04 \x01(\x05H\x01R\fdeletedRoles\x88\x01\x01\x12*\n" +
-	"\x0edeleted_groups\x18\x05 \x01(\x05H\x02R\rdeletedGroups\x88\x01\x01B\n" +
+	"\x0edeleted_groups\x18\x05 \x01(\x05H\x02R\rdeletedGroups\x88\x01\x01\x12(\n" +
+	"\rremoved_links\x18\x06 \x01(\x05H\x03R\fremovedLinks\x88\x01\x01\x127\n" +
+	"\x15removed_display_names\x18\a \x01(\x05H\x04R\x13removedDisplayNames\x88\x01\x01B\n" +
 	"\n" +
 	"\b_removedB\x10\n" +
 	"\x0e_deleted_rolesB\x11\n" +
-	"\x0f_deleted_groups\"\xdd\x01\n" +
+	"\x0f_deleted_groupsB\x10\n" +
+	"\x0e_removed_linksB\x18\n" +
+	"\x16_removed_display_names\"\xdd\x01\n" +
 	"\x13MoveResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12(\n" +
@@ -4440,7 +5012,48 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x125\n" +
 	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1a\n" +
 	"\beveryone\x18\a \x01(\bR\beveryoneB\b\n" +
-	"\x06_until2\x85\a\n" +
+	"\x06_until\"\x81\x02\n" +
+	"\x13LinkResourceRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x03 \x01(\tR\tparentUri\x123\n" +
+	"\x13previous_parent_uri\x18\x04 \x01(\tH\x00R\x11previousParentUri\x88\x01\x01\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x06 \x01(\tR\n" +
+	"onBehalfOfB\x16\n" +
+	"\x14_previous_parent_uri\"o\n" +
+	"\x14LinkResourceResponse\x12\x1d\n" +
+	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12\x16\n" +
+	"\x06closed\x18\x03 \x01(\bR\x06closedB\n" +
+	"\n" +
+	"\b_changed\"\xb6\x01\n" +
+	"\x15UnlinkResourceRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x03 \x01(\tR\tparentUri\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
+	"onBehalfOf\"Y\n" +
+	"\x16UnlinkResourceResponse\x12\x1d\n" +
+	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\n" +
+	"\b_changed\"\xba\x01\n" +
+	"\x15SetDisplayNameRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12!\n" +
+	"\fdisplay_name\x18\x03 \x01(\tR\vdisplayName\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
+	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
+	"onBehalfOf\"Y\n" +
+	"\x16SetDisplayNameResponse\x12\x1d\n" +
+	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
+	"\n" +
+	"\b_changed2\x8a\t\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
 	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
@@ -4452,7 +5065,10 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x04Undo\x12\x17.changes.v1.UndoRequest\x1a\x18.changes.v1.UndoResponse\x12E\n" +
 	"\bUndelete\x12\x1b.changes.v1.UndeleteRequest\x1a\x1c.changes.v1.UndeleteResponse\x12?\n" +
 	"\x06Export\x12\x19.changes.v1.ExportRequest\x1a\x1a.changes.v1.ExportResponse\x12A\n" +
-	"\x06Import\x12\x19.changes.v1.ImportRequest\x1a\x1a.changes.v1.ImportResponse(\x01B6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
+	"\x06Import\x12\x19.changes.v1.ImportRequest\x1a\x1a.changes.v1.ImportResponse(\x01\x12Q\n" +
+	"\fLinkResource\x12\x1f.changes.v1.LinkResourceRequest\x1a .changes.v1.LinkResourceResponse\x12W\n" +
+	"\x0eUnlinkResource\x12!.changes.v1.UnlinkResourceRequest\x1a\".changes.v1.UnlinkResourceResponse\x12W\n" +
+	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
 
 var (
 	file_proto_changes_v1_changes_service_proto_rawDescOnce sync.Once
@@ -4466,7 +5082,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -4504,71 +5120,77 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ScopedGroupDefinition)(nil),                               // 33: changes.v1.ScopedGroupDefinition
 	(*ConditionalRole)(nil),                                     // 34: changes.v1.ConditionalRole
 	(*Row)(nil),                                                 // 35: changes.v1.Row
-	(*v1.PaginationRequest)(nil),                                // 36: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 37: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 38: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 39: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 40: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 41: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 42: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 43: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 44: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 45: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 46: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 47: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 48: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 49: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 50: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 51: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 52: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 53: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 54: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 55: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 56: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 57: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 58: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 59: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 60: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 61: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 62: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 63: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 64: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 65: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 66: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 67: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 68: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 69: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 70: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 71: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 72: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 73: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 74: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 75: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 76: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 77: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 78: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 79: history.v1.Event
-	(v13.Consistency)(0),                                        // 80: organisation.v1.Consistency
+	(*LinkResourceRequest)(nil),                                 // 36: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 37: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 38: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 39: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 40: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 41: changes.v1.SetDisplayNameResponse
+	(*v1.PaginationRequest)(nil),                                // 42: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 43: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 44: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 45: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 46: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 47: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 48: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 49: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 50: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 51: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 52: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 53: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 54: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 55: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 56: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 57: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 58: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 59: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 60: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 61: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 62: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 63: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 64: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 65: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 66: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 67: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 68: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 69: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 70: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 71: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 72: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 73: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 74: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 75: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 76: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 77: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 78: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 79: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 80: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 81: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 82: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 83: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 84: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 85: history.v1.Event
+	(v13.Consistency)(0),                                        // 86: organisation.v1.Consistency
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	36,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	42,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	37,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	38,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	39,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	40,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	41,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	42,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	43,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	44,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	45,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	46,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	47,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	48,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	49,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	50,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	43,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	44,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	45,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	46,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	47,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	48,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	49,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	50,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	51,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	52,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	53,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	54,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	55,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	56,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -4576,98 +5198,110 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
 	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	51,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	52,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	53,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	54,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	55,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	56,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	57,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	58,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	59,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	60,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	61,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	62,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	7,   // 32: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	5,   // 33: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,   // 34: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	57,  // 35: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	6,   // 36: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	6,   // 37: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	58,  // 38: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	58,  // 39: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	58,  // 40: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	59,  // 41: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	60,  // 42: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	61,  // 43: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	62,  // 44: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	63,  // 45: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	64,  // 46: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	65,  // 47: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	66,  // 48: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	67,  // 49: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	68,  // 50: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	69,  // 51: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	70,  // 52: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	71,  // 53: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	72,  // 54: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,   // 55: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	13,  // 56: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	15,  // 57: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	24,  // 58: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	17,  // 59: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	19,  // 60: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	73,  // 61: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	74,  // 62: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	75,  // 63: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	76,  // 64: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	77,  // 65: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	78,  // 66: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	11,  // 67: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	58,  // 68: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	36,  // 69: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	79,  // 70: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	22,  // 71: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,   // 72: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	36,  // 73: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	80,  // 74: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	35,  // 75: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	57,  // 76: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	31,  // 77: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	27,  // 78: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	35,  // 79: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	37,  // 80: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	40,  // 81: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	45,  // 82: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	34,  // 83: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	32,  // 84: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	33,  // 85: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	40,  // 86: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	45,  // 87: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	40,  // 88: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	58,  // 89: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,   // 90: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,   // 91: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10,  // 92: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12,  // 93: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14,  // 94: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16,  // 95: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18,  // 96: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20,  // 97: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23,  // 98: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25,  // 99: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28,  // 100: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	4,   // 101: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,   // 102: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11,  // 103: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13,  // 104: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15,  // 105: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17,  // 106: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19,  // 107: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21,  // 108: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24,  // 109: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26,  // 110: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29,  // 111: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	101, // [101:112] is the sub-list for method output_type
-	90,  // [90:101] is the sub-list for method input_type
-	90,  // [90:90] is the sub-list for extension type_name
-	90,  // [90:90] is the sub-list for extension extendee
-	0,   // [0:90] is the sub-list for field type_name
+	36,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	38,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	40,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	7,   // 35: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	5,   // 36: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	6,   // 37: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	63,  // 38: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	6,   // 39: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	6,   // 40: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	64,  // 41: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	64,  // 42: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	64,  // 43: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	65,  // 44: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	66,  // 45: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	67,  // 46: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	68,  // 47: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	69,  // 48: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	70,  // 49: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	71,  // 50: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	72,  // 51: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	73,  // 52: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	74,  // 53: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	75,  // 54: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	76,  // 55: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	77,  // 56: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	78,  // 57: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	9,   // 58: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	13,  // 59: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	15,  // 60: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	24,  // 61: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	17,  // 62: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	19,  // 63: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	79,  // 64: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	80,  // 65: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	81,  // 66: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	82,  // 67: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	83,  // 68: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	84,  // 69: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	11,  // 70: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	37,  // 71: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	39,  // 72: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	41,  // 73: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	64,  // 74: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	42,  // 75: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	85,  // 76: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	22,  // 77: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,   // 78: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	42,  // 79: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 80: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	35,  // 81: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	63,  // 82: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	31,  // 83: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	27,  // 84: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	35,  // 85: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	43,  // 86: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	46,  // 87: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	51,  // 88: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	34,  // 89: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	32,  // 90: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	33,  // 91: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	46,  // 92: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	51,  // 93: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	46,  // 94: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	64,  // 95: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,   // 96: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,   // 97: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10,  // 98: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12,  // 99: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14,  // 100: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16,  // 101: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18,  // 102: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20,  // 103: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23,  // 104: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25,  // 105: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28,  // 106: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	36,  // 107: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	38,  // 108: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	40,  // 109: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	4,   // 110: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,   // 111: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11,  // 112: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13,  // 113: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15,  // 114: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17,  // 115: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19,  // 116: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21,  // 117: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24,  // 118: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26,  // 119: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29,  // 120: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	37,  // 121: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	39,  // 122: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	41,  // 123: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	110, // [110:124] is the sub-list for method output_type
+	96,  // [96:110] is the sub-list for method input_type
+	96,  // [96:96] is the sub-list for extension type_name
+	96,  // [96:96] is the sub-list for extension extendee
+	0,   // [0:96] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -4711,6 +5345,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_CreateScopedRole)(nil),
 		(*Change_CreateScopedGroup)(nil),
 		(*Change_RemovePrincipalFromResource)(nil),
+		(*Change_LinkResource)(nil),
+		(*Change_UnlinkResource)(nil),
+		(*Change_SetDisplayName)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
@@ -4743,6 +5380,9 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_CreateScopedRole)(nil),
 		(*Result_CreateScopedGroup)(nil),
 		(*Result_RemovePrincipalFromResource)(nil),
+		(*Result_LinkResource)(nil),
+		(*Result_UnlinkResource)(nil),
+		(*Result_SetDisplayName)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
@@ -4755,13 +5395,17 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[35].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[36].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[37].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   36,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -32,6 +32,9 @@ const (
 	ChangesService_Undelete_FullMethodName                    = "/changes.v1.ChangesService/Undelete"
 	ChangesService_Export_FullMethodName                      = "/changes.v1.ChangesService/Export"
 	ChangesService_Import_FullMethodName                      = "/changes.v1.ChangesService/Import"
+	ChangesService_LinkResource_FullMethodName                = "/changes.v1.ChangesService/LinkResource"
+	ChangesService_UnlinkResource_FullMethodName              = "/changes.v1.ChangesService/UnlinkResource"
+	ChangesService_SetDisplayName_FullMethodName              = "/changes.v1.ChangesService/SetDisplayName"
 )
 
 // ChangesServiceClient is the client API for ChangesService service.
@@ -55,12 +58,14 @@ type ChangesServiceClient interface {
 	// up to about 1,000. Repeat the call while more is true.
 	RemovePrincipalFromResource(ctx context.Context, in *RemovePrincipalFromResourceRequest, opts ...grpc.CallOption) (*RemovePrincipalFromResourceResponse, error)
 	// RemoveResource removes all grants on and below a resource, and deletes the roles and groups
-	// whose scope is there. Call it when your application deletes the resource. Each call atomically
-	// makes up to about 1,000 changes. Repeat the call while more is true.
+	// whose scope is there. It also removes the display names there, and the links in both directions.
+	// Call it when your application deletes the resource. Each call atomically makes up to about 1,000
+	// changes. Repeat the call while more is true.
 	RemoveResource(ctx context.Context, in *RemoveResourceRequest, opts ...grpc.CallOption) (*RemoveResourceResponse, error)
 	// MoveResource moves all grants on and below a resource to another path. Call it when your
 	// application moves or renames the resource. Each call atomically moves up to about 500. Repeat
-	// the call while more is true. A move cannot change a scope, or take a grant out of one.
+	// the call while more is true. A move cannot change a scope, or take a grant out of one. It is
+	// rejected if there are links on or below either path: use LinkResource to move those.
 	MoveResource(ctx context.Context, in *MoveResourceRequest, opts ...grpc.CallOption) (*MoveResourceResponse, error)
 	// CloseResource closes a resource, which blocks inheritance: only grants on or below it apply
 	// there. Wildcards do not match a closed resource.
@@ -82,6 +87,15 @@ type ChangesServiceClient interface {
 	// applied atomically, so one invalid row rejects them all. Larger imports are applied in several
 	// batches, which form one operation in the history. It is safe to send rows again.
 	Import(ctx context.Context, opts ...grpc.CallOption) (grpc.ClientStreamingClient[ImportRequest, ImportResponse], error)
+	// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource
+	// can have up to 16 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
+	// moves the resource from one parent to another. Grants stay where they are.
+	LinkResource(ctx context.Context, in *LinkResourceRequest, opts ...grpc.CallOption) (*LinkResourceResponse, error)
+	// UnlinkResource removes the link from a resource to one of its parents.
+	UnlinkResource(ctx context.Context, in *UnlinkResourceRequest, opts ...grpc.CallOption) (*UnlinkResourceResponse, error)
+	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
+	// access.
+	SetDisplayName(ctx context.Context, in *SetDisplayNameRequest, opts ...grpc.CallOption) (*SetDisplayNameResponse, error)
 }
 
 type changesServiceClient struct {
@@ -205,6 +219,36 @@ func (c *changesServiceClient) Import(ctx context.Context, opts ...grpc.CallOpti
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ChangesService_ImportClient = grpc.ClientStreamingClient[ImportRequest, ImportResponse]
 
+func (c *changesServiceClient) LinkResource(ctx context.Context, in *LinkResourceRequest, opts ...grpc.CallOption) (*LinkResourceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LinkResourceResponse)
+	err := c.cc.Invoke(ctx, ChangesService_LinkResource_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) UnlinkResource(ctx context.Context, in *UnlinkResourceRequest, opts ...grpc.CallOption) (*UnlinkResourceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UnlinkResourceResponse)
+	err := c.cc.Invoke(ctx, ChangesService_UnlinkResource_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) SetDisplayName(ctx context.Context, in *SetDisplayNameRequest, opts ...grpc.CallOption) (*SetDisplayNameResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetDisplayNameResponse)
+	err := c.cc.Invoke(ctx, ChangesService_SetDisplayName_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ChangesServiceServer is the server API for ChangesService service.
 // All implementations should embed UnimplementedChangesServiceServer
 // for forward compatibility.
@@ -226,12 +270,14 @@ type ChangesServiceServer interface {
 	// up to about 1,000. Repeat the call while more is true.
 	RemovePrincipalFromResource(context.Context, *RemovePrincipalFromResourceRequest) (*RemovePrincipalFromResourceResponse, error)
 	// RemoveResource removes all grants on and below a resource, and deletes the roles and groups
-	// whose scope is there. Call it when your application deletes the resource. Each call atomically
-	// makes up to about 1,000 changes. Repeat the call while more is true.
+	// whose scope is there. It also removes the display names there, and the links in both directions.
+	// Call it when your application deletes the resource. Each call atomically makes up to about 1,000
+	// changes. Repeat the call while more is true.
 	RemoveResource(context.Context, *RemoveResourceRequest) (*RemoveResourceResponse, error)
 	// MoveResource moves all grants on and below a resource to another path. Call it when your
 	// application moves or renames the resource. Each call atomically moves up to about 500. Repeat
-	// the call while more is true. A move cannot change a scope, or take a grant out of one.
+	// the call while more is true. A move cannot change a scope, or take a grant out of one. It is
+	// rejected if there are links on or below either path: use LinkResource to move those.
 	MoveResource(context.Context, *MoveResourceRequest) (*MoveResourceResponse, error)
 	// CloseResource closes a resource, which blocks inheritance: only grants on or below it apply
 	// there. Wildcards do not match a closed resource.
@@ -253,6 +299,15 @@ type ChangesServiceServer interface {
 	// applied atomically, so one invalid row rejects them all. Larger imports are applied in several
 	// batches, which form one operation in the history. It is safe to send rows again.
 	Import(grpc.ClientStreamingServer[ImportRequest, ImportResponse]) error
+	// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource
+	// can have up to 16 parents, and links cannot form a cycle. With previous_parent_uri, it atomically
+	// moves the resource from one parent to another. Grants stay where they are.
+	LinkResource(context.Context, *LinkResourceRequest) (*LinkResourceResponse, error)
+	// UnlinkResource removes the link from a resource to one of its parents.
+	UnlinkResource(context.Context, *UnlinkResourceRequest) (*UnlinkResourceResponse, error)
+	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
+	// access.
+	SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error)
 }
 
 // UnimplementedChangesServiceServer should be embedded to have
@@ -294,6 +349,15 @@ func (UnimplementedChangesServiceServer) Export(context.Context, *ExportRequest)
 }
 func (UnimplementedChangesServiceServer) Import(grpc.ClientStreamingServer[ImportRequest, ImportResponse]) error {
 	return status.Error(codes.Unimplemented, "method Import not implemented")
+}
+func (UnimplementedChangesServiceServer) LinkResource(context.Context, *LinkResourceRequest) (*LinkResourceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LinkResource not implemented")
+}
+func (UnimplementedChangesServiceServer) UnlinkResource(context.Context, *UnlinkResourceRequest) (*UnlinkResourceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method UnlinkResource not implemented")
+}
+func (UnimplementedChangesServiceServer) SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetDisplayName not implemented")
 }
 func (UnimplementedChangesServiceServer) testEmbeddedByValue() {}
 
@@ -502,6 +566,60 @@ func _ChangesService_Import_Handler(srv interface{}, stream grpc.ServerStream) e
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ChangesService_ImportServer = grpc.ClientStreamingServer[ImportRequest, ImportResponse]
 
+func _ChangesService_LinkResource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LinkResourceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).LinkResource(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_LinkResource_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).LinkResource(ctx, req.(*LinkResourceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_UnlinkResource_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UnlinkResourceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).UnlinkResource(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_UnlinkResource_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).UnlinkResource(ctx, req.(*UnlinkResourceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_SetDisplayName_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetDisplayNameRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).SetDisplayName(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_SetDisplayName_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).SetDisplayName(ctx, req.(*SetDisplayNameRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ChangesService_ServiceDesc is the grpc.ServiceDesc for ChangesService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -548,6 +666,18 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Export",
 			Handler:    _ChangesService_Export_Handler,
+		},
+		{
+			MethodName: "LinkResource",
+			Handler:    _ChangesService_LinkResource_Handler,
+		},
+		{
+			MethodName: "UnlinkResource",
+			Handler:    _ChangesService_UnlinkResource_Handler,
+		},
+		{
+			MethodName: "SetDisplayName",
+			Handler:    _ChangesService_SetDisplayName_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -55,6 +55,10 @@ const (
 	Action_STOPPED Action = 10
 	// The stop was lifted, and the principal's grants apply again.
 	Action_STARTED Action = 11
+	// A resource was linked to a parent.
+	Action_LINKED Action = 12
+	// A link was removed. A move is this followed by LINKED, in one event.
+	Action_UNLINKED Action = 13
 )
 
 // Enum value maps for Action.
@@ -72,6 +76,8 @@ var (
 		9:  "OPENED",
 		10: "STOPPED",
 		11: "STARTED",
+		12: "LINKED",
+		13: "UNLINKED",
 	}
 	Action_value = map[string]int32{
 		"ACTION_UNSPECIFIED": 0,
@@ -86,6 +92,8 @@ var (
 		"OPENED":             9,
 		"STOPPED":            10,
 		"STARTED":            11,
+		"LINKED":             12,
+		"UNLINKED":           13,
 	}
 )
 
@@ -162,6 +170,10 @@ const (
 	// A user's membership in a provisioned group, which is granted or revoked. The record contains
 	// the group name.
 	RecordType_PROVIDER_MEMBERSHIP RecordType = 17
+	// A link from resource_uri to the parent_uri of the record.
+	RecordType_LINK RecordType = 18
+	// The display name of resource_uri, which is the name of the record.
+	RecordType_DISPLAY_NAME RecordType = 19
 )
 
 // Enum value maps for RecordType.
@@ -185,6 +197,8 @@ var (
 		15: "PROVIDER_USER",
 		16: "PROVIDER_GROUP",
 		17: "PROVIDER_MEMBERSHIP",
+		18: "LINK",
+		19: "DISPLAY_NAME",
 	}
 	RecordType_value = map[string]int32{
 		"RECORD_TYPE_UNSPECIFIED": 0,
@@ -205,6 +219,8 @@ var (
 		"PROVIDER_USER":           15,
 		"PROVIDER_GROUP":          16,
 		"PROVIDER_MEMBERSHIP":     17,
+		"LINK":                    18,
+		"DISPLAY_NAME":            19,
 	}
 )
 
@@ -749,7 +765,9 @@ type Record struct {
 	// For a role, its conditions. The role applies only to requests whose values satisfy all of them.
 	Conditions []string `protobuf:"bytes,9,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// For a key that is bound to an actor, the actor.
-	ActorId       string `protobuf:"bytes,10,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	ActorId string `protobuf:"bytes,10,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
+	// For a link, the parent.
+	ParentUri     *string `protobuf:"bytes,11,opt,name=parent_uri,json=parentUri,proto3,oneof" json:"parent_uri,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -850,6 +868,13 @@ func (x *Record) GetConditions() []string {
 func (x *Record) GetActorId() string {
 	if x != nil {
 		return x.ActorId
+	}
+	return ""
+}
+
+func (x *Record) GetParentUri() string {
+	if x != nil && x.ParentUri != nil {
+		return *x.ParentUri
 	}
 	return ""
 }
@@ -2014,7 +2039,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x05Cause\x12)\n" +
 	"\x04type\x18\x01 \x01(\x0e2\x15.history.v1.CauseTypeR\x04type\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"\xb5\x03\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"\xe8\x03\n" +
 	"\x06Record\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12\x1c\n" +
@@ -2029,8 +2054,11 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"conditions\x18\t \x03(\tR\n" +
 	"conditions\x12\x19\n" +
 	"\bactor_id\x18\n" +
-	" \x01(\tR\aactorIdB\b\n" +
-	"\x06_until\"[\n" +
+	" \x01(\tR\aactorId\x12\"\n" +
+	"\n" +
+	"parent_uri\x18\v \x01(\tH\x01R\tparentUri\x88\x01\x01B\b\n" +
+	"\x06_untilB\r\n" +
+	"\v_parent_uri\"[\n" +
 	"\x06Review\x12#\n" +
 	"\rreport_sha256\x18\x01 \x01(\tR\freportSha256\x12\x12\n" +
 	"\x04kept\x18\x02 \x01(\x03R\x04kept\x12\x18\n" +
@@ -2138,7 +2166,7 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x13ListRefusalsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\"G\n" +
 	"\x14ListRefusalsResponse\x12/\n" +
-	"\brefusals\x18\x01 \x03(\v2\x13.history.v1.RefusalR\brefusals*\xb2\x01\n" +
+	"\brefusals\x18\x01 \x03(\v2\x13.history.v1.RefusalR\brefusals*\xcc\x01\n" +
 	"\x06Action\x12\x16\n" +
 	"\x12ACTION_UNSPECIFIED\x10\x00\x12\v\n" +
 	"\aCREATED\x10\x01\x12\v\n" +
@@ -2154,7 +2182,10 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\x06OPENED\x10\t\x12\v\n" +
 	"\aSTOPPED\x10\n" +
 	"\x12\v\n" +
-	"\aSTARTED\x10\v*\xa5\x02\n" +
+	"\aSTARTED\x10\v\x12\n" +
+	"\n" +
+	"\x06LINKED\x10\f\x12\f\n" +
+	"\bUNLINKED\x10\r*\xc1\x02\n" +
 	"\n" +
 	"RecordType\x12\x1b\n" +
 	"\x17RECORD_TYPE_UNSPECIFIED\x10\x00\x12\v\n" +
@@ -2179,7 +2210,9 @@ const file_proto_history_v1_history_service_proto_rawDesc = "" +
 	"\bPROVIDER\x10\x0e\x12\x11\n" +
 	"\rPROVIDER_USER\x10\x0f\x12\x12\n" +
 	"\x0ePROVIDER_GROUP\x10\x10\x12\x17\n" +
-	"\x13PROVIDER_MEMBERSHIP\x10\x11*\xa4\x01\n" +
+	"\x13PROVIDER_MEMBERSHIP\x10\x11\x12\b\n" +
+	"\x04LINK\x10\x12\x12\x10\n" +
+	"\fDISPLAY_NAME\x10\x13*\xa4\x01\n" +
 	"\tCauseType\x12\x1a\n" +
 	"\x16CAUSE_TYPE_UNSPECIFIED\x10\x00\x12\x12\n" +
 	"\x0eRESOURCE_MOVED\x10\x01\x12\x14\n" +

@@ -3433,7 +3433,10 @@ type CheckPermissionRequest struct {
 	Values map[string]string `protobuf:"bytes,115,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Up to 1,000 additional groups that the principal belongs to, such as those from your identity
 	// provider. Each name starts with "group:".
-	Groups        []string `protobuf:"bytes,116,rep,name=groups,proto3" json:"groups,omitempty"`
+	Groups []string `protobuf:"bytes,116,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Links that apply to this request only, in addition to the stored ones. A link without
+	// resource_uri is a parent of every requested resource.
+	Parents       []*Link `protobuf:"bytes,117,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3545,6 +3548,13 @@ func (x *CheckPermissionRequest) GetGroups() []string {
 	return nil
 }
 
+func (x *CheckPermissionRequest) GetParents() []*Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 // CheckPermissionResponse contains the decision.
 type CheckPermissionResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3605,6 +3615,61 @@ func (x *CheckPermissionResponse) GetMissingPermissions() []*MissingPermission {
 func (x *CheckPermissionResponse) GetToken() string {
 	if x != nil {
 		return x.Token
+	}
+	return ""
+}
+
+// Link makes a resource, and everything below it, inherit the access that applies to a parent.
+type Link struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource that inherits, without wildcards.
+	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The parent, without wildcards.
+	ParentUri     string `protobuf:"bytes,2,opt,name=parent_uri,json=parentUri,proto3" json:"parent_uri,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Link) Reset() {
+	*x = Link{}
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Link) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Link) ProtoMessage() {}
+
+func (x *Link) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_permissions_v1_permissions_service_proto_msgTypes[40]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Link.ProtoReflect.Descriptor instead.
+func (*Link) Descriptor() ([]byte, []int) {
+	return file_proto_permissions_v1_permissions_service_proto_rawDescGZIP(), []int{40}
+}
+
+func (x *Link) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *Link) GetParentUri() string {
+	if x != nil {
+		return x.ParentUri
 	}
 	return ""
 }
@@ -3946,7 +4011,7 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x06Acting\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1a\n" +
 	"\beveryone\x18\x02 \x01(\bR\beveryone\x12\x19\n" +
-	"\bactor_id\x18\x03 \x01(\tR\aactorId\"\xa3\x04\n" +
+	"\bactor_id\x18\x03 \x01(\tR\aactorId\"\xd3\x04\n" +
 	"\x16CheckPermissionRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12#\n" +
@@ -3958,7 +4023,8 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\beveryone\x18q \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18r \x01(\v2\x16.permissions.v1.ActingH\x01R\x06acting\x88\x01\x01\x12J\n" +
 	"\x06values\x18s \x03(\v22.permissions.v1.CheckPermissionRequest.ValuesEntryR\x06values\x12\x16\n" +
-	"\x06groups\x18t \x03(\tR\x06groups\x1a9\n" +
+	"\x06groups\x18t \x03(\tR\x06groups\x12.\n" +
+	"\aparents\x18u \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\v\n" +
@@ -3967,7 +4033,11 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x17CheckPermissionResponse\x12\x16\n" +
 	"\x06passed\x18\x01 \x01(\bR\x06passed\x12R\n" +
 	"\x13missing_permissions\x18\x02 \x03(\v2!.permissions.v1.MissingPermissionR\x12missingPermissions\x12\x14\n" +
-	"\x05token\x18n \x01(\tR\x05token*m\n" +
+	"\x05token\x18n \x01(\tR\x05token\"H\n" +
+	"\x04Link\x12!\n" +
+	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12\x1d\n" +
+	"\n" +
+	"parent_uri\x18\x02 \x01(\tR\tparentUri*m\n" +
 	"\vConsistency\x12\x1b\n" +
 	"\x17CONSISTENCY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10MINIMIZE_LATENCY\x10\x01\x12\x15\n" +
@@ -4008,7 +4078,7 @@ func file_proto_permissions_v1_permissions_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_permissions_v1_permissions_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_proto_permissions_v1_permissions_service_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_proto_permissions_v1_permissions_service_proto_goTypes = []any{
 	(Consistency)(0),                                        // 0: permissions.v1.Consistency
 	(*Permission)(nil),                                      // 1: permissions.v1.Permission
@@ -4051,26 +4121,27 @@ var file_proto_permissions_v1_permissions_service_proto_goTypes = []any{
 	(*Acting)(nil),                                          // 38: permissions.v1.Acting
 	(*CheckPermissionRequest)(nil),                          // 39: permissions.v1.CheckPermissionRequest
 	(*CheckPermissionResponse)(nil),                         // 40: permissions.v1.CheckPermissionResponse
-	nil,                                                     // 41: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	nil,                                                     // 42: permissions.v1.CheckPermissionRequest.ValuesEntry
-	(*timestamppb.Timestamp)(nil),                           // 43: google.protobuf.Timestamp
-	(*v1.PaginationRequest)(nil),                            // 44: pagination.v1.PaginationRequest
-	(*v1.PaginationResponse)(nil),                           // 45: pagination.v1.PaginationResponse
+	(*Link)(nil),                                            // 41: permissions.v1.Link
+	nil,                                                     // 42: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	nil,                                                     // 43: permissions.v1.CheckPermissionRequest.ValuesEntry
+	(*timestamppb.Timestamp)(nil),                           // 44: google.protobuf.Timestamp
+	(*v1.PaginationRequest)(nil),                            // 45: pagination.v1.PaginationRequest
+	(*v1.PaginationResponse)(nil),                           // 46: pagination.v1.PaginationResponse
 }
 var file_proto_permissions_v1_permissions_service_proto_depIdxs = []int32{
-	43, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
+	44, // 0: permissions.v1.Permission.until:type_name -> google.protobuf.Timestamp
 	1,  // 1: permissions.v1.Role.permissions:type_name -> permissions.v1.Permission
 	3,  // 2: permissions.v1.Role.included_roles:type_name -> permissions.v1.IncludedRoles
-	43, // 3: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
+	44, // 3: permissions.v1.Role.until:type_name -> google.protobuf.Timestamp
 	1,  // 4: permissions.v1.Assignment.permissions:type_name -> permissions.v1.Permission
 	2,  // 5: permissions.v1.Assignment.roles:type_name -> permissions.v1.Role
 	1,  // 6: permissions.v1.InheritedPermission.permission:type_name -> permissions.v1.Permission
 	2,  // 7: permissions.v1.InheritedRole.role:type_name -> permissions.v1.Role
 	0,  // 8: permissions.v1.GetPermissionRequest.consistency:type_name -> permissions.v1.Consistency
-	44, // 9: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	45, // 9: permissions.v1.ListPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 10: permissions.v1.ListPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
 	1,  // 11: permissions.v1.ListPermissionsResponse.permissions:type_name -> permissions.v1.Permission
-	45, // 12: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	46, // 12: permissions.v1.ListPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	3,  // 13: permissions.v1.CreateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
 	1,  // 14: permissions.v1.CreateRoleResponse.permissions:type_name -> permissions.v1.Permission
 	3,  // 15: permissions.v1.CreateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
@@ -4080,65 +4151,66 @@ var file_proto_permissions_v1_permissions_service_proto_depIdxs = []int32{
 	3,  // 19: permissions.v1.UpdateRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
 	1,  // 20: permissions.v1.UpdateRoleResponse.permissions:type_name -> permissions.v1.Permission
 	3,  // 21: permissions.v1.UpdateRoleResponse.included_roles:type_name -> permissions.v1.IncludedRoles
-	44, // 22: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	45, // 22: permissions.v1.ListRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 23: permissions.v1.ListRolesRequest.consistency:type_name -> permissions.v1.Consistency
 	2,  // 24: permissions.v1.ListRolesResponse.roles:type_name -> permissions.v1.Role
-	45, // 25: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	43, // 26: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
-	43, // 27: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	46, // 25: permissions.v1.ListRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	44, // 26: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
+	44, // 27: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse.until:type_name -> google.protobuf.Timestamp
 	0,  // 28: permissions.v1.GetUserPermissionsAndRolesOnResourceRequest.consistency:type_name -> permissions.v1.Consistency
 	5,  // 29: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_permissions:type_name -> permissions.v1.InheritedPermission
 	6,  // 30: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.inherited_roles:type_name -> permissions.v1.InheritedRole
-	41, // 31: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
-	44, // 32: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	42, // 31: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.until:type_name -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry
+	45, // 32: permissions.v1.ListPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 33: permissions.v1.ListPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	45, // 34: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	44, // 35: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	46, // 34: permissions.v1.ListPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	45, // 35: permissions.v1.GetAllAssignmentsForPrincipalRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	0,  // 36: permissions.v1.GetAllAssignmentsForPrincipalRequest.consistency:type_name -> permissions.v1.Consistency
 	4,  // 37: permissions.v1.GetAllAssignmentsForPrincipalResponse.assignments:type_name -> permissions.v1.Assignment
-	45, // 38: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	46, // 38: permissions.v1.GetAllAssignmentsForPrincipalResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	0,  // 39: permissions.v1.CheckPermissionRequest.consistency:type_name -> permissions.v1.Consistency
 	38, // 40: permissions.v1.CheckPermissionRequest.acting:type_name -> permissions.v1.Acting
-	42, // 41: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
-	7,  // 42: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
-	43, // 43: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
-	8,  // 44: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
-	10, // 45: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
-	12, // 46: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
-	14, // 47: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
-	16, // 48: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
-	18, // 49: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
-	20, // 50: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
-	22, // 51: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
-	24, // 52: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
-	26, // 53: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
-	28, // 54: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	30, // 55: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	32, // 56: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
-	34, // 57: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
-	36, // 58: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
-	39, // 59: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
-	9,  // 60: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
-	11, // 61: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
-	13, // 62: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
-	15, // 63: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
-	17, // 64: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
-	19, // 65: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
-	21, // 66: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
-	23, // 67: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
-	25, // 68: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
-	27, // 69: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
-	29, // 70: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	31, // 71: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	33, // 72: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
-	35, // 73: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
-	37, // 74: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
-	40, // 75: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
-	60, // [60:76] is the sub-list for method output_type
-	44, // [44:60] is the sub-list for method input_type
-	44, // [44:44] is the sub-list for extension type_name
-	44, // [44:44] is the sub-list for extension extendee
-	0,  // [0:44] is the sub-list for field type_name
+	43, // 41: permissions.v1.CheckPermissionRequest.values:type_name -> permissions.v1.CheckPermissionRequest.ValuesEntry
+	41, // 42: permissions.v1.CheckPermissionRequest.parents:type_name -> permissions.v1.Link
+	7,  // 43: permissions.v1.CheckPermissionResponse.missing_permissions:type_name -> permissions.v1.MissingPermission
+	44, // 44: permissions.v1.GetUserPermissionsAndRolesOnResourceResponse.UntilEntry.value:type_name -> google.protobuf.Timestamp
+	8,  // 45: permissions.v1.PermissionsService.CreatePermission:input_type -> permissions.v1.CreatePermissionRequest
+	10, // 46: permissions.v1.PermissionsService.GetPermission:input_type -> permissions.v1.GetPermissionRequest
+	12, // 47: permissions.v1.PermissionsService.UpdatePermission:input_type -> permissions.v1.UpdatePermissionRequest
+	14, // 48: permissions.v1.PermissionsService.DeletePermission:input_type -> permissions.v1.DeletePermissionRequest
+	16, // 49: permissions.v1.PermissionsService.ListPermissions:input_type -> permissions.v1.ListPermissionsRequest
+	18, // 50: permissions.v1.PermissionsService.CreateRole:input_type -> permissions.v1.CreateRoleRequest
+	20, // 51: permissions.v1.PermissionsService.GetRole:input_type -> permissions.v1.GetRoleRequest
+	22, // 52: permissions.v1.PermissionsService.UpdateRole:input_type -> permissions.v1.UpdateRoleRequest
+	24, // 53: permissions.v1.PermissionsService.DeleteRole:input_type -> permissions.v1.DeleteRoleRequest
+	26, // 54: permissions.v1.PermissionsService.ListRoles:input_type -> permissions.v1.ListRolesRequest
+	28, // 55: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	30, // 56: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:input_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	32, // 57: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:input_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceRequest
+	34, // 58: permissions.v1.PermissionsService.ListPrincipals:input_type -> permissions.v1.ListPrincipalsRequest
+	36, // 59: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:input_type -> permissions.v1.GetAllAssignmentsForPrincipalRequest
+	39, // 60: permissions.v1.PermissionsService.Check:input_type -> permissions.v1.CheckPermissionRequest
+	9,  // 61: permissions.v1.PermissionsService.CreatePermission:output_type -> permissions.v1.CreatePermissionResponse
+	11, // 62: permissions.v1.PermissionsService.GetPermission:output_type -> permissions.v1.GetPermissionResponse
+	13, // 63: permissions.v1.PermissionsService.UpdatePermission:output_type -> permissions.v1.UpdatePermissionResponse
+	15, // 64: permissions.v1.PermissionsService.DeletePermission:output_type -> permissions.v1.DeletePermissionResponse
+	17, // 65: permissions.v1.PermissionsService.ListPermissions:output_type -> permissions.v1.ListPermissionsResponse
+	19, // 66: permissions.v1.PermissionsService.CreateRole:output_type -> permissions.v1.CreateRoleResponse
+	21, // 67: permissions.v1.PermissionsService.GetRole:output_type -> permissions.v1.GetRoleResponse
+	23, // 68: permissions.v1.PermissionsService.UpdateRole:output_type -> permissions.v1.UpdateRoleResponse
+	25, // 69: permissions.v1.PermissionsService.DeleteRole:output_type -> permissions.v1.DeleteRoleResponse
+	27, // 70: permissions.v1.PermissionsService.ListRoles:output_type -> permissions.v1.ListRolesResponse
+	29, // 71: permissions.v1.PermissionsService.GrantUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	31, // 72: permissions.v1.PermissionsService.RevokeUserPermissionsAndRolesOnResource:output_type -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	33, // 73: permissions.v1.PermissionsService.GetUserPermissionsAndRolesOnResource:output_type -> permissions.v1.GetUserPermissionsAndRolesOnResourceResponse
+	35, // 74: permissions.v1.PermissionsService.ListPrincipals:output_type -> permissions.v1.ListPrincipalsResponse
+	37, // 75: permissions.v1.PermissionsService.GetAllAssignmentsForPrincipal:output_type -> permissions.v1.GetAllAssignmentsForPrincipalResponse
+	40, // 76: permissions.v1.PermissionsService.Check:output_type -> permissions.v1.CheckPermissionResponse
+	61, // [61:77] is the sub-list for method output_type
+	45, // [45:61] is the sub-list for method input_type
+	45, // [45:45] is the sub-list for extension type_name
+	45, // [45:45] is the sub-list for extension extendee
+	0,  // [0:45] is the sub-list for field type_name
 }
 
 func init() { file_proto_permissions_v1_permissions_service_proto_init() }
@@ -4171,7 +4243,7 @@ func file_proto_permissions_v1_permissions_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_permissions_v1_permissions_service_proto_rawDesc), len(file_proto_permissions_v1_permissions_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

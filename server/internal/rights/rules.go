@@ -167,6 +167,8 @@ var Rules = map[string]Rule{
 	"AccessService/DescribeGrants":     {Reach: InProject, Rights: []Right{{"principal.list", allOrAsked}, {"principal.assignment.list", allOrAsked}}},
 	"AccessService/Search":             {Reach: InProject, Note: "returns only what the caller can list; group members require `principal.assignment.list` on `/organisation/{org}/principal`"},
 	"AccessService/ListChildResources": {Reach: InProject, Rights: []Right{{"principal.assignment.get", resource}}},
+	"AccessService/ListLinks":          {Reach: InProject, Rights: []Right{{"principal.assignment.get", resource}}},
+	"AccessService/DescribeResources":  {Reach: InProject, Note: "returns only the resources whose grants the caller can read"},
 
 	"AccessService/SignReview": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
 
@@ -208,7 +210,11 @@ var Rules = map[string]Rule{
 	"ChangesService/CloseResource": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}}},
 	"ChangesService/OpenResource": {Reach: InProject, Rights: []Right{{grant, resource}},
 		Note: "also the admin permissions to grant [all access that the resource inherits](../concepts/admin-permissions.md#lift-a-restriction)"},
-	"ChangesService/Undo": {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
+	"ChangesService/LinkResource": {Reach: InProject, Rights: []Right{{grant, resource}},
+		Note: "also on the parent, and the admin permissions to [grant every permission and role](../concepts/links.md#admin-permissions); a move also needs those of `UnlinkResource`"},
+	"ChangesService/UnlinkResource": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resourceOrParent}}},
+	"ChangesService/SetDisplayName": {Reach: InProject, Rights: []Right{{grant, resource}}},
+	"ChangesService/Undo":           {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{
 		{"permission.create", unlessScopedRole}, {"permission.get", unlessScopedRole},
 		{"role.create", organisation.or(deletedScope)}, {"role.get", organisation.or(deletedScope)}, {grant, allResources.or(deletedScope)},

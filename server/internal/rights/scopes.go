@@ -8,6 +8,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // A subtree is where, in a project that uses scopes, an admin permission can stand in for one on a target. The handler then has to confine
@@ -131,15 +132,15 @@ func (c Call) roles(idsOrNames ...string) []path {
 	return paths
 }
 
-// maxAsked is how many resources are authorized one by one. A batch has no more.
-const maxAsked = 1000
+// maxAsked is how many resources are authorized one by one. A batch with a few parents for each check has no more.
+const maxAsked = 5000
 
 // resourcesAsked returns the resources on and below which the response to a request stays.
 func (c Call) resourcesAsked(p *fsm.Project) (uris []string) {
 	switch r := c.Request.(type) {
 	case *accessv1.BatchCheckRequest:
 		for _, q := range r.GetChecks() {
-			uris = append(uris, q.GetResourceUri())
+			uris = appendParents(append(uris, q.GetResourceUri()), q)
 		}
 	case *accessv1.DescribeGrantsRequest:
 		for _, g := range r.GetGrants() {
@@ -164,10 +165,20 @@ func (c Call) resourcesAsked(p *fsm.Project) (uris []string) {
 			uris[0] = cmp.Or(r.GetBelow(), p.ScopeOfPrincipal(r.GetPrincipalId()))
 		}
 	}
-	if len(uris) > maxAsked {
+	if uris = appendParents(slices.Clip(uris), c.Request); len(uris) > maxAsked {
 		return []string{"/"}
 	}
 	return slices.Compact(slices.Sorted(slices.Values(uris)))
+}
+
+// appendParents appends the parents that a request names: the response says what applies there.
+func appendParents(uris []string, request any) []string {
+	if r, ok := request.(interface{ GetParents() []*permissionsv1.Link }); ok {
+		for _, link := range r.GetParents() {
+			uris = append(uris, link.GetParentUri())
+		}
+	}
+	return uris
 }
 
 // pathsOf returns where the caller needs an admin permission.

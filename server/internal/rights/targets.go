@@ -166,6 +166,18 @@ var (
 		},
 	}
 
+	// resourceOrParent lets the owner of either end remove a link.
+	resourceOrParent = Target{Path: resource.Path, When: "or on the parent", expand: func(c Call) []path {
+		paths := resource.expand(c)
+		if p, ok := c.named(); ok && !c.holds("principal.assignment.delete", paths) {
+			parent := c.onResource(p, c.Request.(interface{ GetParentUri() string }).GetParentUri())
+			if c.holds("principal.assignment.delete", parent) {
+				return parent
+			}
+		}
+		return paths
+	}}
+
 	includedRoles = Target{Path: "/organisation/{org}/role/{role_id}", When: "for each included role", WithScopes: onScope, expand: func(c Call) []path {
 		included := c.Request.(interface {
 			GetIncludedRoles() *permissionsv1.IncludedRoles

@@ -10,9 +10,18 @@ import (
 
 // IsConfined reports whether the call was allowed to list something only on a subtree of its project. Its response must not tell what
 // is outside.
-func (c *Call) IsConfined() bool {
-	return slices.ContainsFunc(c.Requires, func(r fsm.Requirement) bool {
-		return strings.HasSuffix(r.Permission, ".list") && strings.HasPrefix(r.Suffixes[0], "/project/") && strings.Count(r.Suffixes[0], "/") > 2
+func (c *Call) IsConfined() bool { return slices.ContainsFunc(c.Requires, isConfining) }
+
+func isConfining(r fsm.Requirement) bool {
+	return strings.HasSuffix(r.Permission, ".list") && strings.HasPrefix(r.Suffixes[0], "/project/") && strings.Count(r.Suffixes[0], "/") > 2
+}
+
+// Redaction hides what resources inherit from a linked one, unless the caller may read its grants and could make the call about it.
+func (c *Call) Redaction(p *fsm.Project) *fsm.Redaction {
+	return fsm.NewRedaction(func(uri string) bool {
+		return c.Caller.ReadsGrantsOn(p, uri) && !slices.ContainsFunc(c.Requires, func(r fsm.Requirement) bool {
+			return isConfining(r) && !c.Caller.HoldsWithin(p, r.Permission, uri)
+		})
 	})
 }
 

@@ -3,9 +3,9 @@ package rpc
 import (
 	"iter"
 
-	"github.com/remit-io/remit/fsm"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/kept"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
@@ -15,8 +15,8 @@ type Source[T any] struct {
 	Place func(T) string // a cursor resumes after it
 	Keep  func(T) bool   // nil keeps all
 	Weigh func(T) int
-	// Subtree, if set, is what the source reads. VersionPage keeps its survey for the next pages.
-	Subtree *fsm.Subtree
+	// Survey, if set, is work that VersionPage keeps for the next pages.
+	Survey kept.Survey
 }
 
 // Names is the source of a list of names, each of which is its own place.

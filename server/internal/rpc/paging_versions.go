@@ -71,6 +71,7 @@ type versionReader[T any] struct {
 	*Versions
 	ctx   context.Context
 	call  *Call
+	list  Listing
 	limit int
 	// from returns the source in the project of a view. That has no state, since only the project is kept.
 	from func(convert.View) (Source[T], error)
@@ -86,7 +87,7 @@ func VersionPage[T any](ctx context.Context, s *Versions, c *Call, v convert.Vie
 	if err != nil {
 		return nil, nil, "", err
 	}
-	r := versionReader[T]{s, ctx, c, limit, from}
+	r := versionReader[T]{s, ctx, c, list, limit, from}
 	var at versionPosition
 	if cursor == "" {
 		taken, at, err = r.begin(v)
@@ -141,17 +142,21 @@ func (r versionReader[T]) read(version kept.Version, behind string, keep func())
 	if err = cmp.Or(err, r.ctx.Err()); err != nil {
 		return nil, "", err
 	}
-	if from.Subtree != nil {
-		r.Kept.Recall(version.Project, r.call.Caller.Principal(), from.Subtree)
+	if from.Survey != nil {
+		r.Kept.Recall(version.Project, r.surveyName(), from.Survey)
 	}
 	taken, last, more := take(w, from, behind, r.limit)
 	if !more || w.Err() != nil {
 		return taken, "", w.Err()
 	}
-	if keep(); from.Subtree != nil {
-		r.Kept.Remember(version.Project, r.call.Caller.Principal(), from.Subtree)
+	if keep(); from.Survey != nil {
+		r.Kept.Remember(version.Project, r.surveyName(), from.Survey)
 	}
 	return taken, from.Place(last), nil
+}
+
+func (r versionReader[T]) surveyName() string {
+	return r.call.Caller.Principal() + "\n" + r.list.Call + "\n" + r.list.About
 }
 
 // askKeeper forwards a call to the node that keeps the list, with the credential that it came with. That node authorizes it

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
 
@@ -16,6 +17,7 @@ type CheckRequest interface {
 	GetPrincipalId() string
 	GetActing() *permissionsv1.Acting
 	GetValues() map[string]string
+	GetParents() []*permissionsv1.Link
 }
 
 // Subject returns who a request is about. The request stays as it is: a node of an earlier release, to which it may be forwarded, would
@@ -43,8 +45,21 @@ func (c *Call) Subject(q CheckRequest, groups []string) (fsm.Subject, error) {
 		who.Groups = append(slices.Clip(person.Groups), groups...)
 	}
 	var err error
-	who.Actor, err = c.Actor(who.Actor)
+	if who.Actor, err = c.Actor(who.Actor); err == nil && len(q.GetParents()) > 0 {
+		who.Parents, err = convert.RequestLinks(q.GetParents(), resourcesOf(q)...)
+	}
 	return who, err
+}
+
+// resourcesOf returns the resources that a request is about. A list of resources has none.
+func resourcesOf(q CheckRequest) []string {
+	switch r := q.(type) {
+	case interface{ GetResourceUris() []string }:
+		return r.GetResourceUris()
+	case interface{ GetResourceUri() string }:
+		return []string{r.GetResourceUri()}
+	}
+	return nil
 }
 
 // Actor returns who acts in a request: whom it names, or to whom the caller's key is bound.
@@ -61,10 +76,13 @@ func DescribeSubject(who fsm.Subject, rest ...string) string {
 	return strings.Join(append(append([]string{who.Principal}, rest...), who.Groups...), "\n") + ActorAndValues(who)
 }
 
-// ActorAndValues says what requests of earlier releases cannot have: who acts, and values.
+// ActorAndValues says what requests of earlier releases cannot have: who acts, values and parents.
 func ActorAndValues(who fsm.Subject) (text string) {
 	if who.Actor != "" || len(who.Values) > 0 {
 		text = fmt.Sprintf("\n%q %q", who.Actor, who.Values) // in the order of their names
+	}
+	if who.Parents != nil {
+		text += fmt.Sprintf("\n%q", who.Parents.All())
 	}
 	if who.OnConditions {
 		text += "\non conditions"

@@ -81,7 +81,7 @@ func withClosed(project *fsm.Project, from rpc.Source[*row], req closedRequest) 
 		}
 	}
 	return rpc.Source[*row]{
-		After: after,
+		After: after, Survey: from.Survey,
 		Place: func(r *row) string {
 			at := r.at
 			if r.resumes != nil {

@@ -71,7 +71,7 @@ func (s *Service) Explain(ctx context.Context, req *accessv1.ExplainRequest) (*a
 	defer cancel()
 	search := s.Work(ctx, c)
 	defer search.Done()
-	v.Project = v.Project.WithBudget(search.Budget)
+	v.Project = v.Project.WithBudget(search.Budget).WithRedaction(c.Redaction(v.Project))
 	for _, e := range all {
 		addHistory(search, v, uri, e)
 	}
@@ -99,6 +99,10 @@ func explain(c *rpc.Call, w *rpc.Work, v convert.View, who fsm.Subject, uri, per
 		response.Denial = &accessv1.Denial{Reason: accessv1.DenialReason_NO_SUCH_PERMISSION, SimilarPermissions: similar(w, permission, permissionNames(c, v))}
 		return e, nil
 	}
+	whole, redaction := v.Project, c.Redaction(v.Project)
+	v.Project = whole.WithRedaction(redaction)
+	v.Project.Ancestors(uri, who.Parents) // so that the flag does not depend on what is granted there
+	response.Redacted = convert.OnlyTrue(redaction.Applied)
 	var sources []fsm.Source
 	more := false
 	for by, err := range v.Project.Giving(who, uri, wanted) {
@@ -109,7 +113,7 @@ func explain(c *rpc.Call, w *rpc.Work, v convert.View, who fsm.Subject, uri, per
 			sources = append(sources, by)
 		}
 	}
-	response.Allowed = len(sources) > 0
+	response.Allowed = len(sources) > 0 || redaction.Applied && whole.Allows(who, uri, wanted)
 	response.Sources, response.MoreSources = v.SourceMessages(who.Principal, sources, more, wanted)
 	if !response.Allowed {
 		response.Denial = e.denial(c, w, v, uri, wanted)

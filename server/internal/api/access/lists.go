@@ -20,10 +20,11 @@ import (
 
 // A row is a grantee that a list looked at, with what it comes to.
 type row struct {
-	grantee fsm.Grantee
-	acting  index.Grant // of who acts for the grantee, if the list is about that
-	message *accessv1.Holder
-	stored  *fsm.Source // in a list of stored grants, in place of the grantee
+	grantee  fsm.Grantee
+	acting   index.Grant // of who acts for the grantee, if the list is about that
+	actingOn string      // where the actor inherits, in place of that grant
+	message  *accessv1.Holder
+	stored   *fsm.Source // in a list of stored grants
 	// withClosed sets these.
 	closed      []string // what the list leaves out since it has the row
 	isTruncated bool     // whether there are more of them
@@ -34,26 +35,23 @@ type row struct {
 // place and rowAt write down and read where a page ended.
 func (r *row) place() string {
 	g := r.grantee
-	parts := []string{g.Grant.Pattern, g.Grant.Principal, g.Principal, g.Group}
-	if r.acting.Principal != "" {
-		parts = append(parts, r.acting.Pattern, r.acting.Principal)
-	}
-	return strings.Join(parts, "\n")
+	return strings.Join([]string{g.Grant.Pattern, g.Grant.Principal, g.Principal, g.Group, r.acting.Pattern, r.acting.Principal, g.InheritedOn, r.actingOn}, "\n")
 }
 
 func rowAt(place string) (r row) {
-	if place == "" {
-		return r
-	}
-	parts := strings.Split(place, "\n")
-	g := fsm.Grantee{Principal: parts[2], Grant: index.Grant{Principal: parts[1], Pattern: parts[0]}}
+	var parts [8]string
+	copy(parts[:], strings.Split(place, "\n"))
+	r.grantee = fsm.Grantee{Principal: parts[2], Grant: index.Grant{Principal: parts[1], Pattern: parts[0]}, InheritedOn: parts[6]}
 	if parts[3] != "" {
-		g.Membership = fsm.Membership{Member: parts[2], Group: parts[3]}
+		r.grantee.Membership = fsm.Membership{Member: parts[2], Group: parts[3]}
 	}
-	if r.grantee = g; len(parts) > 5 {
-		r.acting = index.Grant{Principal: parts[5], Pattern: parts[4]}
-	}
+	r.acting, r.actingOn = index.Grant{Principal: parts[5], Pattern: parts[4]}, parts[7]
 	return r
+}
+
+func (r *row) pair() fsm.Pair {
+	g := r.grantee
+	return fsm.Pair{Principal: g.Principal, Own: g.Grant, OwnOn: g.InheritedOn, Acting: r.acting, ActingOn: r.actingOn}
 }
 
 // ListHolders returns a page of those who have a permission on a resource, by the resource of the grant.
@@ -67,7 +65,8 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 	if of.Actor, err = c.Actor(req.ActorId); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(of.Validate(), bothNeedOne(of, req.Permission+req.Role)); err != nil {
+	of.Parents, err = convert.RequestLinks(req.Parents, uri)
+	if err := cmp.Or(err, of.Validate(), bothNeedOne(of, req.Permission+req.Role)); err != nil {
 		return nil, err
 	}
 	about := fmt.Sprintf("%s\n%s\n%s\n%t %t", req.Permission, uri, req.Role, req.IncludeBelow, req.ExpandGroups)
@@ -79,17 +78,22 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 	}
 	list := rpc.ListingOf(v, "holders", about+rpc.ActorAndValues(of))
 	var closed string
+	redaction := c.Redaction(v.Project)
 	holders, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[*row], error) {
 		if closed = v.Project.ClosedAbove(uri); req.ExpandGroups {
 			v.Project = c.Confine(v.Project)
 		}
+		whole := v.Project
+		v.Project = whole.WithRedaction(redaction)
+		v.Project.Ancestors(uri, of.Parents) // so that every page has the flag
+		inherited := fsm.Inheritance{URI: uri, Requested: of.Parents, Below: req.IncludeBelow}
 		wanted, err := permissionOrAny(v, req.Permission)
 		var role *fsm.Role
 		if req.Role != "" && err == nil {
 			role, err = v.FindRole(req.Role)
 		}
 		if req.Stored {
-			stored := storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role}
+			stored := storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role, parents: of.Parents}
 			return withClosed(v.Project, stored.source(), req), err
 		}
 		if role != nil && wanted == nil && len(v.Project.RolePermissions(role)) > 0 {
@@ -97,13 +101,16 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		}
 		of, actorMay := of, true
 		if of.Actor != "" && !req.IncludeBelow && err == nil { // one resource: what the actor has below it does not count
-			actorMay, of.Actor = v.Project.Allows(fsm.Subject{Principal: of.Actor, Values: of.Values}, uri, wanted), ""
+			actorMay, of.Actor = whole.Allows(fsm.Subject{Principal: of.Actor, Values: of.Values, Parents: of.Parents}, uri, wanted), ""
 		}
-		from := holdersOf(v, of, uri, wanted, func(g fsm.Grantee) (isAsked bool) {
+		if req.ExpandGroups {
+			inherited.Expands = func(g index.Grant) bool { return v.Project.StoredGrant(g.Principal, g.Pattern, wanted).HoldsAnything() }
+		}
+		from := holdersOf(v, of, uri, wanted, nil, func(g fsm.Grantee) (isAsked bool) {
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && hasMembers(v, g.Principal)
-			return !g.Again && !isExpanded && (req.IncludeBelow || index.Covers(g.Grant.Pattern, uri))
+			return !g.Again && !isExpanded && (req.IncludeBelow || g.InheritedOn != "" || index.Covers(g.Grant.Pattern, uri))
 		}, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
-			return v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after)
+			return concat(v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after), v.Project.InheritedGrantees(inherited, after))
 		})
 		if role != nil {
 			from.Keep = grantedRole(role, uri, from.Keep)
@@ -117,7 +124,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 		return nil, err
 	}
 	resp := &accessv1.ListHoldersResponse{Pagination: next, Token: token, ClosedResource: closed, ActorId: of.Actor, Stored: convert.OnlyTrue(req.Stored)}
-	resp.MoreClosedResources = moreClosed(holders)
+	resp.MoreClosedResources, resp.Redacted = moreClosed(holders), convert.OnlyTrue(redaction.Applied)
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
@@ -152,7 +159,11 @@ func grantedRole(role *fsm.Role, uri string, keep func(*row) bool) func(*row) bo
 				role.Conditions = record.Conditions
 			}
 			s.Permissions, s.IncludedRoles = nil, nil
-			return len(s.Roles) == 0 || index.Narrow(s.ResourceUri, uri) != r.message.ResourceUri
+			on := s.ResourceUri
+			if len(s.Links) > 0 { // a hidden link is above the resource of the list
+				on = cmp.Or(s.Links[0].ResourceUri, uri)
+			}
+			return len(s.Roles) == 0 || index.Narrow(on, uri) != r.message.ResourceUri
 		})
 		return len(r.message.Sources) > 0
 	}
@@ -166,7 +177,7 @@ func hasMembers(v convert.View, group string) bool {
 }
 
 // ListResources returns a page of the resources on which a principal has a permission: first by its own grants, then by
-// those of its groups.
+// those of its groups, then through links.
 func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResourcesRequest) (*accessv1.ListResourcesResponse, error) {
 	c, v := rpc.InProject(ctx)
 	who, err := subjectOfRequest(v, c, req, req.Groups)
@@ -182,20 +193,22 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 		return s.listStored(ctx, v, who.Principal, below, req)
 	}
 	list := rpc.ListingOf(v, "resources", rpc.DescribeSubject(who, req.Permission, below))
+	redaction := c.Redaction(v.Project)
+	omits := func(by fsm.Source) bool { return !req.IncludeSources || redaction.Hides(by) }
 	holders, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[*row], error) {
 		wanted, err := permissionOrAny(v, req.Permission)
-		from := holdersOf(v, who, below, wanted, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
-			return rpc.Map(v.Project.GrantsOf(who, below, wanted, after.Grant), func(grant index.Grant) fsm.Grantee {
-				return fsm.Grantee{Principal: who.Principal, Grant: grant}
-			})
+		descendants := &fsm.Descendants{Subject: who, URI: below, Wanted: wanted, IsReused: true}
+		from := holdersOf(v, who, below, wanted, omits, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
+			return descendants.Grantees(v.Project, after)
 		})
+		from.Survey = descendants
 		return withClosed(v.Project, from, req), err
 	})
 	if err != nil {
 		return nil, err
 	}
 	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token}
-	resp.MoreClosedResources = moreClosed(holders)
+	resp.MoreClosedResources, resp.Redacted = moreClosed(holders), convert.OnlyTrue(redaction.Applied)
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
@@ -300,12 +313,14 @@ func permissionOrAny(v convert.View, name string) (*fsm.Permission, error) {
 }
 
 // holdersOf is the source of a list of what grants come to, on a resource and below it. isAsked says whether a grantee may be
-// in the list. If somebody acts for the subject, the list has where both have the permission.
-func holdersOf(v convert.View,
-	of fsm.Subject, uri string, wanted *fsm.Permission, isAsked func(fsm.Grantee) bool, grantees func(after fsm.Grantee) iter.Seq[fsm.Grantee],
+// in the list. If somebody acts for the subject, the list has where both have the permission. omits, if set, drops sources but
+// not their rows.
+func holdersOf(
+	v convert.View, of fsm.Subject, uri string, wanted *fsm.Permission, omits func(fsm.Source) bool,
+	isAsked func(fsm.Grantee) bool, grantees func(after fsm.Grantee) iter.Seq[fsm.Grantee],
 ) rpc.Source[*row] {
 	holdings := v.Project.Holdings(of, uri, wanted)
-	holdingOf := func(r *row) (fsm.Holding, bool) { return holdings.Of(r.grantee.Principal, r.grantee.Grant) }
+	holdingOf := func(r *row) (fsm.Holding, bool) { return holdings.OfGrantee(r.grantee) }
 	behind := func(place string) iter.Seq[*row] {
 		return rpc.Map(grantees(rowAt(place).grantee), func(g fsm.Grantee) *row { return &row{grantee: g} })
 	}
@@ -313,7 +328,7 @@ func holdersOf(v convert.View,
 		both, seen := v.Project.BothHolding(of, uri, wanted), map[[2]string]bool{}
 		behind = pairsAfter(both, isAsked, grantees)
 		holdingOf = func(r *row) (fsm.Holding, bool) {
-			held, ok := both.Of(fsm.Pair{Principal: r.grantee.Principal, Own: r.grantee.Grant, Acting: r.acting})
+			held, ok := both.Of(r.pair())
 			place := [2]string{held.Principal, held.URI} // to which several pairs can come
 			if !ok || seen[place] {
 				return held, false
@@ -332,6 +347,9 @@ func holdersOf(v convert.View,
 			held, ok := holdingOf(r)
 			if !ok {
 				return false
+			}
+			if omits != nil {
+				held.By = slices.DeleteFunc(slices.Clone(held.By), omits)
 			}
 			r.message = &accessv1.Holder{ResourceUri: held.URI}
 			r.message.PrincipalId, r.message.Everyone = convert.Named(held.Principal)
@@ -352,15 +370,15 @@ func pairsAfter(
 				if !isAsked(r.grantee) {
 					return yield(&r)
 				}
-				for pair := range both.PairsOf(fsm.Pair{Principal: r.grantee.Principal, Own: r.grantee.Grant, Acting: r.acting}) {
-					if !yield(&row{grantee: r.grantee, acting: pair.Acting}) {
+				for pair := range both.PairsOf(r.pair()) {
+					if !yield(&row{grantee: r.grantee, acting: pair.Acting, actingOn: pair.ActingOn}) {
 						return false
 					}
 				}
 				return true
 			}
 			last := rowAt(place)
-			if last.acting.Principal != "" && !pairs(last) {
+			if last.pair().HasActing() && !pairs(last) {
 				return
 			}
 			for g := range grantees(last.grantee) {
@@ -369,5 +387,17 @@ func pairsAfter(
 				}
 			}
 		}
+	}
+}
+
+// concat yields the values of one sequence after the other.
+func concat[T any](first, second iter.Seq[T]) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		for v := range first {
+			if !yield(v) {
+				return
+			}
+		}
+		second(yield)
 	}
 }

@@ -35,7 +35,7 @@ func (p *Permio) ListPrincipalsWithAccess(ctx context.Context, req *permiov1.Lis
 	if problem.PermissionNotFound.Is(err) || actor != "" && !v.Project.Allows(fsm.Subject{Principal: actor}, uri, wanted) {
 		return resp, w.Err()
 	}
-	if req.ExpandGroups {
+	if v.Project = v.Project.WithRedaction(c.Redaction(v.Project)); req.ExpandGroups {
 		v.Project = c.Confine(v.Project)
 	}
 	q := &principalQuery{View: v, call: c, uri: uri, wanted: wanted, expand: req.ExpandGroups, grants: map[string][]*permiov1.AccessGrant{}}
@@ -85,7 +85,7 @@ func (q *principalQuery) message(e entry) *permiov1.PrincipalAccess {
 func (q *principalQuery) scan(w *window[entry]) {
 	first, _, _ := strings.Cut(w.after, "\x00")
 	expanded := map[string]bool{}
-	for pattern := range q.patterns(w.work) {
+	for pattern := range q.Project.ApplicablePatterns(q.uri) {
 		for holder := range q.holders(pattern, first) {
 			if e := (entry{principal: holder}); w.endsBefore(e.key()) || !w.offer(e.key(), e) {
 				break
@@ -126,33 +126,11 @@ func (q *principalQuery) scanMembers(w *window[entry], group, first string) {
 	}
 }
 
-// near yields grants that may apply to the resource, by pattern and principal, starting after the given ones.
-func (q *principalQuery) near(pattern, principal string) iter.Seq[fsm.Grantee] {
-	return q.Project.GranteesNear(q.uri, false, false, q.wanted, fsm.Grantee{Grant: index.Grant{Principal: principal, Pattern: pattern}})
-}
-
-// patterns yields the patterns whose grants apply to the resource.
-func (q *principalQuery) patterns(work *rpc.Work) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for pattern, found := "", true; found && work.Spend(seekSteps); {
-			found = false
-			for g := range q.near(pattern, "\xff") { // which is after all principals
-				if found = q.Project.Applies(g.Grant.Pattern, q.uri); found || !work.Spend(1) {
-					pattern = g.Grant.Pattern
-					break
-				}
-			}
-			if found && !yield(pattern) {
-				return
-			}
-		}
-	}
-}
-
 // holders yields the principals with a grant on exactly this pattern, from one on.
 func (q *principalQuery) holders(pattern, first string) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for g := range q.near(pattern, justBefore(first)) {
+		after := fsm.Grantee{Grant: index.Grant{Principal: justBefore(first), Pattern: pattern}}
+		for g := range q.Project.GranteesNear("/", true, false, q.wanted, after) {
 			if g.Grant.Pattern != pattern || g.Principal != fsm.Everyone && !yield(g.Principal) {
 				return
 			}

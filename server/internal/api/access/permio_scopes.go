@@ -95,12 +95,15 @@ func (q scopeQuery) exception(place string) string {
 
 // page returns a page of the resources and patterns that ListResources would return.
 func (q scopeQuery) page(list rpc.Listing, page *paginationv1.PaginationRequest) (places []string, next *paginationv1.PaginationResponse, err error) {
-	from := holdersOf(q.View, q.who, q.under, q.wanted, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
-		grants := q.Project.GrantsOf(q.who, q.under, q.wanted, after.Grant)
-		if q.who.Actor == "" { // otherwise the order of the grants is not that of the scopes, which are intersections
-			grants = sorted(q.work, q.keyOf(after.Grant), q.scan)
+	descendants := &fsm.Descendants{Subject: q.who, URI: q.under, Wanted: q.wanted}
+	from := holdersOf(q.View, q.who, q.under, q.wanted, nil, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
+		if q.who.Actor != "" { // the order of the grants is not that of the scopes, which are intersections
+			return descendants.Grantees(q.Project, after)
 		}
-		return rpc.Map(grants, func(g index.Grant) fsm.Grantee { return fsm.Grantee{Principal: q.who.Principal, Grant: g} })
+		return sorted(q.work, q.keyOf(after), func(w *window[fsm.Grantee]) {
+			q.scan(w)
+			q.scanLinked(w, descendants)
+		})
 	})
 	from.Weigh = func(r *row) int { return len(r.message.ResourceUri) }
 	rows, next, err := rpc.Page(q.work, list, page, from)
@@ -111,7 +114,11 @@ func (q scopeQuery) page(list rpc.Listing, page *paginationv1.PaginationRequest)
 }
 
 // keyOf sorts grants by their scopes as the SDKs show them. The zero grant comes before all that reach below the resource.
-func (q scopeQuery) keyOf(g index.Grant) string {
+func (q scopeQuery) keyOf(grantee fsm.Grantee) string {
+	g := grantee.Grant
+	if grantee.InheritedOn != "" {
+		return grantee.InheritedOn + "\x00"
+	}
 	if g.Principal == "" {
 		return strings.TrimSuffix(q.under, "/") + "/"
 	}
@@ -120,7 +127,7 @@ func (q scopeQuery) keyOf(g index.Grant) string {
 
 // scan offers the grants of the subject and its groups. The index sorts * earlier than the keys sort _. So a grant that belongs after a
 // scope either follows it in the index, or begins with some of its segments and then has a wildcard.
-func (q scopeQuery) scan(w *window[index.Grant]) {
+func (q scopeQuery) scan(w *window[fsm.Grantee]) {
 	scope, _, _ := strings.Cut(w.after, "\x00")
 	for holder := range q.Project.Holders(q.who) {
 		offer := func(from string, within func(pattern string) bool) {
@@ -129,11 +136,11 @@ func (q scopeQuery) scan(w *window[index.Grant]) {
 				return
 			}
 			for g := range q.Project.GrantsOf(alone, q.under, q.wanted, index.Grant{Principal: holder, Pattern: justBefore(from)}) {
-				key := "" // which no window takes
+				grantee, key := fsm.Grantee{Principal: q.who.Principal, Grant: g}, "" // which no window takes
 				if index.ReachesBelow(g.Pattern, q.under) {
-					key = q.keyOf(g)
+					key = q.keyOf(grantee)
 				}
-				if !within(g.Pattern) || !w.offer(key, g) {
+				if !within(g.Pattern) || !w.offer(key, grantee) {
 					return
 				}
 			}
@@ -143,6 +150,16 @@ func (q scopeQuery) scan(w *window[index.Grant]) {
 			if prefix := scope[:i+1] + index.Wildcard; scope[i] == '/' {
 				offer(prefix, func(pattern string) bool { return strings.HasPrefix(pattern, prefix) })
 			}
+		}
+	}
+}
+
+// scanLinked offers the resources on which the subject may inherit the permission through links.
+func (q scopeQuery) scanLinked(w *window[fsm.Grantee], descendants *fsm.Descendants) {
+	scope, _, _ := strings.Cut(w.after, "\x00")
+	for on := range descendants.After(q.Project, scope) {
+		if g := (fsm.Grantee{Principal: q.who.Principal, InheritedOn: on}); w.endsBefore(on) || !w.offer(q.keyOf(g), g) {
+			return
 		}
 	}
 }

@@ -60,6 +60,7 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 	} else if !isPath && c.MayAskAbout(v.Project.Name, "/") {
 		resp.ResourceUris = f.find(req.Search, func(after string) iter.Seq[string] { return resourcesNamed(v, f.match, after) }, v.Project.IsGranted)
 	}
+	resp.NamedResources = f.findNamed(v.Project, req.Search)
 	resp.More = f.more
 	for _, names := range [][]string{resp.Principals, resp.Groups, resp.Roles, resp.Permissions, resp.ResourceUris} {
 		for _, name := range names {

@@ -33,6 +33,8 @@ func (s *Service) Operations() rpc.Operations {
 		"DescribeGrants":        {Needs: rpc.ProjectWork, Prepare: prepareDescribe},
 		"Search":                {Needs: rpc.ProjectWork},
 		"ListChildResources":    {Needs: rpc.Project},
+		"DescribeResources":     {Needs: rpc.Project},
+		"ListLinks":             {Needs: rpc.Project},
 		"ListStoppedPrincipals": {Needs: rpc.ProjectWork},
 		"GetGroup":              {Needs: rpc.Project},
 		"ListGroups":            {Needs: rpc.Project},

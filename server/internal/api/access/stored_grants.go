@@ -3,7 +3,8 @@ package access
 import (
 	"context"
 	"iter"
-	"strings"
+	"maps"
+	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -19,21 +20,33 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 	if req.Permission != "" || req.Acting != nil || len(req.Groups)+len(req.Values) > 0 {
 		return nil, problem.FieldsExclusive.With("stored", "permission, groups, acting or values")
 	}
+	if len(req.Parents) > 0 {
+		return nil, problem.FieldsExclusive.With("stored", "parents")
+	}
+	redaction := rpc.CallOf(ctx).Redaction(v.Project)
 	list := rpc.ListingOf(v, "stored grants", principal+"\n"+below)
 	taken, next, token, err := rpc.VersionPage(ctx, s.versions, rpc.CallOf(ctx), v, list, req, func(v convert.View) (rpc.Source[*row], error) {
 		from := rpc.Source[*row]{
 			After: func(place string) iter.Seq[*row] {
-				var after index.Grant
-				after.Principal, after.Pattern, _ = strings.Cut(parseClosedPlace(place).row, "\n")
-				return rpc.Map(v.Project.StoredGrantsOf(principal, below, after), func(by fsm.Source) *row { return &row{stored: &by} })
+				return storedRows(v.Project, principal, below, rowAt(parseClosedPlace(place).row).grantee)
 			},
-			Place: func(r *row) string { return r.stored.Principal + "\n" + r.stored.URI },
+			Place: (*row).place,
 			Keep: func(r *row) bool {
-				uri, ok := v.Project.Narrow(r.stored.URI, below)
-				if !ok || !r.stored.HoldsAnything() {
+				if r.stored == nil || !r.stored.HoldsAnything() {
 					return false
 				}
-				r.message = &accessv1.Holder{ResourceUri: uri, Sources: []*accessv1.Source{v.SourceMessage(principal, *r.stored, nil)}}
+				uri, ok := r.grantee.InheritedOn, false
+				if uri == "" {
+					uri, ok = v.Project.Narrow(r.stored.URI, below)
+				} else {
+					r.stored.Links, ok = v.Project.ChainTo(r.stored.URI, uri, nil)
+				}
+				if !ok {
+					return false
+				}
+				if r.message = (&accessv1.Holder{ResourceUri: uri}); !redaction.Hides(*r.stored) {
+					r.message.Sources = []*accessv1.Source{v.SourceMessage(principal, *r.stored, nil)}
+				}
 				r.message.Stopped = v.Project.IsStopped(principal)
 				r.message.PrincipalId, r.message.Everyone = convert.Named(principal)
 				return true
@@ -49,6 +62,7 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 		return nil, err
 	}
 	resp := &accessv1.ListResourcesResponse{Pagination: next, Token: token, Stored: new(true), MoreClosedResources: moreClosed(taken)}
+	resp.Redacted = convert.OnlyTrue(redaction.Applied)
 	for _, r := range taken {
 		if resp.ClosedResources = append(resp.ClosedResources, r.closed...); r.message != nil {
 			resp.Holders = append(resp.Holders, r.message)
@@ -56,4 +70,30 @@ func (s *Service) listStored(ctx context.Context, v convert.View, principal, bel
 	}
 	resp.ClosedResources = convert.SortedOnce(resp.ClosedResources)
 	return resp, nil
+}
+
+// storedRows yields a principal's stored grants near a resource, and then those that reach it from outside through links.
+func storedRows(p *fsm.Project, principal, below string, after fsm.Grantee) iter.Seq[*row] {
+	return func(yield func(*row) bool) {
+		if after.InheritedOn == "" {
+			for by := range p.StoredGrantsOf(principal, below, after.Grant) {
+				if !yield(&row{grantee: fsm.Grantee{Grant: index.Grant{Principal: by.Principal, Pattern: by.URI}}, stored: &by}) {
+					return
+				}
+			}
+		}
+		if p.LinkCount() == 0 {
+			return
+		}
+		groups := p.StoredHolders(principal)
+		for g := range p.InheritedGrantees(fsm.Inheritance{URI: below, Below: true, FromOutside: true, Holders: slices.Sorted(maps.Keys(groups))}, after) {
+			r := &row{grantee: g}
+			if g.Principal != "" {
+				r.stored = &fsm.Source{Grant: p.Grant(g.Principal, g.Grant.Pattern), Groups: groups[g.Principal]}
+			}
+			if !yield(r) {
+				return
+			}
+		}
+	}
 }

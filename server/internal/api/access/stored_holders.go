@@ -20,6 +20,7 @@ type storedHolders struct {
 	expand     bool            // the members of a group take its place, once for each membership
 	permission *fsm.Permission // only what has this permission, if set
 	role       *fsm.Role       // only this role, if set
+	parents    *fsm.RequestLinks
 }
 
 // source lists a holder for each grant.
@@ -30,7 +31,10 @@ func (s storedHolders) source() rpc.Source[*row] {
 		Place: (*row).place,
 		Keep: func(r *row) bool {
 			g := r.grantee
-			by := fsm.Source{Grant: s.matching(g.Grant)}
+			if g.Principal == "" || g.InheritedOn == "" && !s.applies(g.Grant) {
+				return false
+			}
+			by, there := fsm.Source{Grant: s.matching(g.Grant)}, g.InheritedOn
 			if !by.HoldsAnything() || s.expand && fsm.IsGroup(g.Principal) && hasMembers(s.View, g.Principal) {
 				return false
 			}
@@ -40,8 +44,13 @@ func (s storedHolders) source() rpc.Source[*row] {
 				}
 				by.Groups = above.pathTo(by.Principal)
 			}
+			if there == "" {
+				there = index.Narrow(by.URI, s.uri)
+			} else {
+				by.Links, _ = s.Project.ChainTo(by.URI, there, s.parents)
+			}
 			r.message = &accessv1.Holder{
-				ResourceUri: index.Narrow(by.URI, s.uri),
+				ResourceUri: there,
 				Sources:     []*accessv1.Source{s.SourceMessage(g.Principal, by, s.permission)},
 				Stopped:     s.Project.IsStopped(g.Principal),
 			}
@@ -60,7 +69,7 @@ func (s storedHolders) after(place string) iter.Seq[*row] {
 	}
 	return func(yield func(*row) bool) {
 		members := func(grant index.Grant, after fsm.Membership) bool {
-			if !s.expand || !fsm.IsGroup(grant.Principal) || !s.matching(grant).HoldsAnything() {
+			if !s.expand || !fsm.IsGroup(grant.Principal) || !s.applies(grant) || !s.matching(grant).HoldsAnything() {
 				return true
 			}
 			for m := range s.Project.AllMembers(grant.Principal, after) {
@@ -70,7 +79,7 @@ func (s storedHolders) after(place string) iter.Seq[*row] {
 			}
 			return true
 		}
-		if after.Principal != "" && !members(after.Grant, after.Membership) {
+		if after.Principal != "" && after.InheritedOn == "" && !members(after.Grant, after.Membership) {
 			return
 		}
 		for g := range s.Project.GranteesNear(s.uri, s.below, false, wanted, after) {
@@ -78,14 +87,20 @@ func (s storedHolders) after(place string) iter.Seq[*row] {
 				return
 			}
 		}
+		inherited := fsm.Inheritance{URI: s.uri, Requested: s.parents, Below: s.below, FromOutside: true}
+		inherited.Expands = func(g index.Grant) bool { return s.expand && s.matching(g).HoldsAnything() }
+		s.Project.InheritedGrantees(inherited, after)(func(g fsm.Grantee) bool { return yield(&row{grantee: g}) })
 	}
 }
 
-// matching returns the parts of a grant that the list is about: none if it does not reach the resource, or a closed one is in between.
+// applies reports whether a grant reaches the resource by its path, with no closed one in between.
+func (s storedHolders) applies(g index.Grant) bool {
+	there, ok := s.Project.Narrow(g.Pattern, s.uri)
+	return ok && (s.below || there == s.uri)
+}
+
+// matching returns the parts of a grant that the list is about.
 func (s storedHolders) matching(g index.Grant) fsm.Grant {
-	if there, ok := s.Project.Narrow(g.Pattern, s.uri); !ok || !s.below && there != s.uri {
-		return fsm.Grant{}
-	}
 	grant := s.Project.StoredGrant(g.Principal, g.Pattern, s.permission)
 	if s.role != nil {
 		grant.Permissions, grant.Roles = nil, slices.DeleteFunc(grant.Roles, func(r *fsm.Role) bool { return r.ID != s.role.ID })

@@ -48,11 +48,11 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 		usesScopes, v.Project = v.Project.UsesScopes(), c.Confine(v.Project)
 		mayRead := readableBy(c, v.Project)
 		return rpc.Source[rows.Exported]{
-			After:   func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
-			Place:   rows.Exported.Place,
-			Keep:    func(e rows.Exported) bool { return !e.IsEmpty() && mayRead(e) },
-			Weigh:   rows.Exported.Weigh,
-			Subtree: &selection.Subtree,
+			After:  func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
+			Place:  rows.Exported.Place,
+			Keep:   func(e rows.Exported) bool { return !e.IsEmpty() && mayRead(e) },
+			Weigh:  rows.Exported.Weigh,
+			Survey: &selection.Subtree,
 		}, nil
 	})
 	if err != nil {

@@ -59,11 +59,19 @@ func (t *transaction) addImpacts(w *rpc.Work, c *rpc.Call, page *effectPage) {
 		if !ok {
 			continue
 		}
-		before, now = c.Confine(before).KeepingAccess().WithBudget(w.Budget), c.Confine(now).KeepingAccess().WithBudget(w.Budget)
+		redaction := fsm.NewRedaction(func(uri string) bool {
+			return c.Caller.ReadsGrantsOn(before, uri) && page.mayList(before, fsm.Difference{URI: uri})
+		})
+		view := func(p *fsm.Project) *fsm.Project {
+			return c.Confine(p).KeepingAccess().WithRedaction(redaction).WithBudget(w.Budget)
+		}
+		before, now = view(before), view(now)
 		page.add(before, fsm.MovedImpacts(before, now, t.moves(before.ID), t.more))
 		effect := fsm.EffectOf(before, now, t.dryRun.Changes()).WithExpiries()
 		page.add(before, effect.Impacts(""))
-		page.More = page.More || effect.IsPartial()
+		if page.More = page.More || effect.IsPartial(); redaction.Applied {
+			page.More, page.Redacted = true, new(true)
+		}
 	}
 }
 

@@ -42,6 +42,7 @@ func (s *Service) RemoveResource(ctx context.Context, req *changesv1.RemoveResou
 	return &changesv1.RemoveResourceResponse{
 		Removed: new(int32(result.Removed)), More: result.More, Token: token,
 		DeletedRoles: countOf(result.Changes, fsm.TypeRole), DeletedGroups: countOf(result.Changes, fsm.TypeGroup),
+		RemovedLinks: countOf(result.Changes, fsm.TypeLink), RemovedDisplayNames: countOf(result.Changes, fsm.TypeDisplayName),
 	}, err
 }
 

@@ -55,6 +55,11 @@ func (s *Service) Operations() rpc.Operations {
 		},
 		"CloseResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("close_resource", s.CloseResource)},
 		"OpenResource":  {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("open_resource", s.OpenResource)},
+		"LinkResource": {
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayLinkResource), Change: rpc.AsChange("link_resource", s.LinkResource),
+		},
+		"UnlinkResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("unlink_resource", s.UnlinkResource)},
+		"SetDisplayName": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_display_name", s.SetDisplayName)},
 		"Undo": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUndo),
 			Weigh: func(any) rpc.Weight { return rpc.Weight{Changes: MaxChanges, IsLarge: true} },

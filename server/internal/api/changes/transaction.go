@@ -78,14 +78,14 @@ func (p *part) Write(c *rpc.Call, body fsm.Body) (*fsm.Result, string, error) {
 }
 
 // changesNames reports whether a change can alter what names mean to later ones, or what the caller may do. Grants, memberships and
-// closed resources cannot, but for admin permissions.
+// resources cannot, but for admin permissions.
 func changesNames(body fsm.Body) bool {
 	switch b := body.(type) {
 	case *fsm.PutGrant:
 		return fsm.IsKeyPrincipal(b.Principal)
 	case *fsm.Revoke:
 		return fsm.IsKeyPrincipal(b.Principal)
-	case *fsm.AddMembers, *fsm.RemoveMembers, *fsm.CloseResource, *fsm.Require:
+	case *fsm.AddMembers, *fsm.RemoveMembers, *fsm.CloseResource, *fsm.LinkResource, *fsm.UnlinkResource, *fsm.SetDisplayName, *fsm.Require:
 		return false
 	}
 	return true

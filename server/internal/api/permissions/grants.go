@@ -96,7 +96,7 @@ func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req 
 		return resp, w.Err()
 	}
 	weight := 0
-	for a := range v.Project.Reaching(req.UserId, uri) {
+	for a := range v.Project.WithRedaction(c.Redaction(v.Project)).Reaching(req.UserId, uri) {
 		if a.URI == uri {
 			continue
 		}

@@ -1,0 +1,126 @@
+package fsm
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/remit-io/remit/index"
+)
+
+// SetDisplayName sets the name by which people find a resource. An empty name removes it.
+type SetDisplayName struct {
+	Scope
+	URI  string `msgpack:"uri"`
+	Name string `msgpack:"name,omitempty"`
+}
+
+// A NamedResource is a canonical URI with its display name.
+type NamedResource struct{ URI, Name string }
+
+// bytes is what the name counts as in quotas. It is a part of level 19.
+func (r NamedResource) bytes() int64 {
+	if r.Name == "" {
+		return 0
+	}
+	return 100 + textBytes(r.URI) + textBytes(r.Name)
+}
+
+// ValidateDisplayName fails if a text cannot be the display name of a resource.
+func ValidateDisplayName(name string) *Error { return validateText("display name", name, levelOfLinks) }
+
+// DisplayName returns the display name of a canonical URI, if it has one.
+func (p *Project) DisplayName(uri string) string {
+	name, _ := p.displayNames.get(uri)
+	return name
+}
+
+// NamedResources yields the resources with a display name on the canonical URI and below it, in order, starting after the given one.
+func (p *Project) NamedResources(uri, after string) iter.Seq[NamedResource] {
+	return metered(p, 1, func(yield func(NamedResource) bool) {
+		if name := p.DisplayName(uri); p.displayNames.len() == 0 || name != "" && uri > after && !yield(NamedResource{uri, name}) {
+			return
+		}
+		prefix := strings.TrimSuffix(uri, "/") + "/"
+		p.displayNames.tree.Ascend(max(prefix, after), func(below, name string) bool {
+			return strings.HasPrefix(below, prefix) && (below == after || below == uri || yield(NamedResource{below, name}))
+		})
+	})
+}
+
+func (c *SetDisplayName) apply(b *batch) Result {
+	o, p, err := b.linkableProject(c.Scope)
+	if err == nil && c.Name != "" {
+		err = ValidateDisplayName(c.Name)
+	}
+	if err != nil {
+		return failed(err)
+	}
+	uri, wrong := index.ParseURI(c.URI)
+	if wrong != nil {
+		return failed(invalidURI(wrong))
+	}
+	named := NamedResource{uri, c.Name}
+	if err := b.checkQuotas(o, Usage{Bytes: p.growthBy(named)}); err != nil {
+		return failed(err)
+	}
+	b.setDisplayName(c.Scope, p, named)
+	return Result{}
+}
+
+func (p *Project) growthBy(r NamedResource) int64 {
+	return r.bytes() - NamedResource{r.URI, p.DisplayName(r.URI)}.bytes()
+}
+
+func (b *batch) setDisplayName(scope Scope, p *projectDraft, r NamedResource) {
+	old := p.DisplayName(r.URI)
+	if old == r.Name {
+		return
+	}
+	if !p.ownsDisplayNames {
+		p.displayNames, p.ownsDisplayNames = p.displayNames.copy(), true
+	}
+	p.resourceBytes += p.growthBy(r)
+	c := Change{Action: Created, Type: TypeDisplayName, Scope: scope, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}}
+	if r.Name == "" {
+		p.displayNames.tree.Delete(r.URI)
+		c.Action, c.Name = Deleted, old
+	} else if p.displayNames.tree.Set(r.URI, r.Name); old != "" {
+		c.Action, c.Before.Name = Updated, old
+	}
+	b.changed(c)
+}
+
+// namedAtOnce returns up to so many named resources on or below a resource, as far as they fit into an entry of the history if each path
+// grows by some bytes, and reports whether there are more.
+func (p *Project) namedAtOnce(uri string, most, longer int) (found []NamedResource, more bool) {
+	room := maxEntryBytes / 16
+	for r := range p.NamedResources(uri, "") {
+		if len(found) >= most || room <= 0 {
+			return found, true
+		}
+		found, room = append(found, r), room-len(r.URI)-len(r.Name)-longer
+	}
+	return found, false
+}
+
+// removeDisplayNames removes up to so many display names on or below a resource, and reports whether more remain.
+func (b *batch) removeDisplayNames(scope Scope, p *projectDraft, uri string, most int) (more bool) {
+	found, more := p.namedAtOnce(uri, most, 0)
+	for _, r := range found {
+		b.setDisplayName(scope, p, NamedResource{URI: r.URI})
+	}
+	return more
+}
+
+// mayMoveDisplayNames fails unless the names can be set below another resource.
+func (b *batch) mayMoveDisplayNames(o *organisationDraft, p *projectDraft, found []NamedResource, from, to string) *Error {
+	var growth Usage
+	for _, r := range found {
+		there, err := index.ParseURI(rebase(r.URI, from, to))
+		if err != nil {
+			return b.hideMoved(o, p, invalidURI(err), from)
+		}
+		growth.Bytes += p.growthBy(NamedResource{there, r.Name}) - r.bytes()
+	}
+	return b.checkQuotas(o, growth)
+}

@@ -1,0 +1,98 @@
+package fsm
+
+import (
+	"maps"
+	"slices"
+)
+
+// A preview reports a difference where it starts: on the resource of a grant, or on one that is linked, unlinked, closed or opened. What
+// inherits from there through links changes with it, like what is below it. So a preview looks only upwards, and costs the same for any
+// number of descendants.
+
+// inherits returns the patterns whose grants apply only through links on a place, which has its reported path. They are in order.
+func (s *side) inherits(place string) []string {
+	if s.project.links == nil || s.within != "" { // a moved resource has no links below it, and addInherited covers those above
+		return nil
+	}
+	all, known := s.inherited[place]
+	if !known {
+		all = s.project.WithRedaction(nil).inheritedPatterns(place, nil)
+		s.inherited[place] = all
+	}
+	return all
+}
+
+// applies reports whether a grant on a pattern applies to a place, by its path or through links.
+func (s *side) applies(pattern, place string) bool {
+	if s.places.Applies(pattern, place) {
+		return true
+	}
+	_, ok := slices.BinarySearch(s.inherits(place), pattern)
+	return ok
+}
+
+// near is grantList.near with the grants that apply through links.
+func (s *side) near(list *grantList, g granted) []int {
+	places := list.near(g, s.project.budget)
+	for _, pattern := range s.inherits(g.pattern) {
+		if s.project.budget.Spend(resourceSteps) {
+			places = list.appendOn(places, g.permission, pattern)
+		}
+	}
+	return places
+}
+
+// addRelinked adds the grants that a resource inherits through links on one side only.
+func (s *effectSearch) addRelinked(uri string) {
+	for _, sides := range [][2]*side{{&s.before, &s.after}, {&s.after, &s.before}} {
+		this, other := sides[0], sides[1]
+		s.addInherited(this, uri, uri, func(pattern string) bool { return !other.applies(pattern, uri) })
+	}
+}
+
+// addInherited compares some of the grants that a resource inherits through links as if they were granted on a place. The holders of
+// redacted grants are left out, but those grants still count for principals who are concerned anyway.
+func (s *effectSearch) addInherited(side *side, uri, place string, differs func(pattern string) bool) {
+	p := side.project
+	if p.links == nil {
+		return
+	}
+	readable := p.inheritedPatterns(uri, nil)
+	for _, pattern := range p.WithRedaction(nil).inheritedPatterns(uri, nil) {
+		if !differs(pattern) {
+			continue
+		}
+		side.relinked[pattern] = append(side.relinked[pattern], place)
+		s.addPlace(place)
+		if _, ok := slices.BinarySearch(readable, pattern); !ok || s.listed[sideName{side, pattern}] {
+			continue
+		}
+		s.listed[sideName{side, pattern}] = true
+		for principal := range p.grants.On(pattern, "") {
+			if !s.hasRoom(lookSteps) {
+				break
+			}
+			s.holders[principal] = true
+		}
+	}
+}
+
+// addAncestors adds the places from which the others inherit, so that the grants there are read too.
+func (s *effectSearch) addAncestors() {
+	if s.before.project.links == nil && s.after.project.links == nil {
+		return
+	}
+	if len(s.found) > maxLinkedPlaces {
+		s.found = nil
+	}
+	for _, place := range slices.Collect(maps.Keys(s.found)) {
+		for _, p := range []*Project{s.before.project, s.after.project} {
+			for _, a := range p.ancestry(nil, place, nil)[1:] {
+				s.addPlace(a.URI)
+			}
+		}
+	}
+}
+
+// maxLinkedPlaces is maxPlaces for a project with links, where each place costs a walk.
+const maxLinkedPlaces = 10_000

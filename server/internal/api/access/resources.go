@@ -1,0 +1,95 @@
+package access
+
+import (
+	"context"
+	"fmt"
+	"iter"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/problem"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+// MaxDescribedResources keeps a response below 4 MiB, even if each resource has 16 parents of the greatest length.
+const MaxDescribedResources = 100
+
+// DescribeResources returns the display names and stored parents of the resources that the caller may read.
+func (s *Service) DescribeResources(ctx context.Context, req *accessv1.DescribeResourcesRequest) (*accessv1.DescribeResourcesResponse, error) {
+	c, v := rpc.InProject(ctx)
+	if n := len(req.ResourceUris); n == 0 || n > MaxDescribedResources {
+		return nil, problem.ResourceCountWrong.With(n, MaxDescribedResources)
+	}
+	resp := &accessv1.DescribeResourcesResponse{Token: s.TokenOf(v.State)}
+	for _, text := range req.ResourceUris {
+		uri, err := index.ParseURI(text)
+		if err != nil {
+			return nil, problem.InvalidResource(err)
+		}
+		if c.Caller.ReadsGrantsOn(v.Project, uri) {
+			resp.Resources = append(resp.Resources, resourceMessage(v.Project, uri))
+		}
+	}
+	return resp, nil
+}
+
+func resourceMessage(p *fsm.Project, uri string) *accessv1.Resource {
+	return &accessv1.Resource{ResourceUri: uri, DisplayName: p.DisplayName(uri), ParentUris: p.Parents(uri), Closed: p.IsClosed(uri)}
+}
+
+// ListLinks returns a page of the stored links from a resource, or to it.
+func (s *Service) ListLinks(ctx context.Context, req *accessv1.ListLinksRequest) (*accessv1.ListLinksResponse, error) {
+	c, v := rpc.InProject(ctx)
+	uri, err := index.ParseURI(req.ResourceUri)
+	if err != nil {
+		return nil, problem.InvalidResource(err)
+	}
+	list := rpc.ListingOf(v, "links", fmt.Sprintf("%s\n%t %t", uri, req.Children, req.IncludeBelow))
+	links, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[fsm.Link], error) {
+		within, end := v.Project.LinksFrom, func(l fsm.Link) string { return l.Child }
+		if req.Children {
+			within, end = v.Project.LinksTo, func(l fsm.Link) string { return l.Parent }
+		}
+		return rpc.Source[fsm.Link]{
+			After: func(place string) iter.Seq[fsm.Link] {
+				var after fsm.Link
+				after.Child, after.Parent, _ = strings.Cut(place, "\n")
+				return func(yield func(fsm.Link) bool) { // the resource's own links come first
+					within(uri, after)(func(l fsm.Link) bool { return (req.IncludeBelow || end(l) == uri) && yield(l) })
+				}
+			},
+			Place: func(l fsm.Link) string { return l.Child + "\n" + l.Parent },
+			Weigh: func(l fsm.Link) int { return len(l.Child) + len(l.Parent) },
+		}, nil
+	})
+	return &accessv1.ListLinksResponse{Links: convert.LinkMessages(links), Pagination: next, Token: token}, err
+}
+
+// displayNameSteps is how far a search looks for display names, which have no index: through about two million.
+const displayNameSteps = 4 * searchSteps
+
+// findNamed returns readable resources whose display name matches. A text such as "Salaries@/ws/1" searches one subtree.
+func (f *finder) findNamed(p *fsm.Project, text string) (found []*accessv1.Resource) {
+	within, match, before := "/", f.match, f.Used()
+	if name, scope := index.SplitScopedName(text); scope != "" {
+		within, match = scope, f.Search(name)
+	} else if text[0] == '/' {
+		return nil
+	}
+	for _, subtree := range f.Call.Caller.ReadableSubtrees(p, within) {
+		for r := range p.NamedResources(subtree, "") {
+			isFound := match(r.Name) && f.Call.Caller.ReadsGrantsOn(p, r.URI)
+			if !f.Spend(1) || f.Used()-before > displayNameSteps || isFound && len(found) == MaxFound {
+				f.more = true
+				return found
+			}
+			if isFound {
+				found = append(found, resourceMessage(p, r.URI))
+			}
+		}
+	}
+	return found
+}

@@ -1,0 +1,40 @@
+package changes
+
+import (
+	"context"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+// LinkResource links a resource to a parent, or moves it from one to another.
+func (s *Service) LinkResource(ctx context.Context, req *changesv1.LinkResourceRequest) (*changesv1.LinkResourceResponse, error) {
+	c, v := rpc.InProject(ctx)
+	result, token, err := s.Write(ctx, c, &fsm.LinkResource{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri, Previous: req.PreviousParentUri})
+	return &changesv1.LinkResourceResponse{Changed: new(len(result.Changes) > 0), Token: token, Closed: result.IsClosed}, err
+}
+
+func replayLinkResource(c *rpc.Call, req *changesv1.LinkResourceRequest, _ fsm.ID, token string) (*changesv1.LinkResourceResponse, error) {
+	resp := &changesv1.LinkResourceResponse{Token: token}
+	if v, err := c.Project(req.ProjectName); err == nil {
+		uri, _ := index.ParseURI(req.ResourceUri) // the first attempt has validated it
+		resp.Closed = v.Project.IsClosed(uri)
+	}
+	return resp, nil
+}
+
+// UnlinkResource removes a link.
+func (s *Service) UnlinkResource(ctx context.Context, req *changesv1.UnlinkResourceRequest) (*changesv1.UnlinkResourceResponse, error) {
+	c, v := rpc.InProject(ctx)
+	result, token, err := s.Write(ctx, c, &fsm.UnlinkResource{Scope: v.Scope(), URI: req.ResourceUri, Parent: req.ParentUri})
+	return &changesv1.UnlinkResourceResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
+}
+
+// SetDisplayName sets or removes the display name of a resource.
+func (s *Service) SetDisplayName(ctx context.Context, req *changesv1.SetDisplayNameRequest) (*changesv1.SetDisplayNameResponse, error) {
+	c, v := rpc.InProject(ctx)
+	result, token, err := s.Write(ctx, c, &fsm.SetDisplayName{Scope: v.Scope(), URI: req.ResourceUri, Name: req.DisplayName})
+	return &changesv1.SetDisplayNameResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
+}
