@@ -16,8 +16,22 @@ import (
 // ErrAge means that an end is no time, but how long something lasts. That would be another time whenever the line is read.
 var ErrAge = errors.New("is a duration, not an expiry time")
 
+// LinkRows returns the links and display names of an export as the rows that import them.
+func LinkRows(all *changesv1.Definitions) (rows []*changesv1.Row) {
+	for _, link := range all.GetLinks() {
+		rows = append(rows, &changesv1.Row{ResourceUri: link.ResourceUri, ParentUri: &link.ParentUri})
+	}
+	for _, r := range all.GetDisplayNames() {
+		rows = append(rows, &changesv1.Row{ResourceUri: r.ResourceUri, DisplayName: &r.DisplayName})
+	}
+	return rows
+}
+
 // Of returns a row as lines.
 func Of(row *changesv1.Row) (all []*changesv1.Line) {
+	if row.GetParentUri() != "" || row.GetDisplayName() != "" {
+		return []*changesv1.Line{{Resource: row.ResourceUri, Parent: row.ParentUri, DisplayName: row.DisplayName}}
+	}
 	add := func(role, permission string) {
 		line := &changesv1.Line{Principal: row.PrincipalId, Everyone: row.Everyone, Role: role, Permission: permission, Resource: row.ResourceUri, Group: row.Group}
 		if row.Until != nil {
@@ -40,6 +54,7 @@ func Of(row *changesv1.Row) (all []*changesv1.Line) {
 // Row returns a line as a row.
 func Row(line *changesv1.Line, now time.Time) (*changesv1.Row, error) {
 	row := &changesv1.Row{PrincipalId: line.Principal, Everyone: line.Everyone, ResourceUri: line.Resource, Group: line.Group}
+	row.ParentUri, row.DisplayName = line.Parent, line.DisplayName
 	if line.Role != "" {
 		row.Roles = []string{line.Role}
 	}

@@ -36,10 +36,13 @@ func exportLines(client changesv1.ChangesServiceClient) lineMethod {
 		}
 		call.WriteHeaders()
 		w.Header().Set("Content-Type", httpcall.JSONLines)
+		if page.GetOmitsLinks() {
+			w.Header().Set("Remit-Omits-Links", "true")
+		}
 		packer := call.PackLines()
 		out := lines.NewWriter(packer)
 		for {
-			for _, row := range page.Rows {
+			for _, row := range rowsOf(page) {
 				if err := out.Write(row); err != nil { // the caller has gone
 					done()
 					return nil, nil
@@ -56,6 +59,10 @@ func exportLines(client changesv1.ChangesServiceClient) lineMethod {
 			}
 		}
 	}
+}
+
+func rowsOf(page *changesv1.ExportResponse) []*changesv1.Row {
+	return append(page.Rows, lines.LinkRows(page.Definitions)...)
 }
 
 // firstRows returns the first page that has rows, or the last one. Lines have no place for restrictions, so it fails for a closed resource
@@ -75,7 +82,7 @@ func firstRows(client changesv1.ChangesServiceClient, call *httpcall.Call, reque
 			err = restrictionsNotExported.With(r.ClosedResources[0], "closed")
 		case len(r.GetStoppedPrincipals()) > 0:
 			err = restrictionsNotExported.With(r.StoppedPrincipals[0], "stopped")
-		case len(page.Rows) > 0 || page.GetPagination().GetNextCursor() == "":
+		case len(rowsOf(page)) > 0 || page.GetPagination().GetNextCursor() == "":
 			return page, done, nil
 		}
 		done()

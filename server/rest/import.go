@@ -105,7 +105,7 @@ func parseRow(line []byte) (*changesv1.Row, error) {
 	if line[0] != '{' {
 		return nil, lineNoObject.With(httpcall.Excerpt(string(line[:min(len(line), 256)])))
 	}
-	if bytes.Contains(line, []byte(`"principal_id"`)) || bytes.Contains(line, []byte(`"principalId"`)) {
+	if isRow(line) {
 		row := &changesv1.Row{}
 		return row, parseBody(line, row)
 	}
@@ -121,6 +121,17 @@ func parseRow(line []byte) (*changesv1.Row, error) {
 		return nil, endWrong.With(httpcall.Excerpt(one.Until), err)
 	}
 	return row, nil
+}
+
+// isRow reports whether a line has a key that only Row has. A display name can be the same text, but no colon follows it.
+func isRow(line []byte) bool {
+	for _, key := range [...]string{`"principal_id"`, `"principalId"`, `"resource_uri"`, `"resourceUri"`} {
+		_, after, found := bytes.Cut(line, []byte(key))
+		if found && bytes.HasPrefix(bytes.TrimSpace(after), []byte(":")) {
+			return true
+		}
+	}
+	return false
 }
 
 // inLine says which line an error is about.

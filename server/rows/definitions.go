@@ -12,7 +12,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// A definition is a permission, a role, a group or a closed resource.
+// A definition is a permission, a role, a group, a closed resource, a link or a display name.
 type definition struct {
 	permission *permissionsv1.CreatePermissionRequest
 	role       *permissionsv1.CreateRoleRequest
@@ -20,11 +20,14 @@ type definition struct {
 	group      *accessv1.CreateGroupRequest
 	scope      string // of the role or the group
 	closed     string
+	link       fsm.Link
+	named      fsm.NamedResource
 }
 
 func (d definition) weigh() int {
 	role := &changesv1.ConditionalRole{Role: d.role, Conditions: d.conditions}
-	return proto.Size(d.permission) + proto.Size(role) + proto.Size(d.group) + len(d.scope) + len(d.closed)
+	return proto.Size(d.permission) + proto.Size(role) + proto.Size(d.group) + len(d.scope) + len(d.closed) +
+		len(d.link.Child) + len(d.link.Parent) + len(d.named.URI) + len(d.named.Name)
 }
 
 // Defines returns the name of the permission, role or group that it is. The other results are empty.
@@ -49,19 +52,31 @@ func (d definition) AddTo(all *changesv1.Definitions) {
 		all.Groups = append(all.Groups, d.group)
 	case d.closed != "":
 		all.ClosedResources = append(all.ClosedResources, d.closed)
+	case d.link.Child != "":
+		all.Links = append(all.Links, &permissionsv1.Link{ResourceUri: d.link.Child, ParentUri: d.link.Parent})
+	case d.named.URI != "":
+		all.DisplayNames = append(all.DisplayNames, &changesv1.NamedResource{ResourceUri: d.named.URI, DisplayName: d.named.Name})
 	}
 }
 
 // The kinds of definitions, in their order.
-const permissionKind, roleKind, groupKind, closedKind = "1", "2", "3", "4"
+const permissionKind, roleKind, groupKind, closedKind, linkKind, displayNameKind = "1", "2", "3", "4", "5", "6"
+
+// behind returns the name after which the definitions of a kind continue from a place, or that the place is past them.
+func behind(place, kind string) (name string, isDone bool) {
+	if name, ok := strings.CutPrefix(place, kind); ok {
+		return name, false
+	}
+	return "", place > kind
+}
 
 // WithDefinitions is Selection.WithDefinitions for an export that is read in one go.
 func WithDefinitions(p *fsm.Project, below, place string) iter.Seq[Exported] {
 	return new(Selection).WithDefinitions(p, below, place)
 }
 
-// WithDefinitions yields permissions, roles and groups, each by scope and name, then the closed resources and the grants on a resource and
-// below it, and then the memberships of those groups, starting behind a place.
+// WithDefinitions yields permissions, roles and groups, each by scope and name, then the closed resources, links, display names and
+// grants on a resource and below it, and then the memberships of those groups, starting behind a place.
 func (s *Selection) WithDefinitions(p *fsm.Project, below, place string) iter.Seq[Exported] {
 	return func(yield func(Exported) bool) {
 		place := place
@@ -117,13 +132,7 @@ func (s *Selection) groups(p *fsm.Project, below, after string) iter.Seq[*fsm.Gr
 }
 
 func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(Exported) bool) bool {
-	behind := func(kind string) (name string, isDone bool) {
-		if name, ok := strings.CutPrefix(place, kind); ok {
-			return name, false
-		}
-		return "", place > kind
-	}
-	if after, isDone := behind(permissionKind); !isDone {
+	if after, isDone := behind(place, permissionKind); !isDone {
 		for permission := range s.permissions(p, below, after) {
 			request := &permissionsv1.CreatePermissionRequest{Name: permission.Name, Description: permission.Description}
 			if permission.Sensitive {
@@ -134,7 +143,7 @@ func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(
 			}
 		}
 	}
-	if after, isDone := behind(roleKind); !isDone {
+	if after, isDone := behind(place, roleKind); !isDone {
 		for role := range s.roles(p, below, after) {
 			made := definition{role: roleRequest(p, role), scope: p.ScopeOf(role.Name)}
 			for _, c := range role.Conditions() {
@@ -145,7 +154,7 @@ func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(
 			}
 		}
 	}
-	if after, isDone := behind(groupKind); !isDone {
+	if after, isDone := behind(place, groupKind); !isDone {
 		for group := range s.groups(p, below, after) {
 			request := &accessv1.CreateGroupRequest{Name: group.Name, Description: group.Description}
 			if !yield(Exported{on: groupKind + group.Name, definition: definition{group: request, scope: p.ScopeOf(group.Name)}}) {
@@ -153,8 +162,10 @@ func (s *Selection) definitions(p *fsm.Project, below, place string, yield func(
 			}
 		}
 	}
-	after, _ := behind(closedKind)
-	return closed(p, below, after, yield)
+	if after, isDone := behind(place, closedKind); !isDone && !closed(p, below, after, yield) {
+		return false
+	}
+	return links(p, below, place, yield)
 }
 
 func roleRequest(p *fsm.Project, role *fsm.Role) *permissionsv1.CreateRoleRequest {

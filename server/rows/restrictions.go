@@ -127,8 +127,12 @@ func (s *Selection) sections(p *fsm.Project, below string, hasDefinitions bool) 
 		}
 	}
 	all := []section{{Closed, closedAbove, nil}}
+	closedBelow := section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}
+	if s.LinksOnly {
+		return append(all, closedBelow)
+	}
 	if !hasDefinitions {
-		all = append(all, section{Closed, func(after string) iter.Seq[string] { return p.ClosedBelow(below, after) }, nil}, s.conditional(p, below))
+		all = append(all, closedBelow, s.conditional(p, below))
 	}
 	subtree := s.subtree(below)
 	if subtree == nil || hasDefinitions && s.needed(p, below) == nil {

@@ -50,6 +50,8 @@ type Selection struct {
 	// NeededOnly limits definitions and restrictions to what the resource needs. In a project that uses scopes, they always are.
 	NeededOnly bool
 	Subtree    fsm.Subtree
+	// LinksOnly limits restrictions to closed resources, since no others apply to links.
+	LinksOnly bool
 }
 
 // subtree returns that of the exported resource, or nil for the root.

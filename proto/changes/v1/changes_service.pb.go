@@ -3262,8 +3262,9 @@ type ExportRequest struct {
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The page to return. Defaults to the first page.
 	Pagination *v1.PaginationRequest `protobuf:"bytes,3,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
-	// Also export permissions, roles, groups and closed resources, before the rows. The rows then
-	// include the memberships of all exported groups. See needed_only for which are exported.
+	// Also export permissions, roles, groups, closed resources, links and display names, before the
+	// rows. The rows then include the memberships of all exported groups. See needed_only for which
+	// are exported.
 	WithDefinitions bool `protobuf:"varint,4,opt,name=with_definitions,json=withDefinitions,proto3" json:"with_definitions,omitempty"`
 	// List every restriction that the export omits, in pages that precede the definitions and rows.
 	// JSON Lines cannot represent restrictions, so without this option a JSON Lines export fails if
@@ -3281,6 +3282,10 @@ type ExportRequest struct {
 	// Export only the closed resources on and below the resource, in definitions. Set
 	// with_definitions too if a node can be of an earlier release, which exports them before the rows.
 	ClosedOnly bool `protobuf:"varint,8,opt,name=closed_only,json=closedOnly,proto3" json:"closed_only,omitempty"`
+	// Export only the links and display names on and below the resource, in definitions or as JSON
+	// Lines. The restrictions then list only closed resources. A node of an earlier release ignores
+	// this field, and returns no definitions.
+	LinksOnly bool `protobuf:"varint,9,opt,name=links_only,json=linksOnly,proto3" json:"links_only,omitempty"`
 	// The consistency level of the read.
 	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
 	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
@@ -3375,6 +3380,13 @@ func (x *ExportRequest) GetClosedOnly() bool {
 	return false
 }
 
+func (x *ExportRequest) GetLinksOnly() bool {
+	if x != nil {
+		return x.LinksOnly
+	}
+	return false
+}
+
 func (x *ExportRequest) GetConsistency() v13.Consistency {
 	if x != nil {
 		return x.Consistency
@@ -3405,6 +3417,9 @@ type ExportResponse struct {
 	// True if the project uses scopes. A role or group name such as reviewer@/ws/1 then has the scope
 	// that follows the @, in rows too. Otherwise it is plain text.
 	UsesScopes *bool `protobuf:"varint,5,opt,name=uses_scopes,json=usesScopes,proto3,oneof" json:"uses_scopes,omitempty"`
+	// True if the exported resources have links or display names that this export omits. Use
+	// with_definitions or links_only to get them. JSON Lines have the header Remit-Omits-Links instead.
+	OmitsLinks *bool `protobuf:"varint,6,opt,name=omits_links,json=omitsLinks,proto3,oneof" json:"omits_links,omitempty"`
 	// The revision token at which all pages are read.
 	Token         string `protobuf:"bytes,110,opt,name=token,proto3" json:"token,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3472,6 +3487,13 @@ func (x *ExportResponse) GetRestrictions() *Restrictions {
 func (x *ExportResponse) GetUsesScopes() bool {
 	if x != nil && x.UsesScopes != nil {
 		return *x.UsesScopes
+	}
+	return false
+}
+
+func (x *ExportResponse) GetOmitsLinks() bool {
+	if x != nil && x.OmitsLinks != nil {
+		return *x.OmitsLinks
 	}
 	return false
 }
@@ -3729,7 +3751,8 @@ func (x *ImportResponse) GetToken() string {
 	return ""
 }
 
-// Line is a row in JSON Lines format: one granted role or permission, or one membership.
+// Line is a row in JSON Lines format: one granted role or permission, one membership, or a link or
+// display name.
 type Line struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The principal.
@@ -3746,7 +3769,11 @@ type Line struct {
 	// day, in UTC.
 	Until string `protobuf:"bytes,6,opt,name=until,proto3" json:"until,omitempty"`
 	// Whether this is a grant to everyone. If so, principal is empty.
-	Everyone      bool `protobuf:"varint,7,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,7,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// The parent to link the resource to. The line can then have only resource and display_name.
+	Parent *string `protobuf:"bytes,8,opt,name=parent,proto3,oneof" json:"parent,omitempty"`
+	// The display name of the resource. The line can then have only resource and parent.
+	DisplayName   *string `protobuf:"bytes,9,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3830,6 +3857,20 @@ func (x *Line) GetEveryone() bool {
 	return false
 }
 
+func (x *Line) GetParent() string {
+	if x != nil && x.Parent != nil {
+		return *x.Parent
+	}
+	return ""
+}
+
+func (x *Line) GetDisplayName() string {
+	if x != nil && x.DisplayName != nil {
+		return *x.DisplayName
+	}
+	return ""
+}
+
 // Definitions contains permissions, roles and groups, as the requests that create them. The
 // requests do not specify a project.
 type Definitions struct {
@@ -3850,7 +3891,11 @@ type Definitions struct {
 	// does not support scopes cannot recreate them as unscoped roles.
 	ScopedRoles []*ScopedRoleDefinition `protobuf:"bytes,6,rep,name=scoped_roles,json=scopedRoles,proto3" json:"scoped_roles,omitempty"`
 	// The scoped groups, sorted by scope and name. Their members are in the rows.
-	ScopedGroups  []*ScopedGroupDefinition `protobuf:"bytes,7,rep,name=scoped_groups,json=scopedGroups,proto3" json:"scoped_groups,omitempty"`
+	ScopedGroups []*ScopedGroupDefinition `protobuf:"bytes,7,rep,name=scoped_groups,json=scopedGroups,proto3" json:"scoped_groups,omitempty"`
+	// The links whose child is on or below the exported resource, sorted by child and parent.
+	Links []*v11.Link `protobuf:"bytes,8,rep,name=links,proto3" json:"links,omitempty"`
+	// The display names, sorted by resource.
+	DisplayNames  []*NamedResource `protobuf:"bytes,9,rep,name=display_names,json=displayNames,proto3" json:"display_names,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3934,6 +3979,75 @@ func (x *Definitions) GetScopedGroups() []*ScopedGroupDefinition {
 	return nil
 }
 
+func (x *Definitions) GetLinks() []*v11.Link {
+	if x != nil {
+		return x.Links
+	}
+	return nil
+}
+
+func (x *Definitions) GetDisplayNames() []*NamedResource {
+	if x != nil {
+		return x.DisplayNames
+	}
+	return nil
+}
+
+// NamedResource is a resource with its display name.
+type NamedResource struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource.
+	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// The display name.
+	DisplayName   string `protobuf:"bytes,2,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NamedResource) Reset() {
+	*x = NamedResource{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NamedResource) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NamedResource) ProtoMessage() {}
+
+func (x *NamedResource) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
+func (*NamedResource) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *NamedResource) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *NamedResource) GetDisplayName() string {
+	if x != nil {
+		return x.DisplayName
+	}
+	return ""
+}
+
 // ScopedRoleDefinition is a role with its scope.
 type ScopedRoleDefinition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3949,7 +4063,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3961,7 +4075,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3974,7 +4088,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -4011,7 +4125,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4023,7 +4137,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4036,7 +4150,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -4066,7 +4180,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4078,7 +4192,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4205,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -4108,7 +4222,7 @@ func (x *ConditionalRole) GetConditions() []string {
 	return nil
 }
 
-// Row is a grant or a membership.
+// Row is a grant or a membership. In an import, it can instead be a link, a display name, or both.
 type Row struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The principal.
@@ -4125,14 +4239,18 @@ type Row struct {
 	// times are in separate rows.
 	Until *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=until,proto3,oneof" json:"until,omitempty"`
 	// Whether this is a grant to everyone. If so, principal_id is empty.
-	Everyone      bool `protobuf:"varint,7,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	Everyone bool `protobuf:"varint,7,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// For imports, the parent to link the resource to. Its other parents are kept.
+	ParentUri *string `protobuf:"bytes,8,opt,name=parent_uri,json=parentUri,proto3,oneof" json:"parent_uri,omitempty"`
+	// For imports, the display name of the resource.
+	DisplayName   *string `protobuf:"bytes,9,opt,name=display_name,json=displayName,proto3,oneof" json:"display_name,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4144,7 +4262,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4157,7 +4275,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -4209,6 +4327,20 @@ func (x *Row) GetEveryone() bool {
 	return false
 }
 
+func (x *Row) GetParentUri() string {
+	if x != nil && x.ParentUri != nil {
+		return *x.ParentUri
+	}
+	return ""
+}
+
+func (x *Row) GetDisplayName() string {
+	if x != nil && x.DisplayName != nil {
+		return *x.DisplayName
+	}
+	return ""
+}
+
 // LinkResourceRequest identifies a resource and its new parent.
 type LinkResourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4230,7 +4362,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4242,7 +4374,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4255,7 +4387,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -4315,7 +4447,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4327,7 +4459,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4340,7 +4472,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -4383,7 +4515,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4395,7 +4527,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4408,7 +4540,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -4459,7 +4591,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4471,7 +4603,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4484,7 +4616,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -4520,7 +4652,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4532,7 +4664,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4545,7 +4677,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -4596,7 +4728,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4608,7 +4740,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4621,7 +4753,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -4921,7 +5053,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fon_behalf_of\x18\x04 \x01(\tR\n" +
 	"onBehalfOf\"(\n" +
 	"\x10UndeleteResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token\"\xc0\x03\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"\xdf\x03\n" +
 	"\rExportRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12E\n" +
@@ -4935,10 +5067,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\vneeded_only\x18\a \x01(\bR\n" +
 	"neededOnly\x12\x1f\n" +
 	"\vclosed_only\x18\b \x01(\bR\n" +
-	"closedOnly\x12>\n" +
+	"closedOnly\x12\x1d\n" +
+	"\n" +
+	"links_only\x18\t \x01(\bR\tlinksOnly\x12>\n" +
 	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
 	"\x05token\x18o \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xe8\x02\n" +
+	"\v_pagination\"\x9e\x03\n" +
 	"\x0eExportResponse\x12#\n" +
 	"\x04rows\x18\x01 \x03(\v2\x0f.changes.v1.RowR\x04rows\x12A\n" +
 	"\n" +
@@ -4947,11 +5081,14 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\vdefinitions\x18\x03 \x01(\v2\x17.changes.v1.DefinitionsH\x00R\vdefinitions\x88\x01\x01\x12A\n" +
 	"\frestrictions\x18\x04 \x01(\v2\x18.changes.v1.RestrictionsH\x01R\frestrictions\x88\x01\x01\x12$\n" +
 	"\vuses_scopes\x18\x05 \x01(\bH\x02R\n" +
-	"usesScopes\x88\x01\x01\x12\x14\n" +
+	"usesScopes\x88\x01\x01\x12$\n" +
+	"\vomits_links\x18\x06 \x01(\bH\x03R\n" +
+	"omitsLinks\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18n \x01(\tR\x05tokenB\x0e\n" +
 	"\f_definitionsB\x0f\n" +
 	"\r_restrictionsB\x0e\n" +
-	"\f_uses_scopes\"\xcc\x01\n" +
+	"\f_uses_scopesB\x0e\n" +
+	"\f_omits_links\"\xcc\x01\n" +
 	"\fRestrictions\x12)\n" +
 	"\x10closed_resources\x18\x01 \x03(\tR\x0fclosedResources\x12-\n" +
 	"\x12stopped_principals\x18\x02 \x03(\tR\x11stoppedPrincipals\x125\n" +
@@ -4971,7 +5108,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\toperation\x18\x03 \x01(\tR\toperation\x12\x14\n" +
 	"\x05token\x18\x04 \x01(\tR\x05tokenB\n" +
 	"\n" +
-	"\b_changed\"\xbc\x01\n" +
+	"\b_changed\"\x9d\x02\n" +
 	"\x04Line\x12\x1c\n" +
 	"\tprincipal\x18\x01 \x01(\tR\tprincipal\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x1e\n" +
@@ -4981,7 +5118,11 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\bresource\x18\x04 \x01(\tR\bresource\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x12\x14\n" +
 	"\x05until\x18\x06 \x01(\tR\x05until\x12\x1a\n" +
-	"\beveryone\x18\a \x01(\bR\beveryone\"\xca\x03\n" +
+	"\beveryone\x18\a \x01(\bR\beveryone\x12\x1b\n" +
+	"\x06parent\x18\b \x01(\tH\x00R\x06parent\x88\x01\x01\x12&\n" +
+	"\fdisplay_name\x18\t \x01(\tH\x01R\vdisplayName\x88\x01\x01B\t\n" +
+	"\a_parentB\x0f\n" +
+	"\r_display_name\"\xb6\x04\n" +
 	"\vDefinitions\x12I\n" +
 	"\vpermissions\x18\x01 \x03(\v2'.permissions.v1.CreatePermissionRequestR\vpermissions\x127\n" +
 	"\x05roles\x18\x02 \x03(\v2!.permissions.v1.CreateRoleRequestR\x05roles\x125\n" +
@@ -4989,7 +5130,12 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x10closed_resources\x18\x04 \x03(\tR\x0fclosedResources\x12H\n" +
 	"\x11conditional_roles\x18\x05 \x03(\v2\x1b.changes.v1.ConditionalRoleR\x10conditionalRoles\x12C\n" +
 	"\fscoped_roles\x18\x06 \x03(\v2 .changes.v1.ScopedRoleDefinitionR\vscopedRoles\x12F\n" +
-	"\rscoped_groups\x18\a \x03(\v2!.changes.v1.ScopedGroupDefinitionR\fscopedGroups\"\x83\x01\n" +
+	"\rscoped_groups\x18\a \x03(\v2!.changes.v1.ScopedGroupDefinitionR\fscopedGroups\x12*\n" +
+	"\x05links\x18\b \x03(\v2\x14.permissions.v1.LinkR\x05links\x12>\n" +
+	"\rdisplay_names\x18\t \x03(\v2\x19.changes.v1.NamedResourceR\fdisplayNames\"U\n" +
+	"\rNamedResource\x12!\n" +
+	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12!\n" +
+	"\fdisplay_name\x18\x02 \x01(\tR\vdisplayName\"\x83\x01\n" +
 	"\x14ScopedRoleDefinition\x125\n" +
 	"\x04role\x18\x01 \x01(\v2!.permissions.v1.CreateRoleRequestR\x04role\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x1e\n" +
@@ -5003,7 +5149,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x04role\x18\x01 \x01(\v2!.permissions.v1.CreateRoleRequestR\x04role\x12\x1e\n" +
 	"\n" +
 	"conditions\x18\x02 \x03(\tR\n" +
-	"conditions\"\xf6\x01\n" +
+	"conditions\"\xe2\x02\n" +
 	"\x03Row\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12 \n" +
@@ -5011,8 +5157,13 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x05roles\x18\x04 \x03(\tR\x05roles\x12\x14\n" +
 	"\x05group\x18\x05 \x01(\tR\x05group\x125\n" +
 	"\x05until\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\x05until\x88\x01\x01\x12\x1a\n" +
-	"\beveryone\x18\a \x01(\bR\beveryoneB\b\n" +
-	"\x06_until\"\x81\x02\n" +
+	"\beveryone\x18\a \x01(\bR\beveryone\x12\"\n" +
+	"\n" +
+	"parent_uri\x18\b \x01(\tH\x01R\tparentUri\x88\x01\x01\x12&\n" +
+	"\fdisplay_name\x18\t \x01(\tH\x02R\vdisplayName\x88\x01\x01B\b\n" +
+	"\x06_untilB\r\n" +
+	"\v_parent_uriB\x0f\n" +
+	"\r_display_name\"\x81\x02\n" +
 	"\x13LinkResourceRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1d\n" +
@@ -5082,7 +5233,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -5116,81 +5267,83 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ImportResponse)(nil),                                      // 29: changes.v1.ImportResponse
 	(*Line)(nil),                                                // 30: changes.v1.Line
 	(*Definitions)(nil),                                         // 31: changes.v1.Definitions
-	(*ScopedRoleDefinition)(nil),                                // 32: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 33: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 34: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 35: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 36: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 37: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 38: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 39: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 40: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 41: changes.v1.SetDisplayNameResponse
-	(*v1.PaginationRequest)(nil),                                // 42: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 43: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 44: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 45: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 46: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 47: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 48: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 49: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 50: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 51: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 52: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 53: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 54: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 55: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 56: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 57: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 58: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 59: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 60: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 61: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 62: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 63: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 64: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 65: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 66: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 67: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 68: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 69: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 70: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 71: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 72: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 73: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 74: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 75: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 76: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 77: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 78: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 79: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 80: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 81: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 82: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 83: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 84: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 85: history.v1.Event
-	(v13.Consistency)(0),                                        // 86: organisation.v1.Consistency
+	(*NamedResource)(nil),                                       // 32: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 33: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 34: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 35: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 36: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 37: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 38: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 39: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 40: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 41: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 42: changes.v1.SetDisplayNameResponse
+	(*v1.PaginationRequest)(nil),                                // 43: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 44: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 45: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 46: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 47: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 48: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 49: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 50: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 51: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 52: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 53: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 54: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 55: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 56: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 57: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 58: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 59: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 60: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 61: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 62: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 63: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 64: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 65: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 66: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 67: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 68: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 69: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 70: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 71: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 72: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 73: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 74: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 75: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 76: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 77: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 78: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 79: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 80: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 81: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 82: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 83: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 84: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 85: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 86: history.v1.Event
+	(v13.Consistency)(0),                                        // 87: organisation.v1.Consistency
+	(*v11.Link)(nil),                                            // 88: permissions.v1.Link
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	42,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	43,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	43,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	44,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	45,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	46,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	47,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	48,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	49,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	50,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	51,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	52,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	53,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	54,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	55,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	56,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	44,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	45,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	46,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	47,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	48,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	49,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	50,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	51,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	52,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	53,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	54,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	55,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	56,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	57,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -5198,110 +5351,112 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
 	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	57,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	58,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	59,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	60,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	61,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	62,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	58,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	59,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	60,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	61,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	62,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	63,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	36,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	38,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	40,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	37,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	39,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	41,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
 	7,   // 35: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
 	5,   // 36: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
 	6,   // 37: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	63,  // 38: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	64,  // 38: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
 	6,   // 39: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
 	6,   // 40: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	64,  // 41: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	64,  // 42: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	64,  // 43: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	65,  // 44: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	66,  // 45: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	67,  // 46: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	68,  // 47: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	69,  // 48: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	70,  // 49: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	71,  // 50: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	72,  // 51: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	73,  // 52: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	74,  // 53: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	75,  // 54: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	76,  // 55: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	77,  // 56: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	78,  // 57: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	65,  // 41: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	65,  // 42: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	65,  // 43: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	66,  // 44: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	67,  // 45: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	68,  // 46: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	69,  // 47: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	70,  // 48: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	71,  // 49: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	72,  // 50: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	73,  // 51: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	74,  // 52: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	75,  // 53: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	76,  // 54: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	77,  // 55: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	78,  // 56: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	79,  // 57: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
 	9,   // 58: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
 	13,  // 59: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
 	15,  // 60: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
 	24,  // 61: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
 	17,  // 62: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
 	19,  // 63: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	79,  // 64: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	80,  // 65: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	81,  // 66: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	82,  // 67: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	83,  // 68: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	84,  // 69: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	80,  // 64: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	81,  // 65: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	82,  // 66: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	83,  // 67: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	84,  // 68: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	85,  // 69: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
 	11,  // 70: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	37,  // 71: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	39,  // 72: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	41,  // 73: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	64,  // 74: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	42,  // 75: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	85,  // 76: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	38,  // 71: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	40,  // 72: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	42,  // 73: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	65,  // 74: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	43,  // 75: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 76: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
 	22,  // 77: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
 	5,   // 78: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	42,  // 79: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 80: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	35,  // 81: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	63,  // 82: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	43,  // 79: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 80: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	36,  // 81: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	64,  // 82: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	31,  // 83: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
 	27,  // 84: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	35,  // 85: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	43,  // 86: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	46,  // 87: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	51,  // 88: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	34,  // 89: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	32,  // 90: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	33,  // 91: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	46,  // 92: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	51,  // 93: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	46,  // 94: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	64,  // 95: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,   // 96: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,   // 97: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10,  // 98: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12,  // 99: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14,  // 100: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16,  // 101: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18,  // 102: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20,  // 103: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23,  // 104: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25,  // 105: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28,  // 106: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	36,  // 107: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	38,  // 108: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	40,  // 109: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	4,   // 110: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,   // 111: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11,  // 112: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13,  // 113: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15,  // 114: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17,  // 115: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19,  // 116: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21,  // 117: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24,  // 118: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26,  // 119: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29,  // 120: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	37,  // 121: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	39,  // 122: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	41,  // 123: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	110, // [110:124] is the sub-list for method output_type
-	96,  // [96:110] is the sub-list for method input_type
-	96,  // [96:96] is the sub-list for extension type_name
-	96,  // [96:96] is the sub-list for extension extendee
-	0,   // [0:96] is the sub-list for field type_name
+	36,  // 85: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	44,  // 86: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	47,  // 87: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	52,  // 88: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	35,  // 89: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	33,  // 90: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	34,  // 91: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	88,  // 92: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	32,  // 93: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	47,  // 94: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	52,  // 95: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	47,  // 96: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	65,  // 97: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	0,   // 98: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,   // 99: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10,  // 100: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12,  // 101: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14,  // 102: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16,  // 103: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18,  // 104: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20,  // 105: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23,  // 106: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25,  // 107: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28,  // 108: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	37,  // 109: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	39,  // 110: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	41,  // 111: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	4,   // 112: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,   // 113: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11,  // 114: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13,  // 115: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15,  // 116: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17,  // 117: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19,  // 118: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21,  // 119: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24,  // 120: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26,  // 121: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29,  // 122: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	38,  // 123: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	40,  // 124: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	42,  // 125: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	112, // [112:126] is the sub-list for method output_type
+	98,  // [98:112] is the sub-list for method input_type
+	98,  // [98:98] is the sub-list for extension type_name
+	98,  // [98:98] is the sub-list for extension extendee
+	0,   // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -5394,18 +5549,19 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[35].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[36].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[37].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[38].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   42,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -102,7 +102,7 @@ var (
 		"the import exceeded the time limit of %s: send the remaining rows in another import", "limit")
 	ImportQuiet = reason.New(codes.DeadlineExceeded, "IMPORT_QUIET", "no row was received for %s: send the rows again without pausing", "limit")
 	RowUnclear  = reason.New(codes.InvalidArgument, "INVALID_ROW",
-		"a row must have either a resource with permissions and roles, or a principal and a group")
+		"a row must have either a resource with permissions and roles, or a principal and a group, or only a resource with a parent or display name")
 	UndoNotNamed = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "specify what to undo: history revisions, or a key and a start time")
 	UndoTooLarge = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",
 		"there are more than %s changes to undo: undo the latest first, using a later time or fewer revisions", "limit")

@@ -25,10 +25,12 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	if err != nil {
 		return nil, problem.InvalidResource(err)
 	}
-	selection := &rows.Selection{NeededOnly: req.NeededOnly, Subtree: fsm.Subtree{URI: below}}
+	selection := &rows.Selection{NeededOnly: req.NeededOnly, LinksOnly: req.LinksOnly, Subtree: fsm.Subtree{URI: below}}
 	list, all := rpc.ListingOf(v, "export", below), selection.Of
 	if req.WithDefinitions {
 		list, all = rpc.ListingOf(v, "export with definitions", below), selection.WithDefinitions
+	} else if req.LinksOnly {
+		list, all = rpc.ListingOf(v, "export of links", below), rows.Links
 	}
 	hasRestrictions := !req.GrantsOnly && !req.ClosedOnly
 	switch {
@@ -36,6 +38,12 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 		return nil, problem.FieldsExclusive.With("grants_only", "with_definitions")
 	case req.GrantsOnly && req.ClosedOnly:
 		return nil, problem.FieldsExclusive.With("grants_only", "closed_only")
+	case req.LinksOnly && req.GrantsOnly:
+		return nil, problem.FieldsExclusive.With("links_only", "grants_only")
+	case req.LinksOnly && req.ClosedOnly:
+		return nil, problem.FieldsExclusive.With("links_only", "closed_only")
+	case req.LinksOnly && req.WithDefinitions:
+		return nil, problem.FieldsExclusive.With("links_only", "with_definitions")
 	case req.GrantsOnly:
 		list, all = rpc.ListingOf(v, "export of grants", below), rows.Grants
 	case req.ClosedOnly: // an older node that passes a later page on knows the list by its name without this field
@@ -43,9 +51,11 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	case req.AcceptRestrictions:
 		all = selection.WithRestrictions(all, req.WithDefinitions)
 	}
-	var usesScopes bool
+	hasLinks := req.LinksOnly || req.WithDefinitions && !req.ClosedOnly
+	var usesScopes, omitsLinks bool
 	taken, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[rows.Exported], error) {
 		usesScopes, v.Project = v.Project.UsesScopes(), c.Confine(v.Project)
+		omitsLinks = !hasLinks && rows.HasLinks(v.Project, below)
 		mayRead := readableBy(c, v.Project)
 		return rpc.Source[rows.Exported]{
 			After:  func(place string) iter.Seq[rows.Exported] { return all(v.Project, below, place) },
@@ -58,8 +68,8 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	if err != nil {
 		return nil, err
 	}
-	resp := &changesv1.ExportResponse{Pagination: next, Token: token, UsesScopes: convert.OnlyTrue(usesScopes)}
-	if req.WithDefinitions || req.ClosedOnly {
+	resp := &changesv1.ExportResponse{Pagination: next, Token: token, UsesScopes: convert.OnlyTrue(usesScopes), OmitsLinks: convert.OnlyTrue(omitsLinks)}
+	if req.WithDefinitions || req.ClosedOnly || req.LinksOnly {
 		resp.Definitions = &changesv1.Definitions{}
 	}
 	switch {

@@ -134,7 +134,7 @@ func (i *rowImport) begin(request *changesv1.ImportRequest) error {
 func (i *rowImport) add(ctx context.Context, row *changesv1.Row) error {
 	number := i.next
 	i.next++
-	if (row.GetGroup() == "") == (row.GetResourceUri() == "") || row.GetGroup() != "" && (row.Everyone || len(row.Permissions)+len(row.Roles) > 0) {
+	if !isOneKind(row) {
 		return i.stopped(number, problem.RowUnclear.With())
 	}
 	names, bytes := max(len(row.Permissions)+len(row.Roles), 1), proto.Size(row)
@@ -154,6 +154,10 @@ func (i *rowImport) add(ctx context.Context, row *changesv1.Row) error {
 func (i *rowImport) makePart(ctx context.Context) error {
 	part := i.rows[:min(len(i.rows), i.most)]
 	changes, of := changesOf(part, nil)
+	if len(changes) > MaxChanges && len(part) > 1 { // a link with a display name is two changes
+		i.most = len(part) / 2
+		return i.makePart(ctx)
+	}
 	response, err := i.make(ctx, changes)
 	if wrong := changeIn(err, of); len(wrong) > 1 { // made one by one, they say which of them it is
 		changes, of = changesOf(part, wrong)
@@ -230,17 +234,24 @@ func (i *rowImport) count(response *changesv1.ApplyResponse, rows int, of [][]in
 		return
 	}
 	last := -1
+	countRow := func(row int, changed *bool) {
+		i.knows = i.knows && changed != nil
+		if changed != nil && *changed && row != last { // a row can be several changes
+			i.changed++
+			last = row
+		}
+	}
 	for n, result := range response.Results {
 		switch r := result.Result.(type) {
 		case *changesv1.Result_AddMembers:
 			i.knows = i.knows && r.AddMembers.Added != nil
 			i.changed += r.AddMembers.GetAdded()
 		case *changesv1.Result_Grant:
-			i.knows = i.knows && r.Grant.Changed != nil
-			if r.Grant.GetChanged() && of[n][0] != last { // a row with many permissions is several changes
-				i.changed++
-				last = of[n][0]
-			}
+			countRow(of[n][0], r.Grant.Changed)
+		case *changesv1.Result_LinkResource:
+			countRow(of[n][0], r.LinkResource.Changed)
+		case *changesv1.Result_SetDisplayName:
+			countRow(of[n][0], r.SetDisplayName.Changed)
 		}
 	}
 }

@@ -25,6 +25,12 @@ func changesOf(rows []numberedRow, alone []int) (changes []*changesv1.Change, of
 	places, open := make([]int, len(rows)), map[membersKey]int{}
 	for i, row := range rows {
 		places[i] = i
+		if links := linkChangesOf(row.Row); links != nil {
+			for _, change := range links {
+				changes, of = append(changes, change), append(of, places[i:i+1])
+			}
+			continue
+		}
 		until := expiryText(row.Until)
 		if row.Group == "" {
 			for _, grant := range grantsOf(row.Row) {
@@ -61,4 +67,29 @@ func grantsOf(row *changesv1.Row) (grants []*permissionsv1.GrantUserPermissionsA
 		permissions, roles = permissions[p:], roles[r:]
 	}
 	return grants
+}
+
+// isOneKind reports whether a row is exactly one of a grant, a membership, and a link or display name.
+func isOneKind(row *changesv1.Row) bool {
+	grants := row.GetEveryone() || len(row.GetPermissions())+len(row.GetRoles()) > 0
+	switch {
+	case row.GetParentUri() != "" || row.GetDisplayName() != "":
+		return row.ResourceUri != "" && !grants && row.PrincipalId == "" && row.Group == "" && row.Until == nil
+	case row.GetGroup() != "":
+		return row.ResourceUri == "" && !grants
+	}
+	return row.GetResourceUri() != ""
+}
+
+// linkChangesOf returns the changes for the link and the display name of a row, if it has them.
+func linkChangesOf(row *changesv1.Row) (changes []*changesv1.Change) {
+	if parent := row.GetParentUri(); parent != "" {
+		link := &changesv1.LinkResourceRequest{ResourceUri: row.ResourceUri, ParentUri: parent}
+		changes = append(changes, &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: link}})
+	}
+	if name := row.GetDisplayName(); name != "" {
+		set := &changesv1.SetDisplayNameRequest{ResourceUri: row.ResourceUri, DisplayName: name}
+		changes = append(changes, &changesv1.Change{Change: &changesv1.Change_SetDisplayName{SetDisplayName: set}})
+	}
+	return changes
 }

@@ -1,0 +1,36 @@
+package rows
+
+import (
+	"iter"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// Links yields only the links whose child is on or below a resource, and then the display names there, starting behind a place.
+func Links(p *fsm.Project, below, place string) iter.Seq[Exported] {
+	return func(yield func(Exported) bool) { links(p, below, strings.TrimPrefix(place, "\n"), yield) }
+}
+
+// HasLinks reports whether Links yields anything.
+func HasLinks(p *fsm.Project, below string) bool {
+	return !links(p, below, "", func(Exported) bool { return false })
+}
+
+func links(p *fsm.Project, below, place string, yield func(Exported) bool) bool {
+	if after, isDone := behind(place, linkKind); !isDone {
+		child, parent, _ := strings.Cut(after, "\n")
+		for link := range p.LinksFrom(below, fsm.Link{Child: child, Parent: parent}) {
+			if !yield(Exported{on: linkKind + link.Child + "\n" + link.Parent, definition: definition{link: link}}) {
+				return false
+			}
+		}
+	}
+	after, _ := behind(place, displayNameKind)
+	for r := range p.NamedResources(below, after) {
+		if !yield(Exported{on: displayNameKind + r.URI, definition: definition{named: r}}) {
+			return false
+		}
+	}
+	return true
+}
