@@ -65,8 +65,11 @@ func (b *batch) meets(c *Require) *Error {
 // names permissions and roles. So other changes matter to it that change one of these, or what the principal has.
 type footprint struct{ changed, named map[any]bool }
 
-// A closedURI is what closings change. A principal can have the same name.
+// A closedURI is what closings and links change: where a resource inherits from. A principal can have the same name.
 type closedURI string
+
+// A namedURI is what a display name changes.
+type namedURI string
 
 func footprintOf(changes []Change) footprint {
 	f := footprint{map[any]bool{}, map[any]bool{}}
@@ -80,7 +83,11 @@ func footprintOf(changes []Change) footprint {
 		case byName:
 			f.changed[c.Name] = true
 		case byURI:
-			f.changed[closedURI(c.Grant.URI)] = true
+			if c.Type == TypeDisplayName {
+				f.changed[namedURI(c.Grant.URI)] = true
+			} else {
+				f.changed[closedURI(c.Grant.URI)] = true
+			}
 		case byID:
 			f.changed[c.ID] = true
 		}

@@ -12,6 +12,8 @@ func (f footprint) addTo(q *HistoryQuery) *HistoryQuery {
 			}
 		case closedURI:
 			q.On(string(what))
+		case namedURI:
+			q.On(string(what))
 		case ID:
 			q.Record(what)
 		}

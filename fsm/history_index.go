@@ -23,7 +23,7 @@ const (
 	keyChanged                      // the id of a record that changed
 	keyUses                         // the id of a permission or role in a grant or a role
 	keyRoleName                     // the name of a role that changed, or is used
-	keyOn                           // the resource or the scope
+	keyOn                           // the resource, the scope, or either end of a link
 	keyBelow                        // each path above that
 	keyType                         // the type of a record that is not a grant, and whether its name has a scope
 	// These are of whole entries.
@@ -208,7 +208,7 @@ func (x *entryIndexer) addCause(c Cause) {
 
 // addChange adds the keys of an encoded change, or of what rows of a table have in common.
 func (x *entryIndexer) addChange(data []byte) {
-	var id, name, nameBefore []byte
+	var id, content, name, nameBefore []byte
 	typeIndex := 0
 	r := fieldReader{rest: data}
 	for n, value, text := r.next(); n != 0; n, value, text = r.next() {
@@ -220,7 +220,7 @@ func (x *entryIndexer) addChange(data []byte) {
 		case changeID:
 			id = text
 		case changeContent:
-			name = nameIn(text)
+			content, name = text, nameIn(text)
 		case changeBefore:
 			nameBefore = nameIn(text)
 		case changePrincipal:
@@ -257,6 +257,8 @@ func (x *entryIndexer) addChange(data []byte) {
 	case TypeMembership, TypePushedMembership:
 		x.add(keyMembers, name)
 		scoped = row.name == TypeMembership && x.addScope(name)
+	case TypeLink:
+		x.addPath(keyOn, keyBelow, parentIn(content), 0)
 	case TypeOrganisation:
 		x.shared = append(x.shared, keySalt(0).key(keyOrganisation, nil))
 	}
@@ -273,6 +275,13 @@ func nameIn(content []byte) []byte {
 		return text
 	}
 	return nil
+}
+
+// parentIn returns the parent in the encoded Content of a link, which has no other field.
+func parentIn(content []byte) []byte {
+	r := fieldReader{rest: content}
+	_, _, text := r.next()
+	return text
 }
 
 // addScope adds the scope of a name that has the form of a scoped one, and reports whether it has.

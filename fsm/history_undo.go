@@ -112,6 +112,12 @@ func concerns(body Body, targets map[target]bool) bool {
 		return anyMember(c.Group, c.Members)
 	case *CloseResource:
 		return target{on: c.URI}.isIn(targets)
+	case *LinkResource:
+		return target{on: c.URI}.isIn(targets) || target{on: c.Parent}.isIn(targets)
+	case *UnlinkResource:
+		return target{on: c.URI}.isIn(targets)
+	case *SetDisplayName:
+		return target{on: c.URI}.isIn(targets)
 	case *Stop:
 		return target{principal: c.Principal}.isIn(targets)
 	case *ChangeGrants:

@@ -103,6 +103,7 @@ type record struct {
 	Conditions    []string       `json:"conditions,omitempty"` // of a role
 	Actor         string         `json:"actor,omitempty"`      // who acts with a key
 	Until         string         `json:"until,omitempty"`      // when a grant, a membership or a key ends by itself
+	Parent        string         `json:"parent,omitempty"`     // of a link
 }
 
 // quotas are those of an organisation. 0 stands for the default.
@@ -170,7 +171,7 @@ func lineOf(event *historyv1.Event, i int) changeLine {
 func recordOf(r *historyv1.Record) record {
 	all := record{
 		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(), Quotas: quotasOf(r.GetQuotas()),
-		Conditions: r.GetConditions(), Actor: r.GetActorId(),
+		Conditions: r.GetConditions(), Actor: r.GetActorId(), Parent: r.GetParentUri(),
 	}
 	if until := r.GetUntil(); until != nil {
 		all.Until = Time(until.AsTime())

@@ -206,7 +206,7 @@ func (r *run) visibility() error {
 func (r *run) filters() error {
 	type filter = historyv1.ListEventsRequest
 	c, m := &r.changes[r.own], r.message()
-	matching := []*filter{{ProjectName: m.ProjectName}, {PrincipalId: m.PrincipalId}, {ResourceUri: m.ResourceUri}}
+	matching := []*filter{{ProjectName: m.ProjectName}, {PrincipalId: m.PrincipalId}, {ResourceUri: m.ResourceUri}, {ResourceUri: c.Parent}}
 	if fsm.IsGroup(c.Name) {
 		matching = append(matching, &filter{PrincipalId: c.Name})
 	}
@@ -423,7 +423,7 @@ func (r *run) lists() error {
 }
 
 func (r *run) addsRecord() bool {
-	return slices.Contains([]fsm.Action{fsm.Created, fsm.Granted, fsm.Closed, fsm.Stopped}, r.action)
+	return slices.Contains([]fsm.Action{fsm.Created, fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Linked}, r.action)
 }
 
 // usage: what a command adds to the state counts against the quotas.
@@ -455,15 +455,19 @@ func (r *run) moves() error {
 		return nil
 	}
 	trial, err := r.after.Try(commandOf(&fsm.MoveResource{Scope: production, From: "/docs", To: "/moved"}))
-	if r.check(err); r.allowsOn(trial.Next(), "/moved/1") != r.allows(r.after) {
+	if err != nil {
+		return err
+	}
+	if r.allowsOn(trial.Next(), "/moved/1") != r.allows(r.after) {
 		return fmt.Errorf("moving /docs changes the access of %s", r.who)
 	}
 	return nil
 }
 
-// restores: a restriction survives the restore of an older backup, or the restore reports that it ends. Revocations are not restrictions.
+// restores: a restriction survives the restore of an older backup, or the restore reports that it ends. Revocations and unlinks are not
+// restrictions.
 func (r *run) restores() error {
-	if r.access != loses || r.action == fsm.Revoked {
+	if r.access != loses || r.action == fsm.Revoked || r.action == fsm.Unlinked {
 		return nil
 	}
 	if restored := r.after.AfterRestore(r.before.Backup(), logTime.UnixMilli()); r.allows(restored) && len(restored.LiftedSince(r.after).Restrictions) == 0 {

@@ -48,6 +48,7 @@ const (
 	revocation   = "it is a revocation, not a restriction: a restore brings back what was granted"
 	onlyHistory  = "only the history has reviews"
 	cutsOff      = "a full quota must not keep anybody from cutting off access"
+	linkedPath   = "a path move is rejected where there are links"
 	cleanUp      = "it cleans up after a deletion, whose event says it all"
 )
 
@@ -98,6 +99,24 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"close a resource", fsm.Closed, loses, annaReads, closeDoc, nil},
 			{"open a resource", fsm.Opened, gains, commands{grant("anna", "/docs"), closeDoc},
 				&fsm.CloseResource{Scope: production, URI: "/docs/1", Opened: true}, nil},
+		},
+	},
+	fsm.TypeLink: {
+		readWith: []string{"principal.list", "principal.assignment.get"},
+		scenarios: []scenario{
+			{"link a resource", fsm.Linked, gains, commands{grant("anna", "/folders")}, linkDoc, exceptions{moves: linkedPath}},
+			{"unlink a resource", fsm.Unlinked, loses, annaInherits, &fsm.UnlinkResource{Scope: production, URI: "/docs/1", Parent: "/folders/1"}, nil},
+			{"move a resource to another parent", fsm.Unlinked, loses, annaInherits,
+				&fsm.LinkResource{Scope: production, URI: "/docs/1", Parent: "/archive", Previous: new("/folders/1")}, exceptions{moves: linkedPath}},
+			{"remove a parent", fsm.Unlinked, loses, annaInherits, &fsm.RemoveResource{Scope: production, URI: "/folders/1"}, nil},
+		},
+	},
+	fsm.TypeDisplayName: {
+		readWith: []string{"principal.list", "principal.assignment.get"},
+		scenarios: []scenario{
+			{"set a display name", fsm.Created, same, nil, nameDoc, nil},
+			{"change a display name", fsm.Updated, same, commands{nameDoc}, &fsm.SetDisplayName{Scope: production, URI: "/docs/1", Name: "Payroll"}, nil},
+			{"remove a display name", fsm.Deleted, same, commands{nameDoc}, &fsm.SetDisplayName{Scope: production, URI: "/docs/1"}, nil},
 		},
 	},
 	fsm.TypePrincipal: {
@@ -273,6 +292,9 @@ var (
 	join         = &fsm.AddMembers{Scope: production, Group: "group:eng", Members: []string{"anna"}}
 	leave        = &fsm.RemoveMembers{Scope: production, Group: "group:eng", Members: []string{"anna"}}
 	closeDoc     = &fsm.CloseResource{Scope: production, URI: "/docs/1"}
+	linkDoc      = &fsm.LinkResource{Scope: production, URI: "/docs/1", Parent: "/folders/1"}
+	annaInherits = commands{grant("anna", "/folders"), linkDoc}
+	nameDoc      = &fsm.SetDisplayName{Scope: production, URI: "/docs/1", Name: "Salaries"}
 	stop         = &fsm.Stop{Scope: production, Principal: "anna"}
 	deleteRead   = &fsm.DeletePermission{Scope: production, ID: read}
 	deleteReader = &fsm.DeleteRole{Scope: production, ID: reader}

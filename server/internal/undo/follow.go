@@ -17,6 +17,7 @@ func (ts *trackers) follow(r *Request, e *fsm.Entry, undone bool) {
 		}
 		ts.note(r, e, e.Changes[next:cause.First], undone)
 		next = cause.First
+		ts.links.displace(r, &cause, e.Revision)
 		switch cause.Kind {
 		case fsm.ResourceMoved, fsm.PrincipalRenamed:
 			ts.relocate(r, e, withNames(e, cause))
@@ -45,6 +46,7 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 		}
 	}
 	for c := range r.changesOf(changes) {
+		ts.links.note(c, e.Revision)
 		before, after := transition(c)
 		for it := range itemsOf(c) {
 			for _, t := range ts.of(it, e.Revision) {
@@ -100,7 +102,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 		t.resume(before)
 		return
 	}
-	t.later = append(t.later, laterChange{e.Revision, after, after.exists && !gives, chain{gives: gives, made: []uint64{e.Revision}}})
+	t.later = append(t.later, laterChange{e.Revision, after, after.exists && !gives && !t.isName, chain{gives: gives, made: []uint64{e.Revision}}})
 }
 
 // noteSelf reports whether a change undoes or redoes the tracker's own step.
@@ -140,10 +142,13 @@ func (ts *trackers) deprovision(r *Request, s selection, revision uint64) {
 // relocate takes trackers along with a move or a rename.
 func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 	changes, source, destination := e.Changes[cause.First:][:cause.Count], selection{on: cause.From}, selection{on: cause.To}
-	target := func(it item) item { return item{it.principal, cause.To + it.on[len(cause.From):], it.granted} }
+	target := func(it item) item {
+		it.on = cause.To + it.on[len(cause.From):]
+		return it
+	}
 	if cause.Kind == fsm.PrincipalRenamed {
 		source, destination = selection{principal: cause.From}, selection{principal: cause.To}
-		target = func(it item) item { return item{cause.To, it.on, it.granted} }
+		target = func(it item) item { return item{principal: cause.To, on: it.on, granted: it.granted} }
 	}
 	if cause.From == "" {
 		ts.note(r, e, changes, false)
@@ -183,7 +188,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 			}
 			switch t.item = to; {
 			case arrival != nil && arrival.Action == fsm.Updated: // it extended one that was there
-				t.later = append(t.later, laterChange{revision: e.Revision, value: value{true, arrival.Until}})
+				t.later = append(t.later, laterChange{revision: e.Revision, value: value{exists: true, until: arrival.Until}})
 			case arrival == nil && (left || !same[0].before.exists && len(t.later) == 0):
 				t.suspend()
 				ts.hasSuspended = ts.hasSuspended || !left

@@ -9,35 +9,46 @@ import (
 )
 
 // An item is the unit of conflict: one role or permission of a principal on a path, a membership (on is the group), a closed resource
-// (without a principal) or a stop (without on). A group is tracked like a closed resource, only to tell whether its step is undone.
+// (without a principal), a stop (without on), a link or a display name.
+// A group is tracked like a closed resource, only to tell whether its step is undone.
 type item struct {
 	principal, on string
 	granted       fsm.ID
+	parent        string // of a link
+	isName        bool
 }
 
-// givesAccess reports whether the item is a grant or a membership, and not a restriction.
-func (i item) givesAccess() bool { return i.principal != "" && i.on != "" }
+// isRemovable reports whether the item ends with the removal of its principal or resource. Restrictions do not.
+func (i item) isRemovable() bool {
+	return i.principal != "" && i.on != "" || i.parent != "" || i.isName
+}
 
 // A value says whether an item exists, and when it expires: 0 for never.
 type value struct {
 	exists bool
 	until  int64
+	name   string // of a display name
 }
 
-// outlasts reports whether v holds for longer than another value.
+// outlasts reports whether v holds for longer than another value. Display names are ordered as text, which gives a rename and its undo
+// opposite directions.
 func (v value) outlasts(other value) bool {
-	return v.exists && (!other.exists || other.until != 0 && (v.until == 0 || v.until > other.until))
+	return v.exists && (!other.exists || v.name > other.name || other.until != 0 && (v.until == 0 || v.until > other.until))
 }
 
 // transition returns the values of a change's items before and after it.
 func transition(c *fsm.Change) (before, after value) {
-	switch c.Action {
-	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created:
-		return value{}, value{true, c.Until}
-	case fsm.Updated:
-		return value{true, c.Before.Until}, value{true, c.Until}
+	old, recorded := value{exists: true, until: c.Before.Until}, value{exists: true, until: c.Until}
+	if c.Type == fsm.TypeDisplayName {
+		old.name, recorded.name = c.Before.Name, c.Name
 	}
-	return value{true, c.Until}, value{}
+	switch c.Action {
+	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created, fsm.Linked:
+		return value{}, recorded
+	case fsm.Updated:
+		return old, recorded
+	}
+	return recorded, value{}
 }
 
 // itemsOf yields the items of a change. Other kinds of records have none.
@@ -52,14 +63,18 @@ func itemsOf(c *fsm.Change) iter.Seq[item] {
 			}
 		case fsm.TypeResource, fsm.TypePrincipal:
 			yield(item{principal: c.Grant.Principal, on: c.Grant.URI})
+		case fsm.TypeLink:
+			yield(item{on: c.Grant.URI, parent: c.Parent})
+		case fsm.TypeDisplayName:
+			yield(item{on: c.Grant.URI, isName: true})
 		case fsm.TypeGrant:
 			for _, p := range c.Grant.Permissions {
-				if !yield(item{c.Grant.Principal, c.Grant.URI, p.ID}) {
+				if !yield(item{principal: c.Grant.Principal, on: c.Grant.URI, granted: p.ID}) {
 					return
 				}
 			}
 			for _, r := range c.Grant.Roles {
-				if !yield(item{c.Grant.Principal, c.Grant.URI, r.ID}) {
+				if !yield(item{principal: c.Grant.Principal, on: c.Grant.URI, granted: r.ID}) {
 					return
 				}
 			}
@@ -69,12 +84,14 @@ func itemsOf(c *fsm.Change) iter.Seq[item] {
 
 // changeOf reads from a step as much as itemsOf and transition need. The API names actions, and the types that have items, as fsm does.
 func changeOf(m *historyv1.Change) *fsm.Change {
-	c := &fsm.Change{Type: fsm.RecordType(strings.ToLower(m.Type.String())), Action: fsm.Action(strings.ToLower(m.Action.String()))}
+	kind := strings.ReplaceAll(strings.ToLower(m.Type.String()), "_", " ")
+	c := &fsm.Change{Type: fsm.RecordType(kind), Action: fsm.Action(strings.ToLower(m.Action.String()))}
 	c.Grant.Principal, c.Grant.URI = m.PrincipalId, m.ResourceUri
 	if m.Everyone {
 		c.Grant.Principal = fsm.Everyone
 	}
 	c.Name, c.Until, c.Before.Until = m.Record.GetName(), untilOf(m.Record), untilOf(m.Before)
+	c.Before.Name, c.Parent = m.Before.GetName(), m.Record.GetParentUri()
 	for _, p := range m.Permissions {
 		c.Grant.Permissions = append(c.Grant.Permissions, &fsm.Permission{ID: idOf(p.Id)})
 	}

@@ -160,9 +160,15 @@ func (r *Request) block(e *fsm.Entry, byPath, crossing map[string][]*move) {
 		}
 	}
 	for c := range r.changesOf(e.Changes) {
-		if c.Type == fsm.TypeResource {
+		switch c.Type {
+		case fsm.TypeResource:
 			block(crossing[c.Grant.URI])
-		} else if c.Type != fsm.TypeGrant {
+		case fsm.TypeLink:
+			for path := range pathsUp(c.Parent) {
+				block(byPath[path])
+			}
+		case fsm.TypeGrant, fsm.TypeDisplayName:
+		default:
 			continue
 		}
 		for path := range pathsUp(c.Grant.URI) {
@@ -199,5 +205,6 @@ func (r *Request) moveConflict(m *move) *changesv1.Conflict {
 		what = "the move between " + strconv.Quote(m.From) + " and " + strconv.Quote(m.To)
 	}
 	return conflict(m.revision, MovedSince, m.blocked,
-		"%s cannot be undone because grants or closed resources there were changed at revision %d: move the resource back instead", what, m.blocked)
+		"%s cannot be undone because grants, links, display names or closed resources there were changed at revision %d: move the resource back instead",
+		what, m.blocked)
 }

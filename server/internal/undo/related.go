@@ -67,6 +67,13 @@ func (r *Request) addSteps(q *fsm.HistoryQuery, steps []Step) {
 			where.On(uri)
 			q.CausesNear(uri)
 		}
+		if c.Type == fsm.TypeLink {
+			q.CausesNear(c.Parent)
+		}
+		if c.Type == fsm.TypeLink || c.Type == fsm.TypeDisplayName {
+			who.Unscoped(c.Type)
+			continue
+		}
 		if c.Type == fsm.TypeMembership {
 			where.Members(c.Name)
 		}

@@ -68,13 +68,16 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	if wanted.until != 0 && wanted.until <= r.Now {
 		wanted = value{} // it would have expired by now
 	}
-	takes, top := t.after.outlasts(wanted), len(t.later)-1
+	takes, top := t.after.outlasts(wanted) && !t.isName, len(t.later)-1
 	switch {
 	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
 		return false, nil
-	case t.removed != 0 && !takes && t.givesAccess():
+	case t.removed != 0 && !takes && t.isRemovable():
 		return false, conflict(step.Revision, RemovedSince, t.removed,
 			"%s cannot be restored: the principal, group or resource was removed at revision %d", describe(step.Change), t.removed)
+	case t.moved != 0 && !takes:
+		return false, conflict(step.Revision, MovedSince, t.moved,
+			"%s cannot be restored, because a move changed one of these paths at revision %d: link the current paths instead", describe(step.Change), t.moved)
 	case top >= 0 && (!takes || slices.ContainsFunc(t.later, func(c laterChange) bool { return !c.shortens })):
 		later := t.later[top].revision
 		return false, conflict(step.Revision, ChangedSince, later, "%s was changed again at revision %d", describe(step.Change), later)
@@ -93,6 +96,10 @@ func describe(c *historyv1.Change) string {
 		return fmt.Sprintf("the closed state of %q", c.ResourceUri)
 	case c.Type == historyv1.RecordType_PRINCIPAL:
 		return fmt.Sprintf("the stopped state of %q", c.PrincipalId)
+	case c.Type == historyv1.RecordType_LINK:
+		return fmt.Sprintf("the link from %q to %q", c.ResourceUri, c.Record.GetParentUri())
+	case c.Type == historyv1.RecordType_DISPLAY_NAME:
+		return fmt.Sprintf("the display name of %q", c.ResourceUri)
 	case c.Everyone:
 		return fmt.Sprintf("the grant to everyone on %q", c.ResourceUri)
 	}

@@ -26,6 +26,8 @@ type tracker struct {
 	partly bool // that undo left out some changes of the step's entry, maybe this one
 	// removed is the revision at which its principal, group or resource was removed, if any.
 	removed uint64
+	// moved is the revision of a path move from or to an end of its link, if any.
+	moved uint64
 	// deleting says that the step is an early part of a deletion by a provider, whose last part is no later removal.
 	deleting bool
 	// copiedFrom is where an early part of a move found the item. A closed resource stays closed there, too, until the last part.
@@ -86,6 +88,7 @@ type trackers struct {
 	ofStep            [][]*tracker
 	byItem            map[item][]*tracker // the earliest first
 	byOn, byPrincipal *btree.BTreeG[*tracker]
+	links             linkTrackers
 	count             int
 	hasSuspended      bool
 	own               map[uint64]bool // as in the timeline
@@ -94,6 +97,7 @@ type trackers struct {
 func trackItems(steps []Step, later *timeline) *trackers {
 	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, own: later.own}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
+	ts.links.later = map[string][]parentChange{}
 	for i, step := range slices.Backward(steps) {
 		c := changeOf(step.Change)
 		before, after := transition(c)
@@ -105,6 +109,7 @@ func trackItems(steps []Step, later *timeline) *trackers {
 			ts.add(t)
 		}
 	}
+	slices.SortFunc(ts.links.ends, linkEnd.compare)
 	return ts
 }
 
@@ -117,6 +122,10 @@ func (ts *trackers) add(t *tracker) {
 	same := ts.byItem[t.item]
 	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
 	ts.byItem[t.item] = slices.Insert(same, i, t)
+	if t.parent != "" {
+		ts.links.add(t)
+		return
+	}
 	ts.byOn.Set(t)
 	ts.byPrincipal.Set(t)
 }

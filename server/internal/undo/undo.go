@@ -52,7 +52,8 @@ type Request struct {
 
 // A Plan is what an undo is to do now.
 type Plan struct {
-	Steps     []Step // the latest first
+	Steps     []Step   // the latest first
+	Relinks   []Relink // the inverses of the changes of links, which are not among the steps
 	Conflicts []*changesv1.Conflict
 	// Moves are what the inverses of the steps amount to, in order. They change what the resources inherit, which a preview has to show.
 	Moves []Move
@@ -92,6 +93,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 		results[i] = items.resolve(r, i, step, after)
 	}
 	created.resolve(r, steps, after, results)
+	plan.Relinks = items.resolveLinks(r, steps, results)
 	for _, result := range results {
 		plan.Steps, plan.Conflicts = append(plan.Steps, result.steps...), append(plan.Conflicts, result.conflicts...)
 	}

@@ -44,9 +44,13 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 	u := undoing{
 		now: v, time: c.Now, roles: map[string]*permissionsv1.UpdateRoleRequest{}, conditions: map[string][]string{}, records: map[string]*historyv1.Record{},
 		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, taken: map[string]uint64{}, conflicts: plan.Conflicts,
+		merged: map[int][]uint64{},
 	}
 	for _, step := range plan.Steps {
 		u.add(step.Revision, step.Change)
+	}
+	for _, l := range plan.Relinks {
+		u.addRelink(l)
 	}
 	var t *transaction
 	if len(u.changes) > 0 {
@@ -135,7 +139,14 @@ func (u *undoing) record(found *toBeUndone, revision uint64) *fsm.Undo {
 	for _, conflict := range u.conflicts {
 		partial[conflict.Revision] = partial[conflict.Revision] || conflict.Reason != undo.HistoryIncomplete
 	}
-	for _, revision := range slices.Compact(slices.Sorted(slices.Values(u.of))) {
+	undone := slices.Clone(u.of)
+	for place, revisions := range u.merged {
+		if u.of[place] != 0 {
+			undone = append(undone, revisions...)
+		}
+	}
+	slices.Sort(undone)
+	for _, revision := range slices.Compact(undone) {
 		if revision == 0 {
 			continue
 		}

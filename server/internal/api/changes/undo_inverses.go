@@ -13,6 +13,7 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -24,7 +25,8 @@ type undoing struct {
 	now       convert.View
 	time      time.Time // that has come, if any of the changes has an expiry
 	changes   []*changesv1.Change
-	of        []uint64 // the revision that each of them undoes
+	of        []uint64         // the revision that each of them undoes
+	merged    map[int][]uint64 // by place, the further revisions that a change of a link undoes
 	conflicts []*changesv1.Conflict
 	// These say what there is once the inverses so far are made, as far as it is not what there is now.
 	roles      map[string]*permissionsv1.UpdateRoleRequest // by id
@@ -41,10 +43,13 @@ func (u *undoing) conflict(revision uint64, reason, message string) {
 
 // skip leaves out a change that failed, if a conflict is the reason, and notes that.
 func (u *undoing) skip(place int, err error) bool {
-	if !isConflict(err) {
+	hasNoRoom := u.changes[place].GetLinkResource() != nil && reason.Of(rpc.StatusOf(err)) == "LIMIT_REACHED"
+	if !isConflict(err) && !hasNoRoom {
 		return false
 	}
-	u.conflict(u.of[place], undo.ChangedSince, rpc.MessageOf(rpc.StatusOf(err)))
+	for _, revision := range append([]uint64{u.of[place]}, u.merged[place]...) {
+		u.conflict(revision, undo.ChangedSince, rpc.MessageOf(rpc.StatusOf(err)))
+	}
 	u.of[place] = 0
 	return true
 }
@@ -54,7 +59,7 @@ const noInverse = "no inverse"
 
 // add adds the inverse of a change, if it still does anything.
 func (u *undoing) add(revision uint64, change *historyv1.Change) {
-	if change.Action == historyv1.Action_DELETED && (u.keep(change.Id) || u.exists(&historyv1.NamedRecord{Id: change.Id})) {
+	if change.Action == historyv1.Action_DELETED && change.Id != "" && (u.keep(change.Id) || u.exists(&historyv1.NamedRecord{Id: change.Id})) {
 		return // it is back
 	}
 	if !u.canReach(revision, change) {
@@ -89,6 +94,20 @@ func (u *undoing) add(revision uint64, change *historyv1.Change) {
 		}
 		u.changes, u.of = append(u.changes, inverse), append(u.of, revision)
 	}
+}
+
+// addRelink adds a link, an unlink or a move. These come last, since add can change the places of earlier inverses.
+func (u *undoing) addRelink(l undo.Relink) {
+	link := &changesv1.LinkResourceRequest{ResourceUri: l.Child, ParentUri: l.To}
+	inverse := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: link}}
+	if l.To == "" {
+		inverse.Change = &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{ResourceUri: l.Child, ParentUri: l.From}}
+	} else if l.From != "" {
+		link.PreviousParentUri = &l.From
+	}
+	revisions := slices.Compact(slices.Sorted(slices.Values(l.Revisions)))
+	u.merged[len(u.changes)] = revisions[1:]
+	u.changes, u.of = append(u.changes, inverse), append(u.of, revisions[0])
 }
 
 // canReach reports whether the group of a grant or membership is still the same one. It also notes a conflict if a role or permission
@@ -149,7 +168,7 @@ func (u *undoing) keep(id string) bool {
 	place := slices.IndexFunc(u.changes, func(c *changesv1.Change) bool {
 		return c.GetDeleteRole().GetId() == id || c.GetDeletePermission().GetName() == id
 	})
-	if id == "" || place < 0 {
+	if place < 0 {
 		return false
 	}
 	u.changes, u.of = slices.Delete(u.changes, place, place+1), slices.Delete(u.of, place, place+1)
@@ -165,6 +184,12 @@ func (u *undoing) inverse(change *historyv1.Change) (inverse *changesv1.Change, 
 		return u.inverseGrant(change), ""
 	case change.Type == historyv1.RecordType_MEMBERSHIP:
 		return u.inverseMembership(change), ""
+	case change.Type == historyv1.RecordType_DISPLAY_NAME:
+		set := &changesv1.SetDisplayNameRequest{ResourceUri: change.ResourceUri, DisplayName: change.Before.GetName()}
+		if change.Action == historyv1.Action_DELETED {
+			set.DisplayName = change.Record.GetName()
+		}
+		return &changesv1.Change{Change: &changesv1.Change_SetDisplayName{SetDisplayName: set}}, ""
 	case change.Action == historyv1.Action_CLOSED:
 		return &changesv1.Change{Change: &changesv1.Change_OpenResource{OpenResource: &changesv1.OpenResourceRequest{ResourceUri: change.ResourceUri}}}, ""
 	case change.Action == historyv1.Action_OPENED:

@@ -84,6 +84,9 @@ const PartChanges = 2000
 // partBytes limits the principals and paths of a part, so that it fits into a command even if they do not compress.
 const partBytes = fsm.MaxCommandBytes * 7 / 8
 
+// commandBytes is about what a command takes in a transaction, without its paths and names.
+const commandBytes = 400
+
 // most is how many changes one call makes.
 func (f *toBeUndone) most() int {
 	if f.inParts && f.slow {
@@ -101,6 +104,10 @@ func (f *toBeUndone) add(s undo.Step) bool {
 	f.changes++
 	f.names += len(c.Permissions) + len(c.Roles)
 	f.bytes += len(c.PrincipalId) + len(c.ResourceUri)
+	if c.Type == historyv1.RecordType_LINK || c.Type == historyv1.RecordType_DISPLAY_NAME {
+		// Each is a command of its own, which repeats its paths in the admin permissions that it requires.
+		f.bytes += commandBytes + len(c.ResourceUri) + 2*len(c.Record.GetParentUri()) + max(len(c.Record.GetName()), len(c.Before.GetName()))
+	}
 	f.slow = f.slow || c.Type != historyv1.RecordType_GRANT
 	if !f.whole && c.Type != historyv1.RecordType_GRANT && c.Type != historyv1.RecordType_MEMBERSHIP {
 		f.whole = true
@@ -212,6 +219,9 @@ func toUndo(c *rpc.Call, w *rpc.Work, v convert.View, req *changesv1.UndoRequest
 		for left = len(steps); left > 0 && found.add(undo.Step{Revision: revision, Change: steps[left-1]}); {
 			left--
 		}
+		if left > 0 && left < len(steps) && undo.IsLinkMove(steps[left-1], steps[left]) { // both halves go into the next part
+			found.steps, left = found.steps[:len(found.steps)-1], left+1
+		}
 		if left > 0 {
 			if !req.InParts {
 				return found, problem.UndoTooLarge.With(MaxChanges)
@@ -257,7 +267,27 @@ func (f *toBeUndone) stepsOf(w *rpc.Work, v convert.View, viewer *events.Viewer,
 		return nil
 	}
 	f.events = append(f.events, event)
-	return events.Steps(event, stored, fsm.MaxCallRights)
+	steps := events.Steps(event, stored, fsm.MaxCallRights)
+	if len(event.Changes) < here {
+		return withoutHalfMoves(steps, entry, v.Project.ID)
+	}
+	return steps
+}
+
+// withoutHalfMoves drops the changes of a resource's links if the caller sees only one half of its move, as the owner of one parent does.
+func withoutHalfMoves(steps []*historyv1.Change, e *fsm.Entry, project fsm.ID) []*historyv1.Change {
+	visible, halved := map[fsm.Link]bool{}, map[string]bool{}
+	for _, c := range steps {
+		visible[fsm.Link{Child: c.ResourceUri, Parent: c.Record.GetParentUri()}] = true
+	}
+	sees := func(c *fsm.Change) bool { return visible[fsm.Link{Child: c.Grant.URI, Parent: c.Parent}] }
+	for i := 1; i < len(e.Changes); i++ {
+		a, b := &e.Changes[i-1], &e.Changes[i]
+		if a.Action == fsm.Unlinked && b.Action == fsm.Linked && b.Project == project && a.Grant.URI == b.Grant.URI && sees(a) != sees(b) {
+			halved[a.Grant.URI] = true
+		}
+	}
+	return slices.DeleteFunc(steps, func(c *historyv1.Change) bool { return c.Type == historyv1.RecordType_LINK && halved[c.ResourceUri] })
 }
 
 // requireHistory fails if a named event was not found, and adds a conflict if the history has dropped a part of what is to be undone.

@@ -81,7 +81,7 @@ func (s *Service) hasChanged(ctx context.Context, c *rpc.Call, state *fsm.State,
 			steps = rpc.ReadEntrySteps + entry.Bytes()/rpc.EntryStepBytes
 		}
 		if !w.Spend(steps) || w.Used() > rpc.TurnSteps || isOwn && slices.ContainsFunc(entry.Read().Changes, func(change fsm.Change) bool {
-			return change.ProjectName == project || change.ProjectName == fsm.BuiltInProject
+			return change.ProjectName == project && change.Type != fsm.TypeDisplayName || change.ProjectName == fsm.BuiltInProject
 		}) {
 			return true, nil
 		}
