@@ -227,7 +227,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel17(t)...); level == 17 {
 		return log
 	}
-	return append(log, goldenLogOfLevel18()...)
+	if log = append(log, goldenLogOfLevel18()...); level == 18 {
+		return log
+	}
+	return append(log, goldenLogOfLevel19()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -123,6 +123,10 @@ var goldenCommands = map[string]Body{
 	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{[]ID{goldenID(0x19)}}},
 	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
 	"51_end_access_in_projects":          &EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
+	"52_link_resource":                   &LinkResource{goldenScope, "/f/büro", "/f/1", nil},
+	"52_link_resource_with_previous":     &LinkResource{goldenScope, "/f/büro", "/f/2", new("/f/1")},
+	"53_unlink_resource":                 &UnlinkResource{goldenScope, "/f/büro", "/f/2"},
+	"54_set_display_name":                &SetDisplayName{goldenScope, "/f/büro", "Gehälter"},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
 	"40_change_grants": &ChangeGrants{
@@ -487,7 +491,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_9": goldenStateOfLevel9(t), "_of_level_10": goldenStateOfLevel10(t), "_of_level_11": goldenStateOfLevel11(t),
 		"_of_level_12": goldenStateOfLevel12(t), "_of_level_13": goldenStateOfLevel13(t), "_of_level_14": goldenStateOfLevel14(t),
 		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
-		"_of_level_18": goldenStateOfLevel18(t),
+		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)
@@ -732,6 +736,9 @@ func everyField(s *State) (all []string) {
 			own.keys, own.permissions, own.roles = keyList{}, catalogue[*Permission]{}, catalogue[*Role]{}
 			own.grants, own.groups, own.deletions, own.expiries, own.closed, own.stopped = index.Index{}, nil, nil, nil, nil, stops{}
 			own.providers, own.roleIndexes, own.sweep.Scoped = nil, roleIndexes{}, nil
+			own.links, own.displayNames = nil, orderedMap[string]{}
+			add("links %v", slices.Collect(p.LinksTo("/", Link{})))
+			add("display names %v", slices.Collect(p.NamedResources("/", "")))
 			add("sweep %+v", p.sweep.Scoped)
 			add("deletions %v", p.deletions.len())
 			add("project %+v", own)

@@ -31,6 +31,8 @@ func TestLimitsNeverChange(t *testing.T) {
 		"groups in groups":                        {MaxGroupDepth, 10},
 		"groups of a principal":                   {MaxMemberships, 1000},
 		"members in a command":                    {MaxCallMembers, 1000},
+		"parents of a resource":                   {MaxParents, 16},
+		"links above a new parent":                {MaxAncestorLinks, 10_000},
 		"calls in a minute":                       {MaxRateLimit, 1_000_000_000},
 		"roles visited by a command":              {maxVisitedRoles, 200_000},
 		"memberships searched by a command":       {maxSearched, 50_000},

@@ -25,6 +25,7 @@ type accessModel struct {
 	groups     map[[2]string]bool // member and group
 	stopped    map[string]bool
 	conditions int // of the role, by their place in conditionSets
+	links      []modelLink
 }
 
 // conditionSets are the conditions that the role has at times, each with a naive second implementation.
@@ -42,6 +43,7 @@ type randomQuestion struct {
 	who, actor   string
 	values       map[string]string
 	onConditions bool // what depends on conditions counts
+	parents      []modelLink
 }
 
 func randomValues(r *rand.Rand) map[string]string {
@@ -113,12 +115,14 @@ func (m *accessModel) holders(principal string) map[string]bool {
 
 // has decides for the principal of a question alone.
 func (m *accessModel) has(q randomQuestion, uri string, ignoringClosed bool) bool {
-	closed, holders := slices.Collect(maps.Keys(m.closed)), m.holders(q.who)
+	closed, holders, ancestors := slices.Collect(maps.Keys(m.closed)), m.holders(q.who), m.ancestors(uri, q.parents, ignoringClosed)
 	for grant := range m.grants {
 		if grant[2] == "reader" && !q.onConditions && !conditionSets[m.conditions].met(q.values["amount"], q.values["region"]) {
 			continue
 		}
-		if !m.stopped[q.who] && holders[grant[0]] && reaches(grant[1], uri) && (ignoringClosed || without(closed, grant[1], uri) == "") {
+		if !m.stopped[q.who] && holders[grant[0]] && slices.ContainsFunc(ancestors, func(uri string) bool {
+			return reaches(grant[1], uri) && (ignoringClosed || without(closed, grant[1], uri) == "")
+		}) {
 			return true
 		}
 	}
@@ -127,7 +131,7 @@ func (m *accessModel) has(q randomQuestion, uri string, ignoringClosed bool) boo
 
 // may decides a question.
 func (m *accessModel) may(q randomQuestion, uri string) bool {
-	return m.has(q, uri, false) && (q.actor == "" || m.has(randomQuestion{who: q.actor, values: q.values}, uri, false))
+	return m.has(q, uri, false) && (q.actor == "" || m.has(randomQuestion{who: q.actor, values: q.values, parents: q.parents}, uri, false))
 }
 
 var (

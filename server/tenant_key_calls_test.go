@@ -115,6 +115,7 @@ var tenantCalls = map[string][]tenantCall{
 	"AccessService/BatchCheck": anyKey(`"checks": [{"principalId": "anna", "permission": "write", "resourceUri": "{ws}/docs"}]`),
 	"AccessService/Filter":     anyKey(`"principalId": "anna", "permission": "write", "resourceUris": ["{ws}/docs"]`),
 	"AccessService/Explain": {
+		probe(`"principalId": "anna", "permission": "write", "resourceUri": "/ws/1/a", "parents": [{"parentUri": "{ws}/docs"}]`),
 		own(`"principalId": "anna", "permission": "read", "resourceUri": "{ws}/docs"`, "group:eng@/ws/1"),
 		own(`"principalId": "anna", "permission": "write", "resourceUri": "{ws}/other"`, `"heldOn":["/ws/1/docs"`),
 		own(`"principalId": "anna", "permission": "write", "resourceUri": "{ws}/gone"`, "REVOKED"),
@@ -126,6 +127,7 @@ var tenantCalls = map[string][]tenantCall{
 		probe(`"acting": {"principalId": "carl", "actorId": "anna"}, "permission": "write", "resourceUri": "/ws/1/other"`),
 	},
 	"AccessService/ListHolders": {
+		probe(`"resourceUri": "/ws/1/a", "parents": [{"parentUri": "{ws}/docs"}]`),
 		own(`"resourceUri": "{ws}", "includeBelow": true, "acceptClosedResources": true, "expandGroups": true`, `"unresolvedGroups":["group:staff"]`),
 		own(`"resourceUri": "{ws}", "includeBelow": true, "acceptClosedResources": true, "expandGroups": true, "stored": true`, "carl"),
 		own(`"resourceUri": "{ws}/docs", "role": "reviewer@{ws}", "acceptClosedResources": true`, "anna"),
@@ -195,8 +197,16 @@ var tenantCalls = map[string][]tenantCall{
 	"ChangesService/MoveResource": {
 		own(`"resourceUri": "{ws}/docs", "newResourceUri": "/ws/1/moved"`, ""), own(`"resourceUri": "/ws/1/closed", "newResourceUri": "{ws}/moved"`, ""),
 	},
-	"ChangesService/CloseResource": {own(`"resourceUri": "{ws}/docs"`, `"changed":true`)},
-	"ChangesService/OpenResource":  {own(`"resourceUri": "{ws}/closed"`, `"changed":true`)},
+	"AccessService/ListLinks":         {own(`"resourceUri": "{ws}/f/2"`, "/ws/1/f/1"), own(`"resourceUri": "{ws}", "children": true, "includeBelow": true`, "/ws/1/f/2")},
+	"AccessService/DescribeResources": {own(`"resourceUris": ["{ws}/f/2"]`, "Plans")},
+	"ChangesService/LinkResource": {
+		own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/docs", "previousParentUri": "{ws}/f/1"`, `"changed":true`),
+		probe(`"resourceUri": "/ws/1/a", "parentUri": "{ws}/f/1"`), probe(`"resourceUri": "{ws}/f/1", "parentUri": "/ws/1/a"`),
+	},
+	"ChangesService/UnlinkResource": {own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"`, `"changed":true`)},
+	"ChangesService/SetDisplayName": {own(`"resourceUri": "{ws}/f/2", "displayName": "New"`, `"changed":true`)},
+	"ChangesService/CloseResource":  {own(`"resourceUri": "{ws}/docs"`, `"changed":true`)},
+	"ChangesService/OpenResource":   {own(`"resourceUri": "{ws}/closed"`, `"changed":true`)},
 	"ChangesService/Undo": {
 		own(`"revisions": [{revision}]`, "old@/ws/1"), own(`"revisions": [{revision}], "dryRun": true`, "effect"), {forbidden, `"key": "root", "since": "2020-01-01T00:00:00Z"`, ""},
 	},

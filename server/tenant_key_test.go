@@ -56,7 +56,8 @@ func newTenantWorld(t *testing.T, othersProject string) *tenantWorld {
 			{"grant": {"userId": "anna", "resourceUri": "{ws}/zoo", "roles": ["reviewer@{ws}"]}, "until": "30d"},
 			{"grant": {"userId": "anna", "resourceUri": "{ws}/gone", "permissions": ["write"]}},
 			{"grant": {"userId": "carl", "resourceUri": "{ws}/old", "roles": ["old@{ws}"]}},
-			{"grant": {"everyone": true, "resourceUri": "{ws}/public", "roles": ["viewer"]}}, {"closeResource": {"resourceUri": "{ws}/closed"}}`)
+			{"grant": {"everyone": true, "resourceUri": "{ws}/public", "roles": ["viewer"]}}, {"closeResource": {"resourceUri": "{ws}/closed"}},
+			{"linkResource": {"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"}}, {"setDisplayName": {"resourceUri": "{ws}/f/2", "displayName": "Plans"}}`)
 		w.setUpIn(p, ws, `{"revoke": {"userId": "anna", "resourceUri": "{ws}/gone", "permissions": ["write"]}}`)
 		w.setUpIn(p, ws, `{"deleteRole": {"id": "old@{ws}"}}`)
 		w.names[ws] = []string{

@@ -142,6 +142,8 @@ func (w *world) eachChange() []proto.Message {
 		&changesv1.MoveResourceRequest{ResourceUri: "/invoices", NewResourceUri: "/bills"},
 		&changesv1.RemoveResourceRequest{ResourceUri: "/a"},
 		&changesv1.CloseResourceRequest{ResourceUri: "/bills"}, &changesv1.OpenResourceRequest{ResourceUri: "/bills"},
+		&changesv1.LinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"}, &changesv1.UnlinkResourceRequest{ResourceUri: "/f/1", ParentUri: "/f/2"},
+		&changesv1.SetDisplayNameRequest{ResourceUri: "/f/1", DisplayName: "Salaries"},
 		&changesv1.UndeleteRequest{Id: deleted},
 		&permissionsv1.DeleteRoleRequest{Id: "head"},
 		&permissionsv1.DeletePermissionRequest{Name: "write"},

@@ -1,0 +1,107 @@
+package fsm
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+)
+
+func benchUUID(kind, n int) string {
+	r := rand.NewPCG(uint64(kind), uint64(n))
+	var id ID
+	for i := range id {
+		id[i] = byte(r.Uint64())
+	}
+	return id.String()
+}
+
+// In the benchmarks of links, a tenant has a root with 20 chains of five folders, and five groups with grants on five other folders each.
+const chainsPerTenant, chainLength, benchGroups = 20, 5, 5
+
+func benchFolder(tenant, n int) string {
+	return "/ws/" + benchUUID(0, tenant) + "/folder/" + benchUUID(10+tenant, n)
+}
+
+func linkedTenants(b *testing.B, tenants int) *machine {
+	m := newFixture(b)
+	for t := range tenants {
+		root, reader, outsider := "/ws/"+benchUUID(0, t)+"/root", benchUUID(1, t), benchUUID(2, t)
+		bodies := []Body{&PutGrant{m.scope, reader, root, nil, []ID{viewerID}}, &CloseResource{m.scope, benchFolder(t, -1), false}}
+		for n := range chainsPerTenant * chainLength {
+			parent := root
+			if n%chainLength > 0 {
+				parent = benchFolder(t, n-1)
+			}
+			bodies = append(bodies, &LinkResource{m.scope, benchFolder(t, n), parent, nil})
+		}
+		for g := range benchGroups {
+			group := GroupPrefix + benchUUID(3+g, t)
+			bodies = append(bodies, &PutGroup{m.scope, group, ""}, &AddMembers{m.scope, group, []string{outsider}})
+			for n := range 5 {
+				bodies = append(bodies, &PutGrant{m.scope, group, benchFolder(t, 1000+5*g+n), nil, []ID{viewerID}})
+			}
+		}
+		m.apply(bodies...)
+	}
+	return m
+}
+
+// BenchmarkCheckThroughLinks checks folders that are five links below their root, among 1,000,000 links. Each check is for a random
+// tenant, so most memory that it reads is not in the CPU's cache.
+func BenchmarkCheckThroughLinks(b *testing.B) {
+	tenants := 10_000
+	if testing.Short() {
+		tenants = 10
+	}
+	before := heapBytes()
+	p := linkedTenants(b, tenants).project()
+	b.Logf("%d links; the project takes %d MiB of heap, and its links count as %d bytes each",
+		p.LinkCount(), (heapBytes()-before)>>20, p.links.Bytes(estimateAt(MaxLevel))/int64(p.LinkCount()))
+	for kind, name := range []string{"direct grant", "denial with five groups"} {
+		r, permissions := rand.New(rand.NewPCG(1, 2)), []string{"doc.read"}
+		requests := make([][2]string, 1<<16)
+		for i := range requests {
+			t := r.IntN(tenants)
+			requests[i][0], requests[i][1], _ = strings.Cut(benchUUID(1+kind, t)+" "+benchFolder(t, (1+r.IntN(chainsPerTenant))*chainLength-1), " ")
+		}
+		b.Run(name, func(b *testing.B) {
+			for i := 0; b.Loop(); i++ {
+				q := &requests[i%len(requests)]
+				if d, err := p.Check(q[0], q[1:], permissions); err != nil || d.Passed != (kind == 0) {
+					b.Fatal(d, err)
+				}
+			}
+		})
+	}
+}
+
+// BenchmarkMoveByLink compares moving a folder that has 100,000 descendants with one grant, each as a batch of its own.
+func BenchmarkMoveByLink(b *testing.B) {
+	descendants := 100_000
+	if testing.Short() {
+		descendants = 1000
+	}
+	m := linkedTenants(b, 100)
+	const top = 10_000
+	parents := [2]string{benchFolder(0, chainLength-1), benchFolder(0, 2*chainLength-1)}
+	bodies := []Body{&LinkResource{m.scope, benchFolder(0, top), parents[0], nil}}
+	for n := range descendants {
+		child := benchFolder(0, top+1+n)
+		bodies = append(bodies, &LinkResource{m.scope, child, benchFolder(0, top+n/10), nil}, &PutGrant{m.scope, benchUUID(9, n), child, nil, []ID{viewerID}})
+	}
+	m.apply(bodies...)
+	folder, users := benchFolder(0, top), 0
+	b.Run("move", func(b *testing.B) {
+		for b.Loop() {
+			m.must(&LinkResource{m.scope, folder, parents[1], &parents[0]})
+			parents[0], parents[1] = parents[1], parents[0]
+		}
+	})
+	b.Run("grant", func(b *testing.B) {
+		for b.Loop() {
+			users++
+			m.must(&PutGrant{m.scope, fmt.Sprint("user", users), folder, nil, []ID{viewerID}})
+		}
+	})
+}
