@@ -58,6 +58,7 @@ nav:
   - Concepts:
       - concepts/comparison.md
       - concepts/access-model.md
+      - concepts/links.md
       - concepts/scopes.md
       - concepts/conditions.md
       - concepts/expiry.md

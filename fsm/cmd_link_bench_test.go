@@ -17,7 +17,7 @@ func benchUUID(kind, n int) string {
 }
 
 // In the benchmarks of links, a tenant has a root with 20 chains of five folders, and five groups with grants on five other folders each.
-const chainsPerTenant, chainLength, benchGroups = 20, 5, 5
+const chainsPerTenant, chainLength, groupsPerTenant = 20, 5, 5
 
 func benchFolder(tenant, n int) string {
 	return "/ws/" + benchUUID(0, tenant) + "/folder/" + benchUUID(10+tenant, n)
@@ -35,7 +35,7 @@ func linkedTenants(b *testing.B, tenants int) *machine {
 			}
 			bodies = append(bodies, &LinkResource{m.scope, benchFolder(t, n), parent, nil})
 		}
-		for g := range benchGroups {
+		for g := range groupsPerTenant {
 			group := GroupPrefix + benchUUID(3+g, t)
 			bodies = append(bodies, &PutGroup{m.scope, group, ""}, &AddMembers{m.scope, group, []string{outsider}})
 			for n := range 5 {

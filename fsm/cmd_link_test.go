@@ -56,6 +56,16 @@ func TestLinksThatAreRejected(t *testing.T) {
 	}
 }
 
+func TestQuotaStopsOnlyGrowingLinks(t *testing.T) {
+	m := newFixture(t)
+	m.link("/a", "/b")
+	m.store.publish(withQuotas(m.store.State(), m.scope.Organisation, Quotas{Bytes: 1}))
+	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/c", nil}), because(bytesQuotaExceeded))
+	m.refuses(byCluster(&SetDisplayName{m.scope, "/a", "Salaries"}), because(bytesQuotaExceeded))
+	m.must(&LinkResource{m.scope, "/a", "/c", new("/b")})
+	m.must(&UnlinkResource{m.scope, "/a", "/c"})
+}
+
 func TestAdminPermissionsOfLinks(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	const create, remove = "principal.assignment.create", "principal.assignment.delete"

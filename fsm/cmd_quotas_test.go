@@ -166,8 +166,6 @@ func TestQuotas(t *testing.T) {
 	}{
 		{"grant", &PutGrant{m.scope, "usr_9", "/a", []ID{readID}, nil}, "bytes of memory, grants"},
 		{"grant more on the same resource", &PutGrant{m.scope, "usr_3", "/a", []ID{writeID}, nil}, "bytes of memory"},
-		{"link", &LinkResource{m.scope, "/l/1", "/l/2", nil}, "bytes of memory"},
-		{"set a display name", &SetDisplayName{m.scope, "/l/1", "Salaries"}, "bytes of memory"},
 		{"grant the same again", &PutGrant{m.scope, "usr_3", "/a", []ID{readID}, nil}, ""},
 		{"grant beside deleted rights", &PutGrant{m.scope, "usr_4", "/a", []ID{readID}, nil}, "bytes of memory"},
 		{"grant a management right", &PutGrant{builtInScope, "usr_9", own("role"), nil, []ID{roleViewer}}, "bytes of memory, grants"},

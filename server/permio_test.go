@@ -260,8 +260,10 @@ func TestPermioListsAgreeWithCheck_Long(t *testing.T) {
 		keys := map[string]*apiClient{"": api.as(api.permsKey(project, fsm.RoleViewer)), "agent:x": api.as(bound)}
 		m := &accessModel{grants: map[[3]string]bool{}, closed: map[string]bool{}, groups: map[[2]string]bool{{"ben", "group:a"}: true}, stopped: map[string]bool{}}
 		for range 15 {
-			for range 1 + r.IntN(4) {
-				api.apply(m.change(r))
+			for range 2 + r.IntN(6) {
+				if change, rejected := m.changeWithLinks(r); rejected == "" {
+					api.apply(change)
+				}
 			}
 			for actor, sdk := range keys {
 				if m.stopped[actor] {
