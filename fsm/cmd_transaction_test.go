@@ -220,7 +220,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 26 {
+	if possible != 29 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }
