@@ -38,7 +38,7 @@ Use --everyone instead of PRINCIPAL to check an anonymous user, who has only wha
 everyone.
 
 --group adds group memberships that remit does not store, such as groups from your identity
-provider.` + questionText + `
+provider.` + questionText + parentText + `
 
 --explain shows which grants allow the check or, if it is denied, the closest matching grants. It
 takes one permission and one resource, and requires permission to read grants, which the viewer
@@ -52,6 +52,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
   remit check usr_123 document.read document.write --on /project/456 --on /project/457
   remit check usr_123 document.read --on /project/456 --explain
   remit check usr_123 document.read --on /project/456 --consistent
+  remit check anna document.read --on /ws/1/doc/7 --parent /ws/1/folder/3
   remit check --everyone document.read --on /public/1
   remit check anna invoice.pay --on /invoices/7 --as agent:invoices --value amount=300
   remit check usr_123 document.read --on /project/456 && echo "come in"`,
@@ -82,7 +83,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 					return cli.Usagef("--explain cannot be combined with --expected")
 				}
 				return explainCheck(c, cmd, &asked, &accessv1.ExplainRequest{
-					PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
+					PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values, Parents: asked.parents,
 					Permission: permissions[0], ResourceUri: resources[0], Consistency: fresh.Consistency, Token: fresh.Token,
 				})
 			}
@@ -92,6 +93,7 @@ The exit code is 0 if the check is allowed, 1 if it is denied, and 2 on error.`,
 				Everyone:     everyone,
 				Acting:       acting,
 				Values:       asked.values,
+				Parents:      asked.parents,
 				Permissions:  permissions,
 				ResourceUris: resources,
 				Consistency:  fresh.Consistency,

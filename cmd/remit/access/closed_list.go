@@ -17,7 +17,7 @@ func newClosedCommand(c *api.Connection) *cobra.Command {
 	var on cli.Resource
 	cmd := &cobra.Command{
 		Use:        "closed",
-		SuggestFor: []string{"list", "ls", "show"},
+		SuggestFor: []string{"list", "ls"},
 		Short:      "List closed resources",
 		Long: `Lists the closed resources in a project. A closed resource does not inherit grants: only grants on
 it or below it apply. remit where and remit who show which closed resources are excluded from a

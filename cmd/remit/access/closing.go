@@ -29,12 +29,13 @@ func newCloseCommand(c *api.Connection) *cobra.Command {
 		SuggestFor: []string{"lock", "restrict", "private", "deny", "exclude"},
 		Short:      "Stop a resource from inheriting grants",
 		Long: `Closes a resource, which turns off inheritance: only grants on the resource or below it apply there.
-Grants on its ancestors no longer apply, and neither do grants that match it through a wildcard.
+Grants on its ancestors no longer apply, and neither do grants that match it through a wildcard or
+reach it through its links. The links of resources below it still count.
 
 The command first shows who would lose access. Use --keep to name principals that should keep it.
-Their current access, including access through groups and grants to everyone, is copied to grants on
-the resource, with the same conditions and expiry and in the same transaction. In a terminal, you
-can also enter the names at the prompt.
+Their current access, including access through groups, links and grants to everyone, is copied to
+grants on the resource, with the same conditions and expiry and in the same transaction. In a
+terminal, you can also enter the names at the prompt.
 
 A list request that has to exclude a closed resource fails unless the client sets
 accept_closed_resources. Upgrade older clients, including the Backstage plugin, before you close a
@@ -51,8 +52,8 @@ func newOpenCommand(c *api.Connection) *cobra.Command {
 		Use:        "open RESOURCE",
 		SuggestFor: []string{"unlock", "reopen"},
 		Short:      "Let a closed resource inherit grants again",
-		Long: `Opens a closed resource, so that grants on its ancestors apply to it again. Grants on the resource
-itself are kept.
+		Long: `Opens a closed resource, so that grants on its ancestors and linked parents apply to it again. Grants
+on the resource itself are kept.
 
 The command first shows who would gain access.`,
 		Example: `  remit resource open /workspace/acme/payroll --dry-run
@@ -80,6 +81,7 @@ func newClosingCommand(c *api.Connection, cmd *cobra.Command, keep *[]string) *c
 			if err != nil {
 				return err
 			}
+			defer c.NoteLinked(cmd, tried.Effect)
 			return c.Print(cmd, tried, func() error { return cli.WriteLines(cmd, api.EffectLines(tried.Effect)) })
 		}
 		if !confirm.Yes {
@@ -138,7 +140,7 @@ func (cl *closing) agree(confirm *cli.Confirmation) error {
 	if err != nil && !api.IsDenied(err) { // who may not see who has access can still close it
 		return err
 	}
-	deed := showEffect(cl.cmd, tried, "changes")
+	deed := showEffect(cl.c, cl.cmd, tried, "changes")
 	if cl.opens || err != nil || !api.Loses(tried.Effect) {
 		return confirm.Agree(cl.cmd, "This "+deed+".", "this "+deed)
 	}
@@ -217,10 +219,8 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 					Hint:    "omit --keep, and run remit grant on the resource before you close it",
 				}
 			}
-			for _, s := range h.GetSources() {
-				if !index.Covers(cl.uri, s.GetResourceUri()) { // what was granted there counts anyway
-					cl.add(name, s)
-				}
+			if err := cl.keepSources(name, h); err != nil {
+				return nil, err
 			}
 		}
 		return answer.GetPagination(), err
@@ -228,8 +228,28 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 	return found, err
 }
 
-// add adds grants of what a source gives, each part until it ends.
-func (cl *closing) add(name string, s *accessv1.Source) {
+// keepSources copies the sources of a holder that closing blocks. Grants inside the resource count anyway, and so do links below it.
+func (cl *closing) keepSources(name string, h *accessv1.Holder) error {
+	isBelow := h.GetResourceUri() != cl.uri
+	if isRedacted(h) && !isBelow {
+		return &cli.Failure{
+			Message: fmt.Sprintf("%s has %s, which cannot be kept, so nothing changed", cli.Name(name), redactedAccess(h)),
+			Hint:    "omit --keep, and run remit grant on the resource before you close it",
+		}
+	}
+	for _, s := range h.GetSources() {
+		switch isLinked := len(s.GetLinks()) > 0; {
+		case isLinked && !isBelow:
+			cl.add(name, s, cl.uri)
+		case !isLinked && !index.Covers(cl.uri, s.GetResourceUri()):
+			cl.add(name, s, index.Narrow(s.GetResourceUri(), cl.uri))
+		}
+	}
+	return nil
+}
+
+// add adds grants on a resource of what a source gives, each part until it ends.
+func (cl *closing) add(name string, s *accessv1.Source, uri string) {
 	parts := map[string]*accessv1.Source{}
 	part := func(given *historyv1.NamedRecord) *accessv1.Source {
 		until := given.GetUntil()
@@ -253,7 +273,6 @@ func (cl *closing) add(name string, s *accessv1.Source) {
 		p := part(permission)
 		p.Permissions = append(p.Permissions, permission)
 	}
-	uri := index.Narrow(s.GetResourceUri(), cl.uri)
 	for _, end := range slices.Sorted(maps.Keys(parts)) {
 		given := parts[end]
 		grant := &changesv1.Change{Change: &changesv1.Change_Grant{Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{

@@ -16,13 +16,16 @@ var lossWords = map[string]string{
 	"expire a grant":                     "the grant expired",
 	"expire a membership":                "the membership in group:eng expired",
 	"move a resource":                    "revoked",
+	"move a resource to another parent":  "/docs/1 unlinked from /folders/1",
 	"narrow a role":                      "role reader lost doc.read",
 	"remove a member":                    "removed from group:eng",
+	"remove a parent":                    "/docs/1 unlinked from /folders/1",
 	"remove a principal":                 "revoked",
 	"remove a principal from a resource": "revoked",
 	"remove a resource":                  "revoked",
 	"revoke":                             "revoked",
 	"set conditions":                     "the conditions of role reader changed",
+	"unlink a resource":                  "/docs/1 unlinked from /folders/1",
 }
 
 func TestEveryLossHasWords(t *testing.T) {

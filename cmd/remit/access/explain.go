@@ -28,6 +28,9 @@ func explainCheck(c *api.Connection, cmd *cobra.Command, asked *question, reques
 		return err
 	}
 	lines := append([]string{word(answer.GetAllowed())}, reasonLines(cmd.Context(), c, asked, request, answer)...)
+	if answer.GetRedacted() || answer.GetActor().GetRedacted() {
+		lines = append(lines, "this explanation omits "+api.Unreadable)
+	}
 	err = c.Say(cmd, answer, "%s", strings.Join(lines, "\n  "))
 	if err == nil && !answer.GetAllowed() {
 		return cli.ErrDenied
@@ -200,6 +203,8 @@ func howLost(event *historyv1.Event, c *historyv1.Change, principal string) stri
 	switch c.GetType() {
 	case historyv1.RecordType_RESOURCE:
 		return "closed"
+	case historyv1.RecordType_LINK:
+		return cli.Name(c.GetResourceUri()) + " unlinked from " + cli.Name(c.GetRecord().GetParentUri())
 	case historyv1.RecordType_MEMBERSHIP, historyv1.RecordType_PROVIDER_MEMBERSHIP:
 		if hasEnded && isOther {
 			return "the membership of " + cli.Name(c.GetPrincipalId()) + " in " + name + " expired"

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -37,7 +38,7 @@ func NewFilterCommand(c *api.Connection) *cobra.Command {
 permission, in the same order. Empty lines and lines that start with # are ignored.
 
 A line that is not a valid resource is reported with its line number. The other lines are still
-checked, and the exit code is 2.` + questionText,
+checked, and the exit code is 2.` + questionText + parentText,
 		Example: `  remit filter usr_123 document.read < paths.txt
   find documents -type f | sed 's,^,/,' | remit filter usr_123 document.read`,
 		Args: asked.args(cli.ExactArgs, "PERMISSION"),
@@ -48,8 +49,10 @@ checked, and the exit code is 2.` + questionText,
 				cmd.PrintErrln("Enter resources, one per line. Press Ctrl-D to finish.")
 			}
 			all, lines := &accessv1.FilterResponse{}, newResourceLines(cmd)
+			// A parent without a child counts as a link for each resource.
+			batch := max(1, min(filterBatch, (fsm.MaxRequestLinks-len(asked.parents))/max(1, len(asked.parents.withoutChild()))))
 			for more := true; more; {
-				named, err := cli.Await(cmd, "", func() ([]resourceLine, error) { return lines.next(filterBatch) })
+				named, err := cli.Await(cmd, "", func() ([]resourceLine, error) { return lines.next(batch) })
 				if more = err == nil; !more && !errors.Is(err, io.EOF) {
 					return fmt.Errorf("read standard input: %w", err)
 				}
@@ -58,7 +61,7 @@ checked, and the exit code is 2.` + questionText,
 				}
 				request := &accessv1.FilterRequest{
 					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
-					Permission: permission, Consistency: fresh.Consistency, Token: fresh.Token,
+					Permission: permission, Consistency: fresh.Consistency, Token: fresh.Token, Parents: asked.parents,
 				}
 				allowed, err := keepAllowed(cmd, client, request, named, lines.refuse)
 				if err != nil {
@@ -108,14 +111,14 @@ func keepAllowed(
 	}
 	// That was about the first wrong line alone. The same questions, each on its own, have an answer for each line.
 	allowed = &accessv1.FilterResponse{}
-	for part := range slices.Chunk(lines, max(1, filterBatch/(1+len(request.Groups)))) { // each question has all groups
+	for part := range slices.Chunk(lines, max(1, filterBatch/(1+len(request.Groups)+len(request.Parents)))) { // each question has all of them
 		each := &accessv1.BatchCheckRequest{
 			ProjectName: request.ProjectName, Consistency: request.Consistency, Token: request.Token,
 		}
 		for _, line := range part {
 			each.Checks = append(each.Checks, &accessv1.Question{
 				PrincipalId: request.PrincipalId, Everyone: request.Everyone, Acting: request.Acting, Groups: request.Groups, Values: request.Values,
-				Permission: request.Permission, ResourceUri: line.uri,
+				Permission: request.Permission, ResourceUri: line.uri, Parents: request.Parents,
 			})
 		}
 		answer, err := client.BatchCheck(cmd.Context(), each)

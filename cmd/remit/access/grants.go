@@ -30,7 +30,7 @@ func NewGrantsCommand(c *api.Connection) *cobra.Command {
 		Long: `Lists the roles and permissions granted to a principal, by resource.
 
 --on shows only the grants on exactly that resource. Add --inherited to include grants on its
-ancestors. --below lists the grants on a resource and everything below it.
+ancestors and linked parents. --below lists the grants on a resource and everything below it.
 
 Access through groups is not listed. Use remit where to see a principal's effective access.
 
@@ -89,7 +89,7 @@ An empty --project lists grants in all projects that your key can read.`,
 	cmd.Flags().Var(&on, "on", "show only grants on exactly this resource")
 	cmd.Flags().Var(&below, "below", "list only grants on this resource and below it")
 	ending.AddFlag(cmd, "ending", "without PRINCIPAL, list everything that expires by this time")
-	cmd.Flags().BoolVar(&inherited, "inherited", false, "with --on, include grants inherited from ancestors")
+	cmd.Flags().BoolVar(&inherited, "inherited", false, "with --on, include grants inherited from ancestors and through links")
 	list.AddFlags(cmd)
 	return cmd
 }

@@ -144,7 +144,11 @@ func pick[T record](held []T, named []string) (found []T) {
 func (h *grantsAround) kept(c *api.Connection, who *subject) []string {
 	var lines []string
 	for _, r := range h.above {
-		lines = append(lines, fmt.Sprintf("%s still has %s from %s", who, r.names(), cli.Name(string(r.on))))
+		line := fmt.Sprintf("%s still has %s from %s", who, r.names(), cli.Name(string(r.on)))
+		if !index.Covers(string(r.on), h.on) {
+			line += " through a link"
+		}
+		lines = append(lines, line)
 	}
 	if h.unseen {
 		lines = append(lines, fmt.Sprintf("the grants that %s inherits could not be read", who))

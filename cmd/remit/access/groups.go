@@ -112,7 +112,7 @@ func checkInGroups(c *api.Connection, cmd *cobra.Command, groups []string, asked
 		for _, permission := range asked.Permissions {
 			batch.Checks = append(batch.Checks, &accessv1.Question{
 				PrincipalId: asked.PrincipalId, Everyone: asked.Everyone, Acting: asked.Acting, Groups: groups, Values: asked.Values,
-				Permission: permission, ResourceUri: uri, Expected: asked.Expected,
+				Permission: permission, ResourceUri: uri, Expected: asked.Expected, Parents: asked.Parents,
 			})
 		}
 	}

@@ -26,15 +26,17 @@ does not apply if a value that it needs is missing.`
 // A question is whom check, filter and where ask about, and what the question says about itself.
 type question struct {
 	subject
-	actor  Actor // who acts for the subject; empty if it acts itself
-	groups []string
-	values values
+	actor   Actor // who acts for the subject; empty if it acts itself
+	groups  []string
+	values  values
+	parents parents
 }
 
 // addFlags adds the flags that questions have in common. Administration knows neither.
 func (q *question) addFlags(c *api.Connection, cmd *cobra.Command, everyone string) {
 	q.addFlag(c, cmd, everyone)
 	addGroupFlag(cmd, &q.groups)
+	q.parents.addFlag(c, cmd)
 	if c.Admin {
 		return
 	}

@@ -34,7 +34,7 @@ type accessNotes struct {
 	partial bool // whether some access was not looked at, or has no note
 }
 
-// noteShared says on stderr what a principal keeps on a resource and below it through groups and everyone.
+// noteShared says on stderr what a principal keeps on a resource and below it through groups, everyone and links.
 func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string) {
 	pattern, err := index.ParsePattern(pattern)
 	if err != nil {
@@ -43,7 +43,11 @@ func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string
 	below, _, _ := strings.Cut(pattern+"/", "/"+index.Wildcard+"/")
 	below = "/" + strings.Trim(below, "/")
 	withAccessNotes(c, cmd, func(r *accessNotes) {
-		r.add(&subject{principal: principal}, below, []string{pattern}, func(s *accessv1.Source) bool { return s.GetEveryone() || len(s.GetGroups()) > 0 })
+		r.add(&subject{principal: principal}, below, []string{pattern}, func(s *accessv1.Source) bool {
+			// The output of revoke has the principal's own grants, except those that enter through a link below the resource.
+			entersBelow := len(s.GetLinks()) > 0 && !index.Covers(s.Links[0].GetResourceUri(), pattern) && !index.Covers(pattern, s.GetResourceUri())
+			return s.GetEveryone() || len(s.GetGroups()) > 0 || entersBelow
+		})
 		if strings.HasPrefix(principal, groupPrefix) { // its members have what everyone has, and it does not
 			r.add(&subject{everyone: true}, below, []string{pattern}, func(*accessv1.Source) bool { return true })
 		}
@@ -104,15 +108,24 @@ func (r *accessNotes) add(who *subject, below string, places []string, isWanted 
 		if !slices.ContainsFunc(places, func(place string) bool { _, meet := index.Meet(place, h.GetResourceUri()); return meet }) {
 			continue
 		}
+		if isRedacted(h) {
+			r.note(who, redactedAccess(h))
+		}
 		for _, s := range h.GetSources() {
 			s.Everyone = s.GetEveryone() && !who.everyone // which the note says
-			switch note := fmt.Sprintf("%s still has %s", who, source(r.c, s)); {
-			case !isWanted(s) || slices.Contains(r.notes, note):
-			case len(r.notes) == shownKept:
-				r.partial = true
-			default:
-				r.notes = append(r.notes, note)
+			if isWanted(s) {
+				r.note(who, source(r.c, s))
 			}
 		}
+	}
+}
+
+func (r *accessNotes) note(who *subject, access string) {
+	switch note := fmt.Sprintf("%s still has %s", who, access); {
+	case slices.Contains(r.notes, note):
+	case len(r.notes) == shownKept:
+		r.partial = true
+	default:
+		r.notes = append(r.notes, note)
 	}
 }

@@ -45,7 +45,7 @@ that remains through those groups.
 
 --on removes the principal from one resource, such as a tenant: only its grants on and below the
 resource, and its memberships in the groups that are scoped there. Warnings list the access that it
-still has there, through grants above the resource, wildcards or other groups.
+still has there, through grants above the resource, wildcards, links or other groups.
 
 To revert the removal, find its revision with remit history --revisions, then run remit undo.`,
 		Example: `  remit principal remove anna --dry-run
@@ -90,18 +90,22 @@ To revert the removal, find its revision with remit history --revisions, then ru
 	return cli.CommandGroup(cmd, remove)
 }
 
-// NewResourceCommand returns the commands for resources that are deleted or move.
+// NewResourceCommand returns the commands for resources.
 func NewResourceCommand(c *api.Connection) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:        "resource",
 		SuggestFor: []string{"move", "rename", "path", "folder"},
-		Short:      "Move or remove a resource's grants, or turn off inheritance",
-		Long: `Resources exist only as paths in grants. When your application deletes, moves or renames an object,
-remove or move its grants to match.
+		Short:      "Link, name, close, move or remove resources",
+		Long: `Resources are paths, so you never create one. When your application deletes an object or changes its
+path, remove or move its grants to match.
+
+A link makes a resource also inherit from a parent outside its path. Use links for folders that move
+or appear in several places.
 
 Closing a resource turns off inheritance: access to its ancestors no longer gives access to it, and
 only grants on it or below it apply.`,
-		Example: `  remit resource close /workspace/acme/payroll
+		Example: `  remit resource link /ws/1/folder/3 --to /ws/1/folder/2
+  remit resource close /workspace/acme/payroll
   remit resource remove /project/456
   remit resource move /project/456 /archive/456`,
 	}
@@ -109,12 +113,15 @@ only grants on it or below it apply.`,
 	return cli.CommandGroup(cmd, newRemovalCommand(c, &cobra.Command{
 		Use:        "remove RESOURCE",
 		SuggestFor: []string{"delete", "end"},
-		Short:      "Remove all grants, scoped roles and scoped groups on a resource and below it",
+		Short:      "Remove all grants, links, scoped roles and scoped groups on a resource and below it",
 		Long: `Removes every principal's grants on the resource and below it. Grants on its ancestors are kept, and
 so are wildcard grants above it.
 
 Roles and groups that are scoped on or below the resource are deleted, with their memberships. To
 delete a tenant, remove its resource.
+
+Display names are removed, and so are links in both directions. Linked children lose the access that
+they inherited, and are not removed.
 
 Closed resources stay closed, so a resource that is created at the same path does not inherit
 grants. Use remit resource open to change that.
@@ -134,7 +141,10 @@ undo restores everything, even if the removal took several requests.`,
 		SuggestFor: []string{"rename"},
 		Short:      "Move all grants on a resource and below it to a new path",
 		Long: `Moves every principal's grants on the resource and below it to a new path, for example after a
-rename. Closed resources move too. Existing grants at the destination are kept.
+rename. Closed resources and display names move too. Existing grants at the destination are kept.
+
+The move is rejected if a link starts or ends on or below either path. Use remit resource link with
+--from to move a linked resource.
 
 A scope never changes. The move is rejected if roles or groups are scoped on or below the resource,
 or if it would take a grant of a scoped role or group out of its scope.
@@ -150,7 +160,8 @@ To revert the move, find its revision with remit history --revisions, then run r
 				ResourceUri: c.Resource(args[0]), NewResourceUri: c.Resource(args[1]),
 			}}},
 		}
-	}), newCloseCommand(c), newOpenCommand(c), newClosedCommand(c))
+	}), newCloseCommand(c), newOpenCommand(c), newClosedCommand(c),
+		newLinkCommand(c), newUnlinkCommand(c), newNameCommand(c), newShowCommand(c), newFindCommand(c))
 }
 
 // done has the words for what a removal did to no grant, to one, and to more. Each names the principal or resource.
@@ -175,6 +186,7 @@ type removal struct {
 	about  string // the principal or resource, as the words name it
 
 	count, roles, groups int32 // grants and memberships, and scoped records
+	links, names         int32
 }
 
 // newRemovalCommand completes a command that makes a removal. It shows first who loses what.
@@ -193,12 +205,13 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 			if err != nil {
 				return r.explain(err)
 			}
-			lines := r.scoped(c, cmd).lines("would delete")
+			lines := append(r.scoped(c, cmd).lines("would delete"), r.unlinked(c, cmd, "would remove")...)
 			if c.Output == cli.AsJSON { // which has no place for them
 				for _, line := range lines {
 					cmd.PrintErrln("note: this " + line)
 				}
 			}
+			defer c.NoteLinked(cmd, tried.Effect)
 			return c.Print(cmd, tried, func() error {
 				return cli.WriteLines(cmd, slices.Concat(lines, closedThere(c, cmd, client, r.change).staying(c), api.EffectLines(tried.Effect)))
 			})
@@ -209,8 +222,8 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 			if err != nil && !api.IsDenied(err) { // who may not see who has access can still remove it
 				return r.explain(err)
 			}
-			deed, scoped := showEffect(cmd, tried, "removes"), r.scoped(c, cmd)
-			for _, line := range append(scoped.lines("deletes"), closed.staying(c)...) {
+			deed, scoped := showEffect(c, cmd, tried, "removes"), r.scoped(c, cmd)
+			for _, line := range slices.Concat(scoped.lines("deletes"), r.unlinked(c, cmd, "removes"), closed.staying(c)) {
 				cmd.PrintErrln("  " + line)
 			}
 			if counts := scoped.String(); counts != "" {
@@ -229,6 +242,9 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 				return r.explain(err)
 			}
 			before := r
+			if r.count == 0 && movedOnlyNames(c, cmd, applied) {
+				r.words.none = "moved the display names on %s and below it"
+			}
 			// A batch that only empties a scoped group counts nothing, but then more remains.
 			if more, answer = r.add(applied); more || r != before {
 				tokens = append(tokens, applied.GetToken())
@@ -263,14 +279,20 @@ func (r *removal) scoped(c *api.Connection, cmd *cobra.Command) scopedPart {
 
 // lines say what the removal has done.
 func (r *removal) lines() []string {
-	line, deleted := r.words.line(r.count, r.about), bothCounts(atLeast(int(r.roles), "role", false), atLeast(int(r.groups), "group", false))
-	switch {
-	case deleted == "":
-		return []string{line}
-	case r.count == 0:
-		return []string{fmt.Sprintf("deleted %s scoped on %s and below it", deleted, r.about)}
+	deleted := bothCounts(atLeast(int(r.roles), "role", false), atLeast(int(r.groups), "group", false))
+	unlinked := bothCounts(atLeast(int(r.links), "link", false), atLeast(int(r.names), "display name", false))
+	var lines []string
+	where := "on " + r.about + " and below it"
+	if r.count > 0 || deleted+unlinked == "" {
+		lines, where = append(lines, r.words.line(r.count, r.about)), "there"
 	}
-	return []string{line, "deleted " + deleted + " scoped there"}
+	if unlinked != "" {
+		lines, where = append(lines, "removed "+unlinked+" "+where), "there"
+	}
+	if deleted != "" {
+		lines = append(lines, "deleted "+deleted+" scoped "+where)
+	}
+	return lines
 }
 
 // explain adds to the error of a call what the earlier ones have done, and how to go on.
@@ -284,20 +306,21 @@ func (r *removal) explain(err error) error {
 		next = "revoke the grants of scoped roles and groups on " + r.about + " and below it, then " + next
 		failure.Hint = "nothing was moved: " + next
 	}
-	if r.count+r.roles+r.groups > 0 {
+	if r.count+r.roles+r.groups+r.links+r.names > 0 {
 		failure.Hint = strings.Join(r.lines(), ", ") + ", and more remain: " + next
 	}
 	return failure
 }
 
 // showEffect prints whose access a dry run changes, and returns the rest of a sentence for the question. Tried is nil if it was denied.
-func showEffect(cmd *cobra.Command, tried *changesv1.ApplyResponse, verb string) (deed string) {
+func showEffect(c *api.Connection, cmd *cobra.Command, tried *changesv1.ApplyResponse, verb string) (deed string) {
 	if tried == nil {
 		return verb + " access immediately; this key is not allowed to see whose"
 	}
 	for _, line := range api.EffectLines(tried.GetEffect())[1:] { // the question has the first
 		cmd.PrintErrln(line)
 	}
+	c.NoteLinked(cmd, tried.GetEffect())
 	return "takes effect immediately: " + api.EffectWords(tried.GetEffect())
 }
 
@@ -367,6 +390,12 @@ func (r *removal) add(applied *changesv1.ApplyResponse) (more bool, answer proto
 		a.Removed = total(&r.count, a.GetRemoved())
 		if roles, groups := total(&r.roles, a.GetDeletedRoles()), total(&r.groups, a.GetDeletedGroups()); *roles+*groups > 0 {
 			a.DeletedRoles, a.DeletedGroups = roles, groups
+		}
+		if links := total(&r.links, a.GetRemovedLinks()); *links > 0 {
+			a.RemovedLinks = links
+		}
+		if names := total(&r.names, a.GetRemovedDisplayNames()); *names > 0 {
+			a.RemovedDisplayNames = names
 		}
 		return a.More, a
 	case *changesv1.Result_MoveResource:

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -49,9 +50,9 @@ func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, client permissio
 // noteRemainingOn says on stderr what access a principal still has on a resource from which it was removed. Scripts get the warnings, too.
 func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri string) {
 	name, on := cli.Name(principal), cli.Name(uri)
-	answer, err := accessOf(c).ListResources(cmd.Context(), &accessv1.ListResourcesRequest{
+	// Pages can be empty while the node looks through links.
+	answer, err := api.Collect(cmd.Context(), api.First(api.MaxPage), accessOf(c).ListResources, &accessv1.ListResourcesRequest{
 		ProjectName: c.Project, PrincipalId: principal, Below: uri, Stored: true, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(api.MaxPage))},
 	})
 	if err != nil {
 		if !api.IsDenied(err) {
@@ -64,6 +65,9 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 	var kept, providers []string
 	var everyone *accessv1.Source
 	for _, h := range answer.GetHolders() {
+		if isRedacted(h) && !slices.Contains(kept, redactedAccess(h)) {
+			kept = append(kept, redactedAccess(h))
+		}
 		for _, s := range h.GetSources() {
 			if s.GetEveryone() {
 				everyone = cmp.Or(everyone, s)
@@ -80,8 +84,10 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 	for _, grant := range kept[:min(len(kept), shownKept)] {
 		cmd.PrintErrf("warning: %s still has %s\n", name, grant)
 	}
-	if len(kept) > shownKept || everyone == nil && answer.GetPagination().GetNextCursor() != "" {
+	if isCut := answer.GetPagination().GetNextCursor() != ""; len(kept) > shownKept || everyone == nil && isCut {
 		cmd.PrintErrf("warning: %s has more access there: %s lists it\n", name, c.Command("where", []string{principal}, "--below", uri))
+	} else if isCut { // access through links is listed after the grants to everyone
+		cmd.PrintErrf("note: more access may remain there: %s lists it\n", c.Command("where", []string{principal}, "--below", uri))
 	}
 	if everyone != nil && c.Output != cli.AsJSON {
 		noteEveryone(cmd, principal, everyone)
@@ -92,7 +98,7 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 }
 
 func noteEveryone(cmd *cobra.Command, principal string, first *accessv1.Source) {
-	cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", cli.Name(principal), what(first), cli.Name(first.GetResourceUri()))
+	cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", cli.Name(principal), what(first), cli.Name(first.GetResourceUri())+chain(first))
 }
 
 // remaining is what a principal has beside its own grants and the groups of the project.

@@ -39,7 +39,7 @@ something that was not granted is not an error, but the command prints a hint if
 grants.
 
 The output shows what was revoked and what the principal still has on the resource, below it, and
-through its ancestors. A note lists access that remains through groups and grants to everyone.
+through its ancestors. A note lists access that remains through groups, links and grants to everyone.
 
 Without --role and --permission, the command revokes everything granted on the resource, and with
 --below also everything below it. It asks for confirmation first; use --yes in scripts. If it fails

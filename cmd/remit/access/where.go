@@ -29,7 +29,10 @@ any one path segment. The EXCEPT column lists closed resources that are excluded
 
 Without PERMISSION, it lists all resources on which the principal has any permission.
 
-Requires permission to read grants, which the viewer admin role has.` + questionText,
+Requires permission to read grants, which the viewer admin role has.` + questionText + `
+
+A resource that inherits access through links is listed under its own path. --parent CHILD=PARENT
+supplies a link that remit does not store.`,
 		Example: `  remit where usr_123
   remit where usr_123 document.read
   remit where usr_123 document.read --below /project/456
@@ -40,6 +43,9 @@ Requires permission to read grants, which the viewer admin role has.` + question
 			if args = asked.take(args); len(args) > 0 {
 				permission = args[0]
 			}
+			if bare := asked.parents.withoutChild(); len(bare) > 0 {
+				return cli.Usagef("--parent %s has no child: this command takes CHILD=PARENT", cli.Name(bare[0]))
+			}
 			if below == "" {
 				c.TenantFlag = "--below"
 			}
@@ -47,7 +53,7 @@ Requires permission to read grants, which the viewer admin role has.` + question
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{
 				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
 				Permission: permission, Below: c.Resource(cmp.Or(string(below), "/")), IncludeSources: true, AcceptClosedResources: known.accepted(c),
-				AcceptPagedClosedResources: true,
+				AcceptPagedClosedResources: true, Parents: asked.parents,
 			})
 			if err != nil {
 				return err
@@ -60,6 +66,9 @@ Requires permission to read grants, which the viewer admin role has.` + question
 					l.Rows = append(l.Rows, []string{cli.Cell(shown(c, h.GetResourceUri())), through(c, h)})
 				}
 				withExceptions(c, &l, all.GetResourceUris(), all.GetClosedResources())
+				if all.GetRedacted() {
+					cmd.PrintErrln("note: THROUGH omits access through " + api.Unreadable + ". No resource is omitted.")
+				}
 				if len(l.Rows) == 0 {
 					defer HintAtAlike(c, cmd, asked.principal, string(below))
 				}
@@ -69,6 +78,9 @@ Requires permission to read grants, which the viewer admin role has.` + question
 	}
 	c.AddFlags(cmd)
 	asked.addFlags(c, cmd, "list the resources for an anonymous user instead of PRINCIPAL")
+	if flag := cmd.Flag("parent"); flag != nil {
+		flag.Usage = "`link` for this request only, as CHILD=PARENT; can be repeated"
+	}
 	cmd.Flags().Var(&below, "below", "list only this resource and those below it")
 	known.addFlag(cmd, "closed_resources")
 	list.AddFlags(cmd)

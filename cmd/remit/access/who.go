@@ -24,9 +24,9 @@ func NewWhoCommand(c *api.Connection) *cobra.Command {
 		Use:   "who [PERMISSION]",
 		Short: "List the principals that can access a resource",
 		Long: `Lists the principals that have a permission on a resource, and the grants that provide it. This
-includes direct, inherited and wildcard grants, roles and groups. Without PERMISSION, it lists the
-principals that have any permission. Grants to everyone appear as one row. The EXCEPT column lists
-closed resources that are excluded.
+includes direct, inherited and wildcard grants, links, roles and groups. Without PERMISSION, it lists
+the principals that have any permission. Grants to everyone appear as one row. The EXCEPT column
+lists closed resources that are excluded.
 
 A conditional role is listed with its conditions. It applies only to checks whose values satisfy
 them.
@@ -34,7 +34,7 @@ them.
 --below includes principals that have access only below the resource. --groups lists groups instead
 of expanding them to their members.
 
-Requires permission to read grants, which the viewer admin role has.`,
+Requires permission to read grants, which the viewer admin role has.` + parentText,
 		Example: `  remit who document.read --on /project/456
   remit who --on /payroll --below`,
 		Args: cli.AtMostOneArg,
@@ -54,10 +54,15 @@ Requires permission to read grants, which the viewer admin role has.`,
 				return err
 			}
 			all.UnresolvedGroups, all.ClosedResources = sorted(all.UnresolvedGroups), sorted(all.ClosedResources)
+			nobody := "Nobody"
+			if all.GetRedacted() { // also with JSON, since a script may be older than that field
+				nobody = "Nobody that you can see"
+				cmd.PrintErrln("note: others may have access through " + api.Unreadable + ".")
+			}
 			return c.Print(cmd, all, func() error {
 				l := api.List{
 					Header:  []string{"PRINCIPAL", "RESOURCE", "THROUGH"},
-					Nothing: fmt.Sprintf("Nobody has %s on %s.", anyIfNone(request.Permission), cli.Name(string(on))),
+					Nothing: fmt.Sprintf("%s has %s on %s.", nobody, anyIfNone(request.Permission), cli.Name(string(on))),
 				}
 				if !request.IncludeBelow {
 					l.Nothing += " Use --below to include the resources below it."
@@ -81,6 +86,7 @@ Requires permission to read grants, which the viewer admin role has.`,
 	cmd.Flags().Var(&on, "on", "resource path, such as /project/456")
 	cmd.Flags().BoolVar(&request.IncludeBelow, "below", false, "include principals that have access only below the resource")
 	cmd.Flags().BoolVar(&asIs, "groups", false, "list groups instead of their members")
+	(*parents)(&request.Parents).addFlag(c, cmd)
 	known.addFlag(cmd, "closed_resources and role conditions")
 	list.AddFlags(cmd)
 	return cmd

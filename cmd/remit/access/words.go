@@ -2,6 +2,7 @@
 package access
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/api"
@@ -37,7 +38,7 @@ func what(s *accessv1.Source) string {
 	return strings.Join(all, ", ")
 }
 
-// source says what a grant gives, on which resource and through which groups.
+// source says what a grant gives, on which resource and through which groups and links.
 func source(c *api.Connection, s *accessv1.Source) string {
 	text := what(s) + " on " + cli.Name(shown(c, s.GetResourceUri()))
 	if s.GetEveryone() {
@@ -46,7 +47,34 @@ func source(c *api.Connection, s *accessv1.Source) string {
 	if len(s.GetGroups()) > 0 {
 		text += " through " + cli.NameList(s.GetGroups())
 	}
-	return text + cli.AndUntil(s.GetUntil())
+	return text + chain(s) + cli.AndUntil(s.GetUntil())
+}
+
+// chain names the links of a source, as " via /a -> /b -> /c": each resource inherits from the next, by a link or by its path.
+func chain(s *accessv1.Source) string {
+	var names []string
+	for _, link := range s.GetLinks() {
+		if link.GetParentUri() == "" {
+			names = append(names, "(hidden)")
+		} else {
+			names = append(names, cli.Name(link.GetResourceUri()), cli.Name(link.GetParentUri()))
+		}
+	}
+	if s.GetMoreLinks() {
+		names = append(names, "…")
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return " via " + strings.Join(slices.Compact(names), " -> ")
+}
+
+// isRedacted reports whether all sources of a holder are on linked resources that the caller cannot read.
+func isRedacted(h *accessv1.Holder) bool { return len(h.GetSources()) == 0 && !h.GetMoreSources() }
+
+// redactedAccess says what such a holder has.
+func redactedAccess(h *accessv1.Holder) string {
+	return "access to " + cli.Name(h.GetResourceUri()) + " through " + api.Unreadable
 }
 
 // through says which grants make somebody a holder.

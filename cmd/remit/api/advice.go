@@ -59,6 +59,12 @@ func (c *Connection) adviseInCommands(explained *cli.Failure, request any) {
 	case "MOVE_OF_SCOPE":
 		explained.Hint = fmt.Sprintf("%s and %s show what is scoped there",
 			c.Command("role list", nil, "--scope", about["resource"]), c.Command("group list", nil, "--scope", about["resource"]))
+	case "RESOURCE_LINKED":
+		explained.Hint = "remit resource link RESOURCE --to NEW --from OLD moves a linked resource; remit resource show lists the links of one"
+	case "LINK_NOT_FOUND":
+		explained.Hint = "remit resource show lists the parents of a resource; omit --from to add a parent"
+	case "LINK_CYCLE":
+		explained.Hint = "a resource also inherits from those above its path; remit resource unlink removes a link of the cycle"
 	case "HELD_FOR_LESS":
 		explained.Hint = "--until " + about["until"] + " grants it until your own access expires"
 	case "EVENT_NOT_FOUND":

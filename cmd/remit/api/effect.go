@@ -110,6 +110,9 @@ func EffectLines(e *changesv1.Effect) []string {
 	if e.GetPagination().GetNextCursor() != "" {
 		lines = append(lines, MoreDifferences)
 	}
+	if e.GetRedacted() {
+		lines = append(lines, "  … the preview omits access through "+Unreadable)
+	}
 	if e.GetTimedOut() {
 		lines = append(lines, "  … the preview timed out: "+moreTime)
 	}

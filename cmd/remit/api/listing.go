@@ -46,7 +46,8 @@ type page interface {
 }
 
 // Collect reads the part of a list that the flags ask for, and sets their fields in the request. The response has the repeated fields
-// of all pages, the token of the last one, and the cursor of the next. After an error, it has the pages before it.
+// of all pages, the token of the last one, and the cursor of the next. It is redacted if any page is.
+// After an error, it has the pages before it.
 func Collect[Q proto.Message, R page](ctx context.Context, l *Listing, call func(context.Context, Q, ...grpc.CallOption) (R, error), request Q) (R, error) {
 	if l.Consistency != 0 {
 		setField(request, "consistency", protoreflect.ValueOfEnum(l.Consistency.Number()))
@@ -83,7 +84,7 @@ func setField(m proto.Message, name protoreflect.Name, value protoreflect.Value)
 // appendPage returns how many rows it has added.
 func appendPage(all, page protoreflect.Message) int {
 	page.Range(func(field protoreflect.FieldDescriptor, value protoreflect.Value) bool {
-		if field.Name() == "token" {
+		if field.Name() == "token" || field.Name() == "redacted" && value.Bool() {
 			all.Set(field, value)
 		}
 		for i := 0; field.IsList() && i < value.List().Len(); i++ {

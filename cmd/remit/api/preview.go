@@ -71,6 +71,7 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 		}
 		return true, err
 	}
+	defer c.NoteLinked(cmd, tried.GetEffect())
 	return true, c.Print(cmd, tried, func() error {
 		var lines []string
 		if p.Deed != "" {
@@ -90,6 +91,9 @@ func (p *Preview) IsUnknown() bool { return p.effect == nil }
 func (p *Preview) Loss() string {
 	if p.effect.GetLosing() == 0 && p.effect.GetTimedOut() {
 		return "an unknown number of principals lose access (the preview timed out)"
+	}
+	if !Loses(p.effect) && p.effect.GetRedacted() {
+		return "an unknown number of principals lose access (the preview is redacted)"
 	}
 	if p.effect.GetLosing() == 0 {
 		return groupWords(p.effect, false, "lose")

@@ -15,6 +15,7 @@ var eventWords = map[string]string{
 	"add a member":                       "added anna to group:eng",
 	"add a provider":                     "created provider partner (issuer https://partner.example.com, client console, subject claim sub)",
 	"begin a restore":                    "created a backup to restore",
+	"change a display name":              "changed the display name of /docs/1 from Salaries to Payroll",
 	"change a provider":                  "changed provider corp (client portal)",
 	"close a resource":                   "closed /docs/1",
 	"create a group":                     "created group:ops",
@@ -48,15 +49,19 @@ var eventWords = map[string]string{
 	"limit the history":                  "limited the history to 2.0 MiB",
 	"limit the rate of a key":            "set the rate limits of key ci to bulk 7 per minute",
 	"limit the rates of the cluster":     "set the rate limits of the cluster to checks 10000, management 1000, bulk 100 per minute",
+	"link a resource":                    "linked /docs/1 to /folders/1",
 	"mark a permission as sensitive":     "marked permission doc.write as sensitive",
 	"move a resource":                    "revoked role reader from anna on /docs (move of /docs to /archive)",
+	"move a resource to another parent":  "moved /docs/1 from /folders/1 to /archive",
 	"narrow a role":                      "changed role reader (-doc.read)",
 	"open a resource":                    "opened /docs/1, which was closed",
 	"provision a group":                  "created group:corp/sales",
 	"provision a member":                 "added corp/anna to group:corp/staff",
 	"provision a user":                   "created user corp/ben",
 	"raise the level":                    "changed the cluster",
+	"remove a display name":              "removed the display name of /docs/1, which was Salaries",
 	"remove a member":                    "removed anna from group:eng",
+	"remove a parent":                    "unlinked /docs/1 from /folders/1 (removal of /folders/1)",
 	"remove a principal":                 "revoked role reader from anna on /docs (removal of anna)",
 	"remove a principal from a resource": "revoked role reader from anna on /docs (removal of anna from /docs)",
 	"remove a resource":                  "revoked role reader from anna on /docs (removal of /docs)",
@@ -66,6 +71,7 @@ var eventWords = map[string]string{
 	"rename an organisation":             "renamed organisation default to initech",
 	"restore":                            "restored a backup, which replaced all data",
 	"revoke":                             "revoked role reader from anna on /docs",
+	"set a display name":                 "set the display name of /docs/1 to Salaries",
 	"set conditions":                     "limited role reader to 'amount <= 500'",
 	"set quotas":                         "changed the quotas of organisation default",
 	"set the expiry of a grant":          "set the expiry of role reader of anna on /docs to 2100-01-01T12:00:00Z",
@@ -76,6 +82,7 @@ var eventWords = map[string]string{
 	"stop a principal":                   "stopped anna",
 	"undelete a permission":              "created permission doc.read",
 	"undelete a role":                    "created role reader (+doc.read)",
+	"unlink a resource":                  "unlinked /docs/1 from /folders/1",
 }
 
 func TestRemovalOfScopeHasWords(t *testing.T) {
@@ -98,4 +105,12 @@ func TestEveryEventHasWords(t *testing.T) {
 		_, got[e.Name], _ = strings.Cut(eventLines(e.Event, "production")[0], ": ")
 	}
 	eventtest.Compare(t, got, eventWords)
+}
+
+// Moves leave fewer lines than the node has sent changes.
+func TestShortenedMoves(t *testing.T) {
+	lines, _ := shortened([]string{"a move", "another"}, 1, 3, "-o json")
+	if len(lines) != 3 || !strings.Contains(lines[2], "1 more") {
+		t.Errorf("got %q", lines)
+	}
 }

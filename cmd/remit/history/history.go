@@ -182,7 +182,7 @@ func (q *historyQuery) print(c *api.Connection, cmd *cobra.Command, events []*hi
 	for _, e := range events {
 		if err := c.Print(cmd, e, func() error {
 			lines := eventLines(e, cmp.Or(c.Project, api.DefaultProject))
-			for i, change := range e.GetChanges() {
+			for i, change := range withMoves(e.GetChanges()) {
 				if revisions && change.GetComesBack() {
 					lines[i] += ", which undo can restore"
 				}

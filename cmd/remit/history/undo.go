@@ -80,6 +80,7 @@ Thousands of changes are undone in batches, newest first, and each batch is atom
 			if dryRun && (len(tried.Undone)+len(tried.Conflicts) > 0 || tried.NextCursor != "") {
 				defer did.say(c, cmd, request, tried.Conflicts, true)
 				defer sayOtherProjects(cmd, request, tried)
+				defer c.NoteLinked(cmd, tried.Effect)
 				return c.Print(cmd, tried, func() error {
 					return cli.WriteLines(cmd, append(undoneLines(c, tried, "would undo: "), restLines(tried)...))
 				})

@@ -15,10 +15,10 @@ import (
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
-// eventLines has a line for each change of an event. It names the project if that is not the expected one.
+// eventLines has a line for each change of an event, and one for a move. It names the project if that is not the expected one.
 func eventLines(e *historyv1.Event, project string) []string {
 	var lines []string
-	for _, c := range e.GetChanges() {
+	for _, c := range withMoves(e.GetChanges()) {
 		mark := " "
 		if c.GetEscalation() {
 			mark = "!"
@@ -103,8 +103,9 @@ func beginning(lines []string) []string {
 // shortened replaces the lines after the first most, and the changes that the node has omitted, by a line that says how to see them. A
 // single line stays, since it takes no more room.
 func shortened(lines []string, omitted, most int, flag string) (_ []string, isShorter bool) {
+	most = min(most, len(lines)) // a move has one line for two changes
 	more := len(lines) + omitted - most
-	if most == 0 || more <= 1 {
+	if most == 0 || more <= 1 && omitted == 0 {
 		return lines, false
 	}
 	return append(lines[:most:most], fmt.Sprintf("… and %d more changes in this request: %s shows all", more, flag)), true
@@ -163,8 +164,13 @@ func movedEnd(c *historyv1.Change) string {
 
 // whatChanged says what a change did.
 func whatChanged(c *historyv1.Change) string {
-	if isOfProvider(c) {
+	switch {
+	case isOfProvider(c):
 		return whatProviderChanged(c)
+	case c.GetType() == historyv1.RecordType_LINK:
+		return linkWords(c)
+	case c.GetType() == historyv1.RecordType_DISPLAY_NAME:
+		return displayNameWords(c)
 	}
 	isGrant, isMembership := c.GetType() == historyv1.RecordType_GRANT, c.GetType() == historyv1.RecordType_MEMBERSHIP
 	if c.GetAction() == historyv1.Action_UPDATED && (isGrant || isMembership) {

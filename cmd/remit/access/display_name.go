@@ -1,0 +1,121 @@
+package access
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+func newNameCommand(c *api.Connection) *cobra.Command {
+	var remove bool
+	preview := api.Preview{Whole: true}
+	cmd := &cobra.Command{
+		Use:        "name RESOURCE NAME",
+		SuggestFor: []string{"label", "title"},
+		Short:      "Set or remove the display name of a resource",
+		Long: `Sets the display name of a resource, so that people can find it without knowing its path. The name
+does not have to be unique, and does not affect access. Use --remove instead of NAME to remove it.`,
+		Example: `  remit resource name /ws/1/folder/3 "Salaries 2027"
+  remit resource name /ws/1/folder/3 --remove`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case remove && len(args) > 1:
+				return cli.Usagef("--remove replaces NAME: omit %s", cli.Name(args[1]))
+			case remove:
+				return cli.ExactArgs("RESOURCE")(cmd, args)
+			case len(args) == 2 && args[1] == "":
+				return cli.Usagef("NAME must not be empty: to remove the display name, use --remove instead")
+			}
+			return cli.ExactArgs("RESOURCE", "NAME")(cmd, args)
+		},
+		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
+			request, resource := &changesv1.SetDisplayNameRequest{ProjectName: c.Project, ResourceUri: args[0]}, cli.Name(args[0])
+			preview.Deed = "remove the display name of " + resource
+			changed, unchanged := "removed the display name of "+resource, resource+" has no display name"
+			if !remove {
+				request.DisplayName = args[1]
+				preview.Deed = fmt.Sprintf("set the display name of %s to %s", resource, cli.Name(args[1]))
+				changed, unchanged = preview.Deed, resource+" already has this display name"
+			}
+			if done, err := preview.Only(c, cmd, &changesv1.Change{Change: &changesv1.Change_SetDisplayName{SetDisplayName: request}}); done || err != nil {
+				return err
+			}
+			named, err := client.SetDisplayName(cmd.Context(), request)
+			if err != nil {
+				return err
+			}
+			if named.Changed != nil && !*named.Changed {
+				return c.Say(cmd, named, "%s: nothing changed", unchanged)
+			}
+			return c.Say(cmd, named, "%s", changed)
+		})),
+	}
+	cmd.Flags().BoolVar(&remove, "remove", false, "remove the display name")
+	c.AddReasonFlags(cmd)
+	preview.AddFlag(cmd)
+	return cmd
+}
+
+func newFindCommand(c *api.Connection) *cobra.Command {
+	var (
+		on    cli.Resource
+		fresh api.Freshness
+	)
+	cmd := &cobra.Command{
+		Use:        "find TEXT",
+		SuggestFor: []string{"search"},
+		Short:      "Find resources by display name",
+		Long: `Lists up to 10 resources whose display name contains the text, ignoring case. It finds only resources
+whose grants you are allowed to read.`,
+		Example: `  remit resource find salaries
+  remit resource find salaries --on /ws/1`,
+		Args: cli.ExactArgs("TEXT"),
+		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, api.OfProject(c, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
+			text, err := searchWithin(args[0], string(on))
+			if err != nil {
+				return err
+			}
+			all, err := client.Search(cmd.Context(), &accessv1.SearchRequest{ProjectName: c.Project, Search: text, Consistency: fresh.Consistency, Token: fresh.Token})
+			if err != nil {
+				return err
+			}
+			if all.GetMore() {
+				defer cmd.PrintErrln("note: more resources may match: use a longer text, or search one subtree with --on")
+			}
+			return c.Print(cmd, &accessv1.DescribeResourcesResponse{Resources: all.GetNamedResources(), Token: all.GetToken()}, func() error {
+				l := api.List{Header: []string{"RESOURCE", "NAME", "PARENTS"}, Nothing: fmt.Sprintf("Found no display name that contains %s.", cli.Name(args[0]))}
+				for _, r := range all.GetNamedResources() {
+					l.Rows = append(l.Rows, []string{cli.Cell(r.GetResourceUri()), cli.Cell(r.GetDisplayName()), cli.CellList(r.GetParentUris())})
+				}
+				return (&api.Paging{}).Print(cmd, l)
+			})
+		})),
+	}
+	cmd.Flags().Var(&on, "on", "search only this resource and those below it")
+	fresh.AddFlags(cmd)
+	return cmd
+}
+
+// searchWithin returns the search string for a display name in a subtree, which may be empty.
+func searchWithin(text, on string) (string, error) {
+	if on == "" || on == "/" {
+		if strings.HasPrefix(text, "/") { // Search treats it as a path
+			return "", cli.Usagef("%s is a path: use remit resource show, or search for a display name without the leading slash", cli.Name(text))
+		}
+		return text, nil
+	}
+	if _, err := index.ParseURI(on); err != nil {
+		return "", cli.Usagef("--on: %v", err)
+	}
+	if _, scope := index.SplitScopedName(text + "@" + on); scope != on {
+		return "", cli.Usagef("cannot search for %s on %s: omit --on", cli.Name(text), cli.Name(on))
+	}
+	return text + "@" + on, nil
+}

@@ -1,0 +1,160 @@
+package access
+
+import (
+	"cmp"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+func newLinkCommand(c *api.Connection) *cobra.Command {
+	var to, from cli.Resource
+	flags := linkFlags{confirm: cli.Confirmation{Verb: "move"}}
+	cmd := &cobra.Command{
+		Use:        "link RESOURCE",
+		SuggestFor: []string{"share", "parent", "attach"},
+		Short:      "Make a resource inherit from a parent, or move it to another",
+		Long: `Links a resource to a parent. The resource, and everything below it, then inherits all present and
+future access to the parent. A resource can have 16 parents, and links cannot form a cycle. The links
+of a closed resource have no effect until it is opened.
+
+--from moves the resource: it also unlinks the old parent, in one atomic write. The move fails if
+that is not a parent. Paths and grants stay as they are. In a terminal, the command asks for
+confirmation if anyone would lose access.`,
+		Example: `  remit resource link /ws/1/folder/3 --to /ws/1/folder/2
+  remit resource link /ws/1/folder/3 --to /ws/1/folder/5 --from /ws/1/folder/2 --dry-run`,
+		Args: cli.ExactArgs("RESOURCE"),
+		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
+			if to == "" {
+				return cli.Usagef("--to is required: specify the parent")
+			}
+			request := &changesv1.LinkResourceRequest{ProjectName: c.Project, ResourceUri: args[0], ParentUri: string(to), PreviousParentUri: api.Given(string(from))}
+			change := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: request}}
+			if done, err := flags.review(c, cmd, change, from != ""); done || err != nil {
+				if err == nil && isClosed(c, cmd, args[0]) {
+					warnOfClosedLink(c, cmd, args[0])
+				}
+				return err
+			}
+			linked, err := link(c, cmd, client, change)
+			if err != nil {
+				return err
+			}
+			if linked.GetClosed() {
+				warnOfClosedLink(c, cmd, args[0])
+			}
+			child, parent := cli.Name(args[0]), cli.Name(string(to))
+			switch {
+			case linked.Changed != nil && !*linked.Changed:
+				return c.Say(cmd, linked, "%s is already linked to %s: nothing changed", child, parent)
+			case from == "":
+				return c.Say(cmd, linked, "linked %s to %s", child, parent)
+			}
+			defer api.HintAtUndo(c, cmd, linked.GetToken())
+			return c.Say(cmd, linked, "moved %s from %s to %s", child, cli.Name(string(from)), parent)
+		})),
+	}
+	cmd.Flags().Var(&to, "to", "parent to inherit from")
+	cmd.Flags().Var(&from, "from", "parent to unlink in the same write, which makes this a move")
+	flags.add(c, cmd)
+	return cmd
+}
+
+func newUnlinkCommand(c *api.Connection) *cobra.Command {
+	var from cli.Resource
+	flags := linkFlags{confirm: cli.Confirmation{Verb: "unlink"}}
+	cmd := &cobra.Command{
+		Use:        "unlink RESOURCE",
+		SuggestFor: []string{"unshare", "detach"},
+		Short:      "Stop a resource from inheriting from a linked parent",
+		Long: `Removes the link from a resource to one of its parents. The resource keeps its own grants, and still
+inherits from its other parents and from the resources above its path. Removing a link that does not
+exist is not an error.
+
+In a terminal, the command asks for confirmation if anyone would lose access.`,
+		Example: `  remit resource unlink /ws/1/folder/3 --from /ws/1/folder/2 --dry-run
+  remit resource unlink /ws/1/folder/3 --from /ws/1/folder/2 --everywhere`,
+		Args: cli.ExactArgs("RESOURCE"),
+		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
+			if from == "" {
+				return cli.Usagef("--from is required: specify the parent")
+			}
+			change := &changesv1.Change{Change: &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{
+				ProjectName: c.Project, ResourceUri: args[0], ParentUri: string(from),
+			}}}
+			if done, err := flags.review(c, cmd, change, true); done || err != nil {
+				return err
+			}
+			unlinked, err := unlink(c, cmd, client, change)
+			if err != nil {
+				return err
+			}
+			child, parent := cli.Name(args[0]), cli.Name(string(from))
+			if unlinked.Changed != nil && !*unlinked.Changed {
+				return c.Say(cmd, unlinked, "%s is not linked to %s: nothing changed. To see its parents: %s", child, parent, c.Command("resource show", args))
+			}
+			defer api.HintAtUndo(c, cmd, unlinked.GetToken())
+			return c.Say(cmd, unlinked, "unlinked %s from %s", child, parent)
+		})),
+	}
+	cmd.Flags().Var(&from, "from", "parent to unlink")
+	flags.add(c, cmd)
+	return cmd
+}
+
+// linkFlags are the flags that link and unlink share.
+type linkFlags struct {
+	preview api.Preview
+	confirm cli.Confirmation
+}
+
+func (f *linkFlags) add(c *api.Connection, cmd *cobra.Command) {
+	c.AddReasonFlags(cmd)
+	c.AddEverywhereFlag(cmd)
+	f.preview.AddFlag(cmd)
+	f.confirm.AddFlag(cmd)
+}
+
+// review performs a dry run, after which the command is done, or else asks in a terminal before anyone loses access.
+func (f *linkFlags) review(c *api.Connection, cmd *cobra.Command, change *changesv1.Change, unlinks bool) (done bool, err error) {
+	if !unlinks || f.confirm.Yes {
+		return f.preview.Only(c, cmd, change)
+	}
+	if done, err := f.preview.Try(c, cmd, change); done || err != nil {
+		return done, err
+	}
+	return false, f.preview.Agree(cmd, &f.confirm)
+}
+
+// link uses a transaction only for --everywhere, since the plain call gets a clearer error from an older node. So does unlink.
+func link(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServiceClient, change *changesv1.Change) (*changesv1.LinkResourceResponse, error) {
+	if !c.Everywhere {
+		return client.LinkResource(cmd.Context(), change.GetLinkResource())
+	}
+	result, err := c.ApplyUntil(cmd, cli.End{}, change)
+	return cmp.Or(result.GetLinkResource(), &changesv1.LinkResourceResponse{}), err
+}
+
+func unlink(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServiceClient, change *changesv1.Change) (*changesv1.UnlinkResourceResponse, error) {
+	if !c.Everywhere {
+		return client.UnlinkResource(cmd.Context(), change.GetUnlinkResource())
+	}
+	result, err := c.ApplyUntil(cmd, cli.End{}, change)
+	return cmp.Or(result.GetUnlinkResource(), &changesv1.UnlinkResourceResponse{}), err
+}
+
+func warnOfClosedLink(c *api.Connection, cmd *cobra.Command, uri string) {
+	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you run %s\n", cli.Name(uri), c.Command("resource open", []string{uri}))
+}
+
+// isClosed reports whether a resource is closed, as far as the key may see. The response to a dry run does not say.
+func isClosed(c *api.Connection, cmd *cobra.Command, uri string) bool {
+	ctx, cancel := api.Aside(cmd.Context())
+	defer cancel()
+	found, _ := accessOf(c).DescribeResources(ctx, &accessv1.DescribeResourcesRequest{ProjectName: c.Project, ResourceUris: []string{uri}})
+	return len(found.GetResources()) > 0 && found.Resources[0].GetClosed()
+}

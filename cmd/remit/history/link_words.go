@@ -1,0 +1,52 @@
+package history
+
+import (
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+// withMoves merges each unlink that is followed by a link of the same resource into one change, with the old parent in Before.
+func withMoves(changes []*historyv1.Change) (merged []*historyv1.Change) {
+	for i, c := range changes {
+		if i == 0 || !isMove(changes[i-1], c) {
+			merged = append(merged, c)
+			continue
+		}
+		move := proto.CloneOf(c)
+		move.Before = changes[i-1].GetRecord()
+		merged[len(merged)-1] = move
+	}
+	return merged
+}
+
+func isMove(first, second *historyv1.Change) bool {
+	return first.GetAction() == historyv1.Action_UNLINKED && second.GetAction() == historyv1.Action_LINKED &&
+		first.GetResourceUri() == second.GetResourceUri() && first.GetCause() == nil &&
+		first.GetRecord().GetParentUri() != second.GetRecord().GetParentUri()
+}
+
+func linkWords(c *historyv1.Change) string {
+	child, parent := cli.ShellWord(c.GetResourceUri()), cli.ShellWord(c.GetRecord().GetParentUri())
+	if c.GetAction() == historyv1.Action_UNLINKED {
+		return fmt.Sprintf("unlinked %s from %s", child, parent)
+	}
+	if previous := c.GetBefore().GetParentUri(); previous != "" {
+		return fmt.Sprintf("moved %s from %s to %s", child, cli.ShellWord(previous), parent)
+	}
+	return fmt.Sprintf("linked %s to %s", child, parent)
+}
+
+func displayNameWords(c *historyv1.Change) string {
+	resource, name := cli.ShellWord(c.GetResourceUri()), cli.ShellWord(c.GetRecord().GetName())
+	switch c.GetAction() {
+	case historyv1.Action_DELETED:
+		return fmt.Sprintf("removed the display name of %s, which was %s", resource, name)
+	case historyv1.Action_UPDATED:
+		return fmt.Sprintf("changed the display name of %s from %s to %s", resource, cli.ShellWord(c.GetBefore().GetName()), name)
+	}
+	return fmt.Sprintf("set the display name of %s to %s", resource, name)
+}
