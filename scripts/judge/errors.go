@@ -15,7 +15,7 @@ var expectedReasons = []string{
 	"STATE_TOO_OLD",
 	"REQUEST_TOO_LARGE", // for the time that it may take, on a node that is paused
 	// Other clients, restores and time.
-	"CONDITION_NOT_MET", "EVENT_NOT_FOUND", "INVALID_END", "RESTORE_NOT_FOUND", "REVISION_TOKEN_EXPIRED", "UNDO_CONFLICT",
+	"CONDITION_NOT_MET", "EVENT_NOT_FOUND", "INVALID_END", "LINK_NOT_FOUND", "RESTORE_NOT_FOUND", "REVISION_TOKEN_EXPIRED", "UNDO_CONFLICT",
 }
 
 // earlierReasons are those of nodes that have an earlier release.
@@ -41,6 +41,7 @@ func (c *court) judgeErrors() {
 			c.expect(Errors, expected, "%s got "+reason+": %s", call, call.Error)
 		}
 	}
+	delete(refused, string(Move)) // writers guess the old parent, and judgeWrites verifies each refusal
 	for _, kind := range slices.Sorted(maps.Keys(refused)) {
 		c.expect(Errors, done[kind] > 0 || refused[kind] < manyRefusals, "no %s was done, and %d were refused", kind, refused[kind])
 	}

@@ -11,25 +11,39 @@ import (
 const (
 	Users     = 6
 	Groups    = 3
-	Resources = 4
+	Resources = 5
+	// Folder is the resource that moves. Each of the others can be its parent.
+	Folder = Resources - 1
 
 	grants = (Users + Groups) * Resources
-	// Facts is how many there can be: each principal's grant on each resource, each user in each group, and each group in the next.
-	Facts = grants + Users*Groups + Groups - 1
+	// Rows is how many facts an export can have: each principal's grant on each resource, each user in each group, and each group in the next.
+	Rows = grants + Users*Groups + Groups - 1
+	// Facts also counts the links: that of the second book to the page of the first, and those of the folder. They form no cycle.
+	Facts = Rows + 1 + Folder
 )
 
-// A Fact is a grant or a membership that may exist.
+// A Fact is a grant, a membership or a link that may exist.
 type Fact int
 
 // Grant returns the fact that a principal was granted the one permission on a resource. Groups have the numbers behind the users.
 func Grant(principal, resource int) Fact { return Fact(principal*Resources + resource) }
 
-// IsGrant reports whether it is no membership.
+// FolderIn returns the fact that the folder is linked to a resource.
+func FolderIn(parent int) Fact { return Fact(Rows + 1 + parent) }
+
+// IsLink reports whether it is a link.
+func (f Fact) IsLink() bool { return f >= Rows }
+
+// IsGrant reports whether it is a grant.
 func (f Fact) IsGrant() bool { return f < grants }
 
-// numbers returns who has it, and the resource or the group.
+// numbers returns who has it, and the resource or the group. For a link, these are the child and the parent.
 func (f Fact) numbers() (principal, object int) {
 	switch n := int(f) - grants; {
+	case f == Rows:
+		return 2, 1
+	case f.IsLink():
+		return Folder, int(f - FolderIn(0))
 	case n < 0:
 		return int(f) / Resources, int(f) % Resources
 	case n < Users*Groups:
@@ -43,6 +57,9 @@ func (f Fact) numbers() (principal, object int) {
 // Names returns who has it, and the resource or the group, as the API calls them.
 func (f Fact) Names() (principal, object string) {
 	p, o := f.numbers()
+	if f.IsLink() {
+		return Resource(p), Resource(o)
+	}
 	if f.IsGrant() {
 		return Principal(p), Resource(o)
 	}
@@ -82,6 +99,9 @@ func Principal(number int) string {
 
 // Resource names a resource. Each odd one lies below the one before it.
 func Resource(number int) string {
+	if number == Folder {
+		return "/folder"
+	}
 	if number%2 == 1 {
 		return Resource(number-1) + "/page"
 	}
@@ -133,20 +153,30 @@ type Answers uint32
 func Question(user, resource int) Answers { return 1 << Grant(user, resource) }
 
 // answers says who is allowed where: by a grant there or above, to the user or to a group that the user is in, or gets into by others.
+// A linked resource also allows whoever its parent allows.
 func (s *State) answers() (allowed Answers) {
 	for user := range Users {
 		var is [Users + Groups]bool
 		is[user] = true
-		for f := Fact(grants); f < Facts; f++ { // a group comes before the one that it can be in
+		for f := Fact(grants); f < Rows; f++ { // a group comes before the one that it can be in
 			if member, group := f.numbers(); s[f] != Absent && is[member] {
 				is[group] = true
 			}
 		}
 		for f := range Fact(grants) {
 			if principal, resource := f.numbers(); s[f] != Absent && is[principal] {
-				allowed |= Question(user, resource) | Question(user, resource|1)
+				allowed |= onAndBelow(user, resource)
+			}
+		}
+		for f := Fact(Rows); f < Facts; f++ { // the links of a parent come before those to it
+			if child, parent := f.numbers(); s[f] != Absent && allowed&Question(user, parent) != 0 {
+				allowed |= onAndBelow(user, child)
 			}
 		}
 	}
 	return allowed
+}
+
+func onAndBelow(user, resource int) Answers {
+	return Question(user, resource) | Question(user, min(resource|1, Folder))
 }

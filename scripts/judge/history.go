@@ -6,7 +6,7 @@ import (
 )
 
 // promiseOf is the promise that is broken if a write does something else than it was asked for.
-var promiseOf = map[Kind]Promise{Write: Together, Apply: Together, Import: Imports, Undo: Undone}
+var promiseOf = map[Kind]Promise{Write: Together, Move: Together, Apply: Together, Import: Imports, Undo: Undone}
 
 // playHistory makes the timeline. Each event has to be what the model makes of the call that it names, or the end of what was due.
 func (c *court) playHistory() {
@@ -138,7 +138,9 @@ func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
 		next = next.undone(c.timeline.at(e.Revision-1), c.timeline.at(e.Revision), now)
 	}
 	for f, undone := range c.undoneBefore(call, events, c.History[i+1:], revision) {
-		if undone {
+		if undone && f.IsLink() { // a move is undone as a whole, even if only one half was left to do
+			copy(next[Rows:], s[Rows:])
+		} else if undone {
 			next[f] = s[f]
 		}
 	}

@@ -147,6 +147,38 @@ func TestUndoBesideAWrite(t *testing.T) {
 	}
 }
 
+func TestLinks(t *testing.T) {
+	chained, from, to := mustFact("/book1", "/book0/page"), FolderIn(3), FolderIn(0)
+	move := [][]Change{{{RequireHeld, from, 0}, {Take, from, 0}, {Give, to, ForEver}}}
+	outside := Question(2, 1) | Question(2, 2) | Question(2, 3)
+	for name, c := range map[string]struct {
+		broken Promise
+		change func(*story)
+	}{
+		"all is well":                     {"", func(*story) {}},
+		"a chain of links is ignored":     {Checks, func(s *story) { s.call["before"].Allowed = outside }},
+		"the old parent still counts":     {Checks, func(s *story) { s.call["after"].Allowed |= Question(2, Folder) }},
+		"half of a move is made":          {Together, func(s *story) { s.event(11).Steps = s.event(11).Steps[:1] }},
+		"a move from a parent is refused": {Together, func(s *story) { s.call["again"].Parts = [][]Change{{{RequireHeld, to, 0}}} }},
+	} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("link", 1, 10, Call{Kind: Apply, Parts: [][]Change{{{Give, imported, ForEver}, {Give, chained, ForEver}, {Give, from, ForEver}}}})
+		s.add("before", 2, 10, Call{Kind: Check, Mode: FullyConsistent, Asked: everything, Allowed: outside | Question(2, Folder)})
+		s.add("move", 3, 11, Call{Kind: Move, Parts: move})
+		s.add("after", 4, 11, Call{Kind: Check, Mode: FullyConsistent, Asked: everything, Allowed: outside})
+		s.add("again", 5, 0, Call{Kind: Move, Parts: move, Outcome: Refused, Reason: "LINK_NOT_FOUND"})
+		s.History = []Event{
+			{Revision: 10, Label: "link", Steps: []Step{{imported, false, ForEver}, {chained, false, ForEver}, {from, false, ForEver}}},
+			{Revision: 11, Label: "move", Steps: []Step{{from, true, Absent}, {to, false, ForEver}}},
+		}
+		c.change(s)
+		findings := Judge(&s.Record).Findings
+		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Promise != c.broken {
+			t.Errorf("%s: found %q", name, findings)
+		}
+	}
+}
+
 func TestBrokenPromises(t *testing.T) {
 	for _, c := range []struct {
 		name    string

@@ -10,11 +10,13 @@ func (c *court) judgeReads() {
 		}
 		state := c.timeline.at(call.Token.Revision)
 		if call.State != nil {
-			c.expect(Checks, *state == *call.State, "in %s, at revision %d, %s", call, call.Token.Revision, lazy(func() string { return state.differences(call.State) }))
+			rows := *state
+			clear(rows[Rows:])
+			c.expect(Checks, rows == *call.State, "in %s, at revision %d, %s", call, call.Token.Revision, lazy(func() string { return rows.differences(call.State) }))
 		}
 		if call.Asked != 0 {
 			want := state.answers() & call.Asked
-			c.expect(Checks, call.Allowed == want, "%s allows %024b at revision %d, and not %024b", call, call.Allowed, call.Token.Revision, want)
+			c.expect(Checks, call.Allowed == want, "%s allows %030b at revision %d, and not %030b", call, call.Allowed, call.Token.Revision, want)
 		}
 	}
 }

@@ -30,6 +30,7 @@ type Kind string
 
 const (
 	Write   Kind = "write"   // one change, by the call for it
+	Move    Kind = "move"    // of the folder: it requires the old link, takes it, and gives the new one
 	Apply   Kind = "apply"   // changes together, maybe with ends and conditions
 	Import  Kind = "import"  // rows, in one part or in several
 	Undo    Kind = "undo"    // of the event at Target

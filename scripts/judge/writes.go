@@ -28,7 +28,7 @@ func (c *court) judgeWrites() {
 		switch {
 		case call.Outcome == Done:
 			c.judgeAcknowledged(call, events)
-		case call.Outcome == Refused && call.Reason == "CONDITION_NOT_MET":
+		case call.Outcome == Refused && (call.Reason == "CONDITION_NOT_MET" || call.Kind == Move && call.Reason == "LINK_NOT_FOUND"):
 			c.expect(Together, c.sometime(call, func(s *State) bool { _, holds := s.after(call.Parts[0]); return !holds }),
 				"%s was refused, but its conditions held all the time: %+v", call, call.Parts[0])
 		}

@@ -27,7 +27,7 @@ type auditLine struct {
 	Revision                                    uint64
 	Change, Of                                  int
 	Action, Type, Principal, Resource, Name, ID string
-	Project, Reason                             string
+	Project, Reason, Parent                     string
 	Until                                       time.Time
 }
 
@@ -75,7 +75,7 @@ func readAuditLog(name, path string, whole bool) judge.Feed {
 func (l auditLine) change() *historyv1.Change {
 	change := &historyv1.Change{
 		Action: historyv1.Action(historyv1.Action_value[strings.ToUpper(l.Action)]), Type: historyv1.RecordType(historyv1.RecordType_value[strings.ToUpper(l.Type)]),
-		PrincipalId: l.Principal, ResourceUri: l.Resource, Id: l.ID, Record: &historyv1.Record{Name: l.Name},
+		PrincipalId: l.Principal, ResourceUri: l.Resource, Id: l.ID, Record: &historyv1.Record{Name: l.Name, ParentUri: &l.Parent},
 	}
 	if !l.Until.IsZero() {
 		change.Record.Until = timestamppb.New(l.Until)

@@ -100,11 +100,11 @@ func (r *read) checkAll(ctx context.Context, conn grpc.ClientConnInterface) (str
 	return tokenOf(answer, err)
 }
 
-// export reads all facts with their ends.
+// export reads all grants and memberships with their ends.
 func (r *read) export(ctx context.Context, conn grpc.ClientConnInterface) (string, error) {
 	r.Kind = judge.Export
 	answer, err := changesv1.NewChangesServiceClient(conn).Export(ctx, &changesv1.ExportRequest{
-		ProjectName: Project, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(judge.Facts + 1))},
+		ProjectName: Project, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(judge.Rows + 1))},
 		Consistency: organisationv1.Consistency(consistencies[r.Mode]), Token: r.atLeast,
 	})
 	if err != nil {

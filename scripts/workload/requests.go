@@ -40,6 +40,9 @@ func request(ctx context.Context, conn grpc.ClientConnInterface, call *judge.Cal
 		}
 		return tokenOf(changes.Apply(ctx, request))
 	}
+	if call.Parts[0][0].Fact.IsLink() {
+		return relink(ctx, changes, call)
+	}
 	permissions, access := permissionsv1.NewPermissionsServiceClient(conn), accessv1.NewAccessServiceClient(conn)
 	switch c := changeOf(call.Parts[0][0], call.Label); {
 	case c.GetGrant() != nil:

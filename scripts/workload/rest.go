@@ -34,6 +34,8 @@ var paths = map[string]string{
 	accessv1.AccessService_AddGroupMembers_FullMethodName:    "POST /access-service/v1/groups/{name}/members",
 	accessv1.AccessService_RemoveGroupMembers_FullMethodName: "POST /access-service/v1/groups/{name}/members/remove",
 	changesv1.ChangesService_Apply_FullMethodName:            "POST /changes-service/v1/changes",
+	changesv1.ChangesService_LinkResource_FullMethodName:     "POST /changes-service/v1/resources/link",
+	changesv1.ChangesService_UnlinkResource_FullMethodName:   "POST /changes-service/v1/resources/unlink",
 	changesv1.ChangesService_Undo_FullMethodName:             "POST /changes-service/v1/undo",
 	changesv1.ChangesService_Import_FullMethodName:           "POST /changes-service/v1/import",
 	changesv1.ChangesService_Export_FullMethodName:           "GET /changes-service/v1/export",

@@ -90,19 +90,21 @@ func (w *watcher) hear(events []*historyv1.Event, text string) (err error) {
 
 // Add adds a change of the history to an event, if it is one that the judges know.
 func Add(e *judge.Event, change *historyv1.Change) error {
-	object := change.ResourceUri
+	subject, object := change.PrincipalId, change.ResourceUri
 	switch {
 	case change.Action == historyv1.Action_RESTORED:
 		e.Restored, e.Label = true, change.Id
 		return nil
 	case change.Type == historyv1.RecordType_MEMBERSHIP:
 		object = change.Record.GetName()
+	case change.Type == historyv1.RecordType_LINK:
+		subject, object = change.ResourceUri, change.Record.GetParentUri()
 	case change.Type != historyv1.RecordType_GRANT:
 		return nil
 	}
-	f, err := judge.FactOf(change.PrincipalId, object)
-	step := judge.Step{Fact: f, WasHeld: change.Action != historyv1.Action_GRANTED}
-	if change.Action != historyv1.Action_REVOKED {
+	f, err := judge.FactOf(subject, object)
+	step := judge.Step{Fact: f, WasHeld: change.Action != historyv1.Action_GRANTED && change.Action != historyv1.Action_LINKED}
+	if change.Action != historyv1.Action_REVOKED && change.Action != historyv1.Action_UNLINKED {
 		step.Now = untilOf(change.Record.GetUntil())
 	}
 	e.Steps = append(e.Steps, step)

@@ -75,6 +75,10 @@ func (w *writer) choose() write {
 		}
 	case n < 60:
 		next.Kind, next.Everywhere, next.Parts = judge.Apply, w.oneIn(20), [][]judge.Change{w.together()}
+	case n < 68:
+		next.Kind, next.Parts = judge.Move, [][]judge.Change{w.move()}
+	case n < 76:
+		next.Kind, next.Parts = judge.Write, [][]judge.Change{{w.linkOrUnlink()}}
 	default:
 		next.Kind, next.Parts = judge.Write, [][]judge.Change{{w.change(w.facts(1)[0])}}
 	}
@@ -85,9 +89,9 @@ func (c *client) requestID() string {
 	return fmt.Sprintf("%016x%016x", c.random.Uint64(), c.random.Uint64())
 }
 
-// facts draws different ones.
+// facts draws different grants and memberships.
 func (w *writer) facts(count int) (all []judge.Fact) {
-	among := judge.Facts
+	among := judge.Rows
 	if w.Contended {
 		among = contendedFacts
 	}
