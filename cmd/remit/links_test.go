@@ -43,7 +43,7 @@ func TestLinkMoveAndUnlink(t *testing.T) {
 	answers(t, "resource unlink /f/3 --from /f/2", 0, "/f/3 is not linked to /f/2: nothing changed. To see its parents: remit resource show /f/3\n", "")
 
 	stage(t, "resource close /f/3 --yes")
-	const warning = "warning: /f/3 is closed, so its links have no effect until you run remit resource open /f/3\n"
+	const warning = "warning: /f/3 is closed, so its links have no effect until you open it with remit resource open\n"
 	answers(t, "resource link /f/3 --to /f/1 --dry-run", 0, "nobody gains or loses access\n", warning)
 	answers(t, "resource link /f/3 --to /f/1", 0, "linked /f/3 to /f/1\n", warning)
 }

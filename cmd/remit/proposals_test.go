@@ -117,6 +117,7 @@ var namedProposals = []proposal{
 		before: "has more grants there: ", after: " lists them", shows: "/held/own-NUMBER"},
 	{site: "access/grants.go where", not: []string{"key:"}, ask: "grants --below /nothing -- NAME",
 		before: "not listed: ", after: " shows", shows: "/held/own-NUMBER"},
+	{site: "access/link.go resource show", ask: "resource unlink URI --from /nothing", before: "its parents: ", after: atEnd, shows: "Parents:"},
 	{site: "role/role.go role update", ask: "role create -- NAME",
 		before: "hint: ", after: " adds to it", fill: map[string]string{"X": "document.write"},
 		then: "role get -- NAME", shows: "document.write"},

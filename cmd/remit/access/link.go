@@ -36,7 +36,7 @@ confirmation if anyone would lose access.`,
 			change := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: request}}
 			if done, err := flags.review(c, cmd, change, from != ""); done || err != nil {
 				if err == nil && isClosed(c, cmd, args[0]) {
-					warnOfClosedLink(c, cmd, args[0])
+					warnOfClosedLink(cmd, args[0])
 				}
 				return err
 			}
@@ -45,7 +45,7 @@ confirmation if anyone would lose access.`,
 				return err
 			}
 			if linked.GetClosed() {
-				warnOfClosedLink(c, cmd, args[0])
+				warnOfClosedLink(cmd, args[0])
 			}
 			child, parent := cli.Name(args[0]), cli.Name(string(to))
 			switch {
@@ -147,8 +147,8 @@ func unlink(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServi
 	return cmp.Or(result.GetUnlinkResource(), &changesv1.UnlinkResourceResponse{}), err
 }
 
-func warnOfClosedLink(c *api.Connection, cmd *cobra.Command, uri string) {
-	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you run %s\n", cli.Name(uri), c.Command("resource open", []string{uri}))
+func warnOfClosedLink(cmd *cobra.Command, uri string) {
+	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you open it with remit resource open\n", cli.Name(uri))
 }
 
 // isClosed reports whether a resource is closed, as far as the key may see. The response to a dry run does not say.

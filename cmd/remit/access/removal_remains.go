@@ -84,10 +84,11 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 	for _, grant := range kept[:min(len(kept), shownKept)] {
 		cmd.PrintErrf("warning: %s still has %s\n", name, grant)
 	}
+	list := c.Command("where", []string{principal}, "--below", uri)
 	if isCut := answer.GetPagination().GetNextCursor() != ""; len(kept) > shownKept || everyone == nil && isCut {
-		cmd.PrintErrf("warning: %s has more access there: %s lists it\n", name, c.Command("where", []string{principal}, "--below", uri))
+		cmd.PrintErrf("warning: %s has more access there: %s lists it\n", name, list)
 	} else if isCut { // access through links is listed after the grants to everyone
-		cmd.PrintErrf("note: more access may remain there: %s lists it\n", c.Command("where", []string{principal}, "--below", uri))
+		cmd.PrintErrf("note: more access may remain there: %s lists it\n", list)
 	}
 	if everyone != nil && c.Output != cli.AsJSON {
 		noteEveryone(cmd, principal, everyone)

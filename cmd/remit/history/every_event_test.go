@@ -52,7 +52,7 @@ var eventWords = map[string]string{
 	"link a resource":                    "linked /docs/1 to /folders/1",
 	"mark a permission as sensitive":     "marked permission doc.write as sensitive",
 	"move a resource":                    "revoked role reader from anna on /docs (move of /docs to /archive)",
-	"move a resource to another parent":  "moved /docs/1 from /folders/1 to /archive",
+	"move a resource to another parent":  "unlinked /docs/1 from /folders/1", // an example has only one change
 	"narrow a role":                      "changed role reader (-doc.read)",
 	"open a resource":                    "opened /docs/1, which was closed",
 	"provision a group":                  "created group:corp/sales",
