@@ -14,6 +14,8 @@ import (
 const (
 	minCacheAge = 100 * time.Millisecond
 	maxKeyBytes = 16 << 10
+	// maxKeyParents keeps a filter with a link for each resource from building keys in quadratic time.
+	maxKeyParents = 100
 	// maxWait is how long a node waits for a change at most. changePause is the least time between two calls that hear of one.
 	maxWait, changePause = 10 * time.Second, 200 * time.Millisecond
 )
@@ -35,7 +37,7 @@ type cache struct {
 
 // get returns an answer, if it has one that is fresh enough. Otherwise it makes the reading so fresh that its answer can be kept.
 func (c *cache) get(r *reading, q *Question) (allowed, known bool) {
-	if c == nil || r.consistent || c.client.life.Err() != nil {
+	if c == nil || r.consistent || len(q.Parents) > maxKeyParents || c.client.life.Err() != nil {
 		return false, false
 	}
 	var space [256]byte
@@ -64,7 +66,7 @@ func (c *cache) get(r *reading, q *Question) (allowed, known bool) {
 
 // put keeps an answer, unless the cache has heard of changes that it may miss.
 func (c *cache) put(q *Question, allowed bool, answerToken string) {
-	if c == nil {
+	if c == nil || len(q.Parents) > maxKeyParents {
 		return
 	}
 	key, answered := q.appendKey(nil), token.Parse(answerToken)
@@ -133,6 +135,10 @@ func (q *Question) appendKey(key []byte) []byte {
 	key = text(text(text(text(binary.AppendUvarint(key, counts), q.Subject.Principal), q.Subject.Actor), q.Permission), q.Resource)
 	for _, group := range q.Subject.Groups {
 		key = text(key, group)
+	}
+	key = binary.AppendUvarint(key, uint64(len(q.Parents)))
+	for _, link := range q.Parents {
+		key = text(text(key, link.Resource), link.Parent)
 	}
 	if len(q.Values) > 0 {
 		for _, name := range slices.Sorted(maps.Keys(q.Values)) {

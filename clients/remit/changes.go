@@ -88,6 +88,21 @@ type CloseResource struct{ Resource string }
 // OpenResource reopens a closed resource, so that it inherits grants from its ancestors again.
 type OpenResource struct{ Resource string }
 
+// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource can have 16
+// parents, and links cannot form a cycle.
+type LinkResource struct {
+	Resource, Parent string
+	// PreviousParent, if set, is unlinked in the same write, which makes this a move. If it is not a parent,
+	// the change fails with LINK_NOT_FOUND.
+	PreviousParent string
+}
+
+// UnlinkResource removes the link from a resource to a parent, if it exists.
+type UnlinkResource struct{ Resource, Parent string }
+
+// SetDisplayName sets the name by which people find a resource. An empty name removes it.
+type SetDisplayName struct{ Resource, Name string }
+
 // StopPrincipal suspends a principal, so that all checks for it are denied. Apply it with [Everywhere] to
 // wait until it is in effect on all nodes.
 type StopPrincipal struct{ Principal string }
@@ -178,4 +193,24 @@ func (c StopPrincipal) message() *changesv1.Change {
 
 func (c StartPrincipal) message() *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_StartPrincipal{StartPrincipal: &accessv1.StartPrincipalRequest{PrincipalId: c.Principal}}}
+}
+
+func (c LinkResource) message() *changesv1.Change {
+	request := &changesv1.LinkResourceRequest{ResourceUri: c.Resource, ParentUri: c.Parent}
+	if c.PreviousParent != "" {
+		request.PreviousParentUri = &c.PreviousParent
+	}
+	return &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: request}}
+}
+
+func (c UnlinkResource) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_UnlinkResource{
+		UnlinkResource: &changesv1.UnlinkResourceRequest{ResourceUri: c.Resource, ParentUri: c.Parent},
+	}}
+}
+
+func (c SetDisplayName) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_SetDisplayName{
+		SetDisplayName: &changesv1.SetDisplayNameRequest{ResourceUri: c.Resource, DisplayName: c.Name},
+	}}
 }

@@ -47,6 +47,9 @@ const (
 	RemovalIncomplete = "REMOVAL_INCOMPLETE"
 )
 
+// LinksUnsupported is the reason if a node is too old for links and display names. It has changed nothing.
+const LinksUnsupported = "LINKS_UNSUPPORTED"
+
 func (e *Error) Error() string { return "remit: " + e.Message }
 
 // Unwrap returns the context's error if the call was canceled or its deadline passed.

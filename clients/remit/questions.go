@@ -3,6 +3,7 @@ package remit
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"google.golang.org/grpc/codes"
@@ -50,6 +51,8 @@ type Question struct {
 	Resource   string
 	// Values are the inputs to role conditions. If empty, those of the [Values] option are used.
 	Values map[string]string
+	// Parents are links for this check, in addition to those of the [Parents] and [Links] options.
+	Parents []Link
 }
 
 // A QuestionOption configures a check or another read.
@@ -59,6 +62,7 @@ type questionOptions struct {
 	token      string
 	consistent bool
 	values     map[string]string
+	parents    []Link
 	below      string
 }
 
@@ -94,12 +98,13 @@ func questionOptionsOf(options []QuestionOption) *questionOptions {
 // Check reports whether a subject has a permission on a resource. It returns false on error.
 func (c *Client) Check(ctx context.Context, who Subject, permission, resource string, options ...QuestionOption) (bool, error) {
 	o := questionOptionsOf(options)
-	r, q := c.reading(o), Question{who, permission, resource, o.values}
+	r, q := c.reading(o), Question{who, permission, resource, o.values, o.parents}
 	if allowed, known := c.cache.get(&r, &q); known {
 		return allowed, nil
 	}
 	request := &permissionsv1.CheckPermissionRequest{
 		ProjectName: c.project, Groups: who.Groups, Permissions: []string{permission}, ResourceUris: []string{resource}, Values: o.values,
+		Parents: linkMessages(o.parents),
 	}
 	request.PrincipalId, request.Everyone, request.Acting = who.fields()
 	answer := new(permissionsv1.CheckPermissionResponse)
@@ -123,6 +128,9 @@ func (c *Client) CheckMany(ctx context.Context, questions []Question, options ..
 		if len(q.Values) == 0 {
 			q.Values = o.values
 		}
+		if len(o.parents) > 0 {
+			q.Parents = slices.Concat(o.parents, q.Parents)
+		}
 		return q
 	}
 	return c.decide(&r, len(questions), question, func(places []int) ([]bool, string, *Error) {
@@ -130,9 +138,9 @@ func (c *Client) CheckMany(ctx context.Context, questions []Question, options ..
 		texts, bytes := 0, 0
 		for _, i := range places {
 			q := question(i)
-			m := &accessv1.Question{Groups: q.Subject.Groups, Permission: q.Permission, ResourceUri: q.Resource, Values: q.Values}
+			m := &accessv1.Question{Groups: q.Subject.Groups, Permission: q.Permission, ResourceUri: q.Resource, Values: q.Values, Parents: linkMessages(q.Parents)}
 			m.PrincipalId, m.Everyone, m.Acting = q.Subject.fields()
-			texts, bytes = texts+5+len(m.Groups)+3*len(m.Values), bytes+proto.Size(m)
+			texts, bytes = texts+5+len(m.Groups)+3*len(m.Values)+3*len(m.Parents), bytes+proto.Size(m)
 			if len(request.Checks) > 0 && (texts > maxTexts || bytes > maxBytes) {
 				break
 			}
@@ -162,9 +170,9 @@ func (c *Client) CheckMany(ctx context.Context, questions []Question, options ..
 func (c *Client) Filter(ctx context.Context, who Subject, permission string, resources []string, options ...QuestionOption) ([]string, error) {
 	o := questionOptionsOf(options)
 	r := c.reading(o)
-	question := func(i int) Question { return Question{who, permission, resources[i], o.values} }
+	question := func(i int) Question { return Question{who, permission, resources[i], o.values, o.parents} }
 	allowed, err := c.decide(&r, len(resources), question, func(places []int) ([]bool, string, *Error) {
-		request := &accessv1.FilterRequest{ProjectName: c.project, Groups: who.Groups, Permission: permission, Values: o.values}
+		request := &accessv1.FilterRequest{ProjectName: c.project, Groups: who.Groups, Permission: permission, Values: o.values, Parents: linkMessages(o.parents)}
 		request.PrincipalId, request.Everyone, request.Acting = who.fields()
 		bytes := 0
 		for _, i := range places {
@@ -238,6 +246,7 @@ func (c *Client) Where(ctx context.Context, who Subject, permission string, opti
 		request := &accessv1.ListResourcesRequest{
 			ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values, AcceptClosedResources: true,
 			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor}, AcceptPagedClosedResources: true,
+			Parents: linkMessages(o.parents),
 		}
 		request.PrincipalId, request.Everyone, request.Acting = who.fields()
 		page := new(accessv1.ListResourcesResponse)

@@ -1,18 +1,15 @@
 package remit
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
@@ -101,32 +98,11 @@ func listScoped[T any](scope string, read func(*paginationv1.PaginationRequest) 
 	all := []T{}
 	for cursor := ""; ; {
 		items, next, err := read(&paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor})
-		switch {
-		case err != nil && err.Code == codes.Unimplemented:
-			return nil, scopesUnsupported()
-		case err != nil:
-			return nil, err
+		if err != nil {
+			return nil, explainUnknownMethod(err, scopesUnsupported)
 		}
 		if all, cursor = append(all, items...), next; cursor == "" {
 			return all, nil
 		}
 	}
-}
-
-func scopesUnsupported() *Error {
-	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported,
-		Message: "the node runs an older release that does not support scopes: upgrade every node"}
-}
-
-// explainOlderNode replaces the error of a node that does not know a scoped change, and so reports it as empty.
-func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
-	number, _ := strconv.Atoi(cmp.Or(err.Metadata["change"], "1"))
-	if err.Reason != "INCOMPLETE_REQUEST" || number < 1 || number > len(changes) {
-		return err
-	}
-	switch changes[number-1].Change.(type) {
-	case *changesv1.Change_CreateScopedRole, *changesv1.Change_CreateScopedGroup, *changesv1.Change_RemovePrincipalFromResource:
-		return scopesUnsupported()
-	}
-	return err
 }

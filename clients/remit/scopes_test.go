@@ -11,7 +11,7 @@ import (
 )
 
 // An older node does not know the lists, and takes a change that it does not know for an empty one.
-func TestOlderNodeRejectsScopes(t *testing.T) {
+func TestOlderNodeRejectsScopesAndLinks(t *testing.T) {
 	inWorld(t, func(t *testing.T, w *world) {
 		c, ctx := w.client(Config{}), t.Context()
 		empty := func(change string) error {
@@ -23,12 +23,16 @@ func TestOlderNodeRejectsScopes(t *testing.T) {
 		}
 		remove := func() error { _, err := c.RemovePrincipalFromResource(ctx, "anna", "/ws/1"); return err }
 		list := func() error { _, err := c.ScopedGroups(ctx, "/ws/1"); return err }
+		link := func() error { _, err := c.Link(ctx, LinkResource{Resource: "/a", Parent: "/b"}); return err }
+		children := func() error { _, err := c.LinkedChildren(ctx, "/b"); return err }
 		for name, test := range map[string]struct {
 			call     func() error
 			response error
 			want     string
 		}{
 			"a list":          {list, reason.Error(codes.Unimplemented, "UNKNOWN_METHOD", "unknown method", nil), ScopesUnsupported},
+			"children":        {children, reason.Error(codes.Unimplemented, "UNKNOWN_METHOD", "unknown method", nil), LinksUnsupported},
+			"a link":          {link, empty(""), LinksUnsupported},
 			"a removal":       {remove, empty(""), ScopesUnsupported},
 			"a scoped change": {apply, empty("2"), ScopesUnsupported},
 			"another change":  {apply, empty("1"), "INCOMPLETE_REQUEST"},

@@ -144,8 +144,8 @@ func (c *Client) RemovePrincipalFromResource(ctx context.Context, principal, res
 	})
 }
 
-// RemoveResource removes all grants on and below a resource, and deletes the roles and groups whose scope is
-// there. Call it when you delete the resource. Large removals run in batches.
+// RemoveResource removes all grants, links and display names on and below a resource, and deletes the roles and
+// groups whose scope is there. Call it when you delete the resource. Large removals run in batches.
 func (c *Client) RemoveResource(ctx context.Context, resource string, options ...WriteOption) (token string, err error) {
 	change := &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: resource}}
 	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {
@@ -155,7 +155,8 @@ func (c *Client) RemoveResource(ctx context.Context, resource string, options ..
 }
 
 // MoveResource moves all grants on and below a resource. Call it when you move or rename the resource. Large
-// moves run in batches. A move cannot change a scope, or take a grant out of one.
+// moves run in batches. A move cannot change a scope, or take a grant out of one. It fails if there are links on
+// or below either path: see [Client.Link].
 func (c *Client) MoveResource(ctx context.Context, from, to string, options ...WriteOption) (token string, err error) {
 	change := &changesv1.Change_MoveResource{MoveResource: &changesv1.MoveResourceRequest{ResourceUri: from, NewResourceUri: to}}
 	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {

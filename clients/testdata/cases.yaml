@@ -414,3 +414,90 @@
       scope: "/ws/a+b &scope=?#%2F Zoë"
       want: [{name: "group:a&b@/ws/a+b &scope=?#%2F Zoë", local_name: "group:a&b", scope: "/ws/a+b &scope=?#%2F Zoë"}]
     - {op: scoped_groups, scope: /ws/a+b, want: []}
+
+- name: a linked resource inherits from its parents
+  given: &folders
+    - {kind: grant, principal: anna, resource: /folder/1, permissions: [read]}
+    - {kind: grant, principal: agent, resource: /*/2, permissions: [read]}
+    - {kind: link_resource, resource: /folder/2, parent: /folder/1}
+    - {kind: link_resource, resource: /folder/3/, parent: /folder/2/inbox/}
+    - {kind: set_display_name, resource: /folder/2, name: Salaries}
+  steps:
+    - &inherited
+      op: filter
+      principal: anna
+      permission: read
+      resources: [/folder/1, /folder/2, /folder/3/a, /folder/30]
+      want: [/folder/1, /folder/2, /folder/3/a]
+    - {<<: *inherited, op: where}
+    - {<<: *inherited, op: where, below: /folder/3/a, want: [/folder/3/a]}
+    - {<<: *inherited, op: where, actor: agent, want: [/folder/2, /folder/3/a]}
+    - {op: apply, changes: [{kind: close_resource, resource: /folder/2}], want: a token}
+    - {<<: *inherited, want: [/folder/1]}
+    - {op: describe_resources, resources: [/folder/2/, /a], want: [[/folder/2, Salaries, [/folder/1], true], [/a, "", [], false]]}
+    - {op: link, changes: [{kind: link_resource, resource: /folder/1, parent: /folder/3}], fails: LINK_CYCLE}
+    - {op: link, changes: &move [{kind: link_resource, resource: /folder/3, parent: /folder/1, previous: /folder/2/inbox}], want: a token}
+    - {op: link, changes: *move, fails: LINK_NOT_FOUND}
+    - {<<: *inherited, want: [/folder/1, /folder/3/a]}
+    - {op: linked_children, resource: /folder/1, want: [/folder/2, /folder/3]}
+    - {op: linked_children, resource: /folder, want: []}
+    - &unlink {op: unlink, changes: [{kind: unlink_resource, resource: /folder/3, parent: /folder/1}], want: a token}
+    - *unlink
+    - {<<: *inherited, want: [/folder/1]}
+
+- &parents
+  name: parents in a request count only for that request
+  given: *folders
+  steps:
+    - &document {op: check, principal: anna, permission: read, resource: /doc/7, want: false}
+    - {<<: *document, parents: [/folder/3], want: true}
+    - *document
+    - {<<: *document, parents: [/folder/4]}
+    - {<<: *document, parents: [/folder/4], links: [{resource: /folder/4, parent: /folder/3}], want: true}
+    - {<<: *document, parents: [/folder/4], links: [{resource: /folder/5, parent: /folder/3}]}
+    - {<<: *document, parents: [/folder/4], links: [{resource: /folder/4, parent: /doc/7}]}
+    - &documents {op: filter, principal: anna, permission: read, resources: [/doc/7, /doc/8], want: []}
+    - {<<: *documents, parents: [/folder/3], want: [/doc/7, /doc/8]}
+    - {<<: *documents, links: [{resource: /doc/8, parent: /folder/3}], want: [/doc/8]}
+    - {<<: *documents, op: where, links: [{resource: /doc/8, parent: /folder/3}], want: [/doc/8]}
+    - op: check_many
+      questions:
+        - {principal: anna, permission: read, resource: /doc/9, parents: [/folder/2]}
+        - {principal: anna, permission: read, resource: /doc/9}
+      want: [true, false]
+
+# Every other case runs with a cache.
+- {<<: *parents, name: caching makes no difference to parents}
+
+- name: invalid links
+  given: *folders
+  steps:
+    - {op: link, changes: [{kind: link_resource, resource: /a, parent: /a/b}], fails: LINK_CYCLE}
+    - {op: link, changes: [{kind: link_resource, resource: /a, parent: /}], fails: INVALID_LINK}
+    - {op: link, changes: [{kind: link_resource, resource: /a}], fails: INVALID_LINK}
+    - {op: link, changes: [{kind: link_resource, resource: /a, parent: /b/*}], fails: INVALID_RESOURCE_URI}
+    - {op: unlink, changes: [{kind: unlink_resource, resource: /, parent: /a}], fails: INVALID_LINK}
+    - op: apply
+      changes: [{kind: link_resource, resource: /a, parent: /b}, {kind: link_resource, resource: /b, parent: /a}]
+      fails: LINK_CYCLE
+      metadata: {change: "2"}
+    - {op: linked_children, resource: /b, want: []}
+    - {op: linked_children, resource: b, fails: INVALID_RESOURCE_URI}
+    - {op: describe_resources, resources: [/*], fails: INVALID_RESOURCE_URI}
+    - {op: set_display_name, changes: [{kind: set_display_name, resource: /a, name: "a\nb"}], fails: INVALID_NAME}
+    - {op: check, principal: anna, permission: read, resource: /a, parents: [""], fails: INVALID_LINK}
+    - {op: check, principal: anna, permission: read, resource: /a, parents: [/folder/*], fails: INVALID_RESOURCE_URI}
+    - {op: where, principal: anna, permission: read, below: /a, parents: [/folder/1], fails: INVALID_LINK}
+
+- name: links and display names in removals and path moves
+  given: *folders
+  steps:
+    - {op: move_resource, resource: /folder/1, to: /a, fails: RESOURCE_LINKED}
+    - {op: move_resource, resource: /a, to: /folder/3, fails: RESOURCE_LINKED}
+    - {op: remove_resource, resource: /folder/2, want: a token}
+    - {op: describe_resources, resources: [/folder/2, /folder/3], want: [[/folder/2, "", [], false], [/folder/3, "", [], false]]}
+    - {op: set_display_name, changes: [{kind: set_display_name, resource: /folder/1, name: Plans}], want: a token}
+    - {op: move_resource, resource: /folder, to: /a, want: a token}
+    - {op: describe_resources, resources: [/folder/1, /a/1], want: [[/folder/1, "", [], false], [/a/1, Plans, [], false]]}
+    - {op: set_display_name, changes: [{kind: set_display_name, resource: /a/1}], want: a token}
+    - {op: describe_resources, resources: [/a/1], want: [[/a/1, "", [], false]]}

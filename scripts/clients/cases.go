@@ -56,7 +56,7 @@ func (t trial) playCases(ctx context.Context, n *tlsNode, kinds []kind) error {
 	if err != nil {
 		return err
 	}
-	cases = append(cases, longLists(), largeTenant())
+	cases = append(cases, longLists(), largeTenant(), largeFolder())
 	for i := range t.histories {
 		cases = append(cases, randomCase(t.seed+uint64(i)))
 	}
@@ -237,5 +237,39 @@ func largeTenant() testCase {
 		{command: command{Op: "scoped_roles", Scope: "/ws/1"}, Want: []record{}},
 		{command: command{Op: "scoped_groups", Scope: "/ws/1"}, Want: []record{}},
 	}
+	return c
+}
+
+// largeFolder has more children than one call describes or lists, and more parents in requests than one batch takes.
+func largeFolder() testCase {
+	c := testCase{Name: "a large folder", Given: []change{{Kind: "grant", Principal: "anna", Resource: "/folders/0", Permissions: []string{"read"}}}}
+	anna := question{Principal: "anna", Permission: "read"}
+	var (
+		children, folders []string
+		described         [][]any
+	)
+	for i := range 120 {
+		child := fmt.Sprintf("/documents/%03d", i)
+		children, described = append(children, child), append(described, []any{child, "", []string{"/folders/0"}, false})
+		folders = append(folders, fmt.Sprint("/folders/", i))
+		c.Given = append(c.Given, change{Kind: "link_resource", Resource: child, Parent: "/folders/0"})
+	}
+	for i, folder := range folders[:17] {
+		s := step{command: command{Op: "link", Changes: []change{{Kind: "link_resource", Resource: "/shared", Parent: folder + "/a"}}}, Want: "a token"}
+		if i == 16 {
+			s.Want, s.Fails = nil, "LIMIT_REACHED"
+		}
+		c.Steps = append(c.Steps, s)
+	}
+	move := change{Kind: "link_resource", Resource: "/shared", Parent: "/archive", Previous: "/folders/0/a"}
+	heavy := question{Principal: "anna", Permission: "read", Resource: "/notes/1", Parents: folders}
+	c.Steps = append(c.Steps,
+		step{command: command{Op: "link", Changes: []change{move}}, Want: "a token"},
+		step{command: command{Op: "linked_children", question: question{Resource: "/folders/0"}}, Want: children},
+		step{command: command{Op: "describe_resources", Resources: children}, Want: described},
+		step{command: command{Op: "where", question: anna, Resources: children}, Want: children},
+		step{command: command{Op: "apply", Changes: []change{{Kind: "revoke", Principal: "anna", Resource: "/folders/0", Permissions: []string{"read"}}}}},
+		step{command: command{Op: "check_many", Questions: slices.Repeat([]question{heavy}, 100)}, Want: make([]bool, 100)},
+	)
 	return c
 }

@@ -5,7 +5,8 @@ import (
 	"math/rand/v2"
 )
 
-// randomCase is a history of changes and questions. It has few names, so that they meet. Every third one has scoped roles and groups.
+// randomCase is a history of changes and questions. It has few names, so that they meet. Every third one has scoped roles and groups, and
+// two in five have links.
 func randomCase(seed uint64) testCase {
 	draw := rand.New(rand.NewPCG(seed, 0))
 	of := func(texts ...string) string { return texts[draw.IntN(len(texts))] }
@@ -90,6 +91,29 @@ func randomCase(seed uint64) testCase {
 			},
 		)
 	}
+	isLinked, end := seed%5 < 2, func() string { return of(resource(), resource(), "/a/a", "/b", "/ab") }
+	var linked []change
+	addLink := func() change {
+		linked = append(linked, change{Kind: "link_resource", Resource: end(), Parent: end()})
+		return linked[len(linked)-1]
+	}
+	if isLinked {
+		changes = append(changes, addLink, addLink,
+			func() change {
+				c := linked[draw.IntN(len(linked))]
+				c.Parent, c.Previous = end(), c.Parent
+				linked = append(linked, c)
+				return c
+			},
+			func() change {
+				c := linked[draw.IntN(len(linked))]
+				return change{Kind: "unlink_resource", Resource: c.Resource, Parent: c.Parent}
+			},
+			func() change {
+				return change{Kind: "set_display_name", Resource: end(), Name: of("Plans", "Salaries", "")}
+			},
+		)
+	}
 	ask := func() question {
 		q := question{Principal: principal(), Permission: permission(), Groups: some(1, func() string { return of(group(), "group:directory") })}
 		if oneIn(8) {
@@ -100,6 +124,12 @@ func randomCase(seed uint64) testCase {
 		}
 		if oneIn(2) {
 			q.Values = map[string]string{"amount": of("500", "500.01", "-1.50", "-2", "1e2"), "region": of("eu", "eu", "EU")}
+		}
+		if isLinked && oneIn(2) {
+			q.Parents = some(2, end)
+			for _, child := range some(3, end) {
+				q.Links = append(q.Links, link{child, end()})
+			}
 		}
 		return q
 	}
@@ -121,6 +151,11 @@ func randomCase(seed uint64) testCase {
 	} else {
 		c.Given = append(c.Given, grant(), grant(), grant())
 	}
+	if isLinked {
+		for range 5 { // some of which would form a cycle
+			add(command{Op: "link", Changes: []change{addLink()}})
+		}
+	}
 	for range 25 {
 		switch draw.IntN(15) {
 		case 0:
@@ -137,6 +172,11 @@ func randomCase(seed uint64) testCase {
 			add(write)
 		}
 		read := command{Op: of("filter", "where", "check_many"), question: ask(), Resources: append(some(20, resource), "/")}
+		if read.Op == "where" { // which takes only links
+			read.Parents = nil
+		} else if isLinked { // the root cannot have parents
+			read.Resources[len(read.Resources)-1] = end()
+		}
 		if read.Op == "where" && oneIn(3) {
 			read.Below = resource()
 		}
@@ -152,6 +192,10 @@ func randomCase(seed uint64) testCase {
 		one := command{Op: "check", question: ask()}
 		one.Resource = resource()
 		add(one)
+		if isLinked && oneIn(5) {
+			add(command{Op: "describe_resources", Resources: some(20, end)})
+			add(command{Op: "linked_children", question: question{Resource: end()}})
+		}
 	}
 	add(command{Op: "scoped_roles", Scope: "/"})
 	add(command{Op: "scoped_groups", Scope: "/"})

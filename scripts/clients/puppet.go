@@ -29,6 +29,9 @@ type command struct {
 	//	filter                          question, Resources: those that are allowed
 	//	where                           question, Below, Resources: those that the list covers
 	//	scoped_roles, scoped_groups     Scope: a record for each
+	//	describe_resources              Resources: for each, a list of its path, display name, parents and whether it is closed
+	//	linked_children                 Resource: its children
+	//	link, unlink, set_display_name  the one change in Changes, origin: the token
 	//	grant, revoke                   the one change in Changes, origin: the token
 	//	apply                           Changes, origin: the token
 	//	remove_principal                Principal, origin: the token
@@ -79,6 +82,13 @@ type question struct {
 	Permission string            `json:"permission,omitempty"`
 	Resource   string            `json:"resource,omitempty"`
 	Values     map[string]string `json:"values,omitempty"`
+	Parents    []string          `json:"parents,omitempty"`
+	Links      []link            `json:"links,omitempty"`
+}
+
+type link struct {
+	Resource string `json:"resource"`
+	Parent   string `json:"parent"`
 }
 
 type origin struct {
@@ -103,6 +113,9 @@ type change struct {
 	//	remove_members                   Name, Members
 	//	remove_principal_from_resource   Principal, Resource
 	//	close_resource, open_resource    Resource
+	//	link_resource                    Resource, Parent, Previous
+	//	unlink_resource                  Resource, Parent
+	//	set_display_name                 Resource, Name
 	//	stop_principal, start_principal  Principal
 	Kind        string   `json:"kind"`
 	Name        string   `json:"name,omitempty"`
@@ -111,6 +124,8 @@ type change struct {
 	Principal   string   `json:"principal,omitempty"`
 	Everyone    bool     `json:"everyone,omitempty"`
 	Resource    string   `json:"resource,omitempty"`
+	Parent      string   `json:"parent,omitempty"`
+	Previous    string   `json:"previous,omitempty"`
 	Permissions []string `json:"permissions,omitempty"`
 	Roles       []string `json:"roles,omitempty"`
 	Members     []string `json:"members,omitempty"`

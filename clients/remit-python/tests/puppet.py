@@ -28,7 +28,8 @@ def subject(fields: Json) -> rc.Subject:
 
 def question(fields: Json) -> rc.Question:
     permission, resource = fields.get("permission", ""), fields.get("resource", "")
-    return rc.Question(subject(fields), permission, resource, values=fields.get("values"))
+    parents = [*fields.get("parents", ()), *(rc.Link(**link) for link in fields.get("links", ()))]
+    return rc.Question(subject(fields), permission, resource, values=fields.get("values"), parents=parents)
 
 
 def change(fields: Json) -> rc.Change:
@@ -36,6 +37,7 @@ def change(fields: Json) -> rc.Change:
     rights = pick(fields, "permissions", "roles")
     scope, described = fields.get("scope", ""), pick(fields, "description")
     until = datetime.fromisoformat(fields["until"].replace("Z", "+00:00")) if "until" in fields else None
+    parent = fields.get("parent", "")
     kinds: dict[str, Callable[[], rc.Change]] = {
         "create_permission": lambda: rc.CreatePermission(name),
         "create_role": lambda: rc.CreateRole(name, **rights),
@@ -50,6 +52,9 @@ def change(fields: Json) -> rc.Change:
         "remove_principal_from_resource": lambda: rc.RemovePrincipalFromResource(fields.get("principal", ""), resource),
         "close_resource": lambda: rc.CloseResource(resource),
         "open_resource": lambda: rc.OpenResource(resource),
+        "link_resource": lambda: rc.LinkResource(resource, parent, previous_parent=fields.get("previous")),
+        "unlink_resource": lambda: rc.UnlinkResource(resource, parent),
+        "set_display_name": lambda: rc.SetDisplayName(resource, name),
         "stop_principal": lambda: rc.StopPrincipal(fields.get("principal", "")),
         "start_principal": lambda: rc.StartPrincipal(fields.get("principal", "")),
     }
@@ -88,6 +93,7 @@ class Puppet:
         client, asked, resources = self.client, question(command), command.get("resources", [])
         changes = [change(fields) for fields in command.get("changes", ())]
         fresh = pick(command, "token", "consistent")
+        options = {"values": asked.values, "parents": asked.parents, **fresh}
         origin = pick(command, "reason", "on_behalf_of", "request_id", "everywhere")
         match command["op"]:
             case "open":
@@ -95,19 +101,23 @@ class Puppet:
             case "double":
                 return self.replace(async_fake(*changes) if self.is_async else fake(*changes))
             case "check":
-                return client.check(asked.subject, asked.permission, asked.resource, values=asked.values, **fresh)
+                return client.check(asked.subject, asked.permission, asked.resource, **options)
             case "check_many":
                 return client.check_many(map(question, command.get("questions", ())), **fresh)
             case "filter":
-                return client.filter(asked.subject, asked.permission, resources, values=asked.values, **fresh)
+                return client.filter(asked.subject, asked.permission, resources, **options)
             case "where":
-                options = pick(command, "below", "values") | fresh
+                options |= pick(command, "below")
                 where = self.wait(client.where(asked.subject, asked.permission, **options))
                 return [resource for resource in resources if where.covers(resource)]
             case "scoped_roles" | "scoped_groups" as op:
                 records = self.wait(getattr(client, op)(command.get("scope", ""), **fresh))
                 return [{name: value for name, value in vars(record).items() if value} for record in records]
-            case "grant" | "revoke" as op:
+            case "describe_resources":
+                return [list(vars(one).values()) for one in self.wait(client.describe_resources(resources, **fresh))]
+            case "linked_children":
+                return client.linked_children(asked.resource, **fresh)
+            case "grant" | "revoke" | "link" | "unlink" | "set_display_name" as op:
                 return getattr(client, op)(**vars(changes[0]), **origin)
             case "apply":
                 return client.apply(changes, **origin)

@@ -1,4 +1,5 @@
 import { invalid, numbered } from './errors.js';
+import type { Link, LinkFields, NewLink } from './links.js';
 import { everyone, name, type Principal } from './subject.js';
 import { quote } from './text.js';
 
@@ -45,6 +46,9 @@ export type Change =
   | { kind: 'remove_members'; name: string; members: Names }
   | { kind: 'remove_principal_from_resource'; principal: string; resource: string }
   | { kind: 'close_resource' | 'open_resource'; resource: string }
+  | ({ kind: 'link_resource' } & NewLink)
+  | ({ kind: 'unlink_resource' } & Link)
+  | { kind: 'set_display_name'; resource: string; name: string }
   | { kind: 'stop_principal' | 'start_principal'; principal: string };
 
 export interface GrantFields {
@@ -75,6 +79,9 @@ export interface ChangeFields {
   remove_members?: { name: string; members: Names };
   close_resource?: { resource_uri: string };
   open_resource?: { resource_uri: string };
+  link_resource?: Required<LinkFields> & { previous_parent_uri?: string | undefined };
+  unlink_resource?: Required<LinkFields>;
+  set_display_name?: { resource_uri: string; display_name: string };
   stop_principal?: { principal_id: string };
   start_principal?: { principal_id: string };
   remove_principal?: { principal_id: string };
@@ -131,6 +138,12 @@ function request(change: Change): ChangeFields {
     case 'close_resource':
     case 'open_resource':
       return { [change.kind]: { resource_uri: change.resource ?? '' } };
+    case 'link_resource':
+      return { link_resource: { ...linkFields(change), previous_parent_uri: change.previousParent ?? undefined } };
+    case 'unlink_resource':
+      return { unlink_resource: linkFields(change) };
+    case 'set_display_name':
+      return { set_display_name: { resource_uri: change.resource ?? '', display_name: name(change.name, 'name') } };
     case 'stop_principal':
     case 'start_principal':
       return { [change.kind]: { principal_id: name(change.principal, 'principal') } };
@@ -139,6 +152,10 @@ function request(change: Change): ChangeFields {
       throw invalid('INCOMPLETE_REQUEST', `unknown change kind ${quote(kind)}: expected one such as "grant"`);
     }
   }
+}
+
+function linkFields(link: Link): Required<LinkFields> {
+  return { resource_uri: link.resource ?? '', parent_uri: link.parent ?? '' };
 }
 
 function scopedFields(change: Scoped): ScopedFields {

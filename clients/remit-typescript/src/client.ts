@@ -2,8 +2,16 @@ import { type Answer, field, isBoolean, isObject, isObjects, isString, isStrings
 import type { Limits } from './attempts.js';
 import { type Change, type ChangeFields, changeFields, type Grant, type Revocation } from './changes.js';
 import { hasReason, invalid, numbered, RemitError } from './errors.js';
+import {
+  descriptionOf,
+  type Link,
+  type NewLink,
+  type Parents,
+  parentsField,
+  type ResourceDescription,
+} from './links.js';
 import { ResourceList } from './list.js';
-import type { QuestionOptions, ReadOptions, WhereOptions, WriteOptions } from './options.js';
+import type { FilterOptions, QuestionOptions, ReadOptions, WhereOptions, WriteOptions } from './options.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
 import { Session } from './session.js';
@@ -13,6 +21,7 @@ import { quote } from './text.js';
 
 const pageLimit = 1000;
 const recordsPerPage = '100';
+const describedPerCall = 100;
 
 /** One check in a call to `Remit.checkMany`. */
 export interface Question {
@@ -21,6 +30,8 @@ export interface Question {
   resource: string;
   /** Condition values for this check. They take precedence over those of the call. */
   values?: Values | undefined;
+  /** Parents for this check, in addition to those of the call. */
+  parents?: Parents | undefined;
 }
 
 /** A client for remit. Create one and share it: it reuses connections and reads its own writes on any node. */
@@ -43,16 +54,16 @@ export class Remit {
   /** Returns whether the subject has the permission on the resource. */
   async check(subject: Subject, permission: string, resource: string, options: QuestionOptions = {}): Promise<boolean> {
     const question = questionFields(subjectFields(subject, options.values), permission, resource);
-    const [allowed] = await this.#session.decide(check, [question], options);
+    const [allowed] = await this.#session.decide(check, [{ ...question, ...parentsField(options.parents) }], options);
     return allowed === true;
   }
 
   /** Evaluates a batch of checks. If one is invalid, the call fails with its index as `question` in the metadata. */
   async checkMany(questions: readonly Question[], options: QuestionOptions = {}): Promise<boolean[]> {
-    const all = questions.map(({ subject, permission, resource, values }, place) => {
+    const all = questions.map(({ subject, permission, resource, values, parents }, place) => {
       try {
         const subjectAndValues = subjectFields(subject, options.values ? { ...options.values, ...values } : values);
-        return questionFields(subjectAndValues, permission, resource);
+        return { ...questionFields(subjectAndValues, permission, resource), ...parentsField(options.parents, parents) };
       } catch (error) {
         throw numbered(error, 'question', place);
       }
@@ -65,7 +76,7 @@ export class Remit {
     subject: Subject,
     permission: string,
     resources: readonly string[],
-    options?: QuestionOptions,
+    options?: FilterOptions<string>,
   ): Promise<string[]>;
   /** Returns the items on whose resources the subject has the permission, in their original order. */
   filter<T>(
@@ -73,20 +84,28 @@ export class Remit {
     permission: string,
     items: readonly T[],
     resourceOf: (item: T) => string,
-    options?: QuestionOptions,
+    options?: FilterOptions<T>,
   ): Promise<T[]>;
   async filter<T>(
     subject: Subject,
     permission: string,
     items: readonly T[],
-    second?: QuestionOptions | ((item: T) => string),
-    third?: QuestionOptions,
+    second?: FilterOptions<T> | ((item: T) => string),
+    third?: FilterOptions<T>,
   ): Promise<T[]> {
     const [resourceOf, options = {}] = typeof second === 'function' ? [second, third] : [(item: T) => item, second];
     const who = subjectFields(subject, options.values);
     const asked = [...items]; // the caller may change its list while the call is under way
-    const questions = asked.map((item) => questionFields(who, permission, resourceOf(item)));
-    const allowed = await this.#session.decide(filter, questions, options);
+    const { parents } = options;
+    const isPerItem = typeof parents === 'function';
+    const shared = isPerItem ? {} : parentsField(parents);
+    const questions = asked.map((item) =>
+      Object.assign(
+        questionFields(who, permission, resourceOf(item)),
+        isPerItem ? parentsField(parents(item)) : shared,
+      ),
+    );
+    const allowed = await this.#session.decide(isPerItem ? batchCheck : filter, questions, options);
     return asked.filter((_, i) => allowed[i]);
   }
 
@@ -97,7 +116,12 @@ export class Remit {
   async where(subject: Subject, permission: string, options: WhereOptions = {}): Promise<ResourceList> {
     // For a node, no permission means any.
     if (!permission) throw invalid('INCOMPLETE_REQUEST', 'permission is required, such as document.read');
-    const question = { ...subjectFields(subject, options.values), permission, below: options.below };
+    const question = {
+      ...subjectFields(subject, options.values),
+      ...parentsField(options.parents),
+      permission,
+      below: options.below,
+    };
     const limits = this.#session.begin(options);
     for (let tooLarge: RemitError | undefined; ;) {
       try {
@@ -121,6 +145,34 @@ export class Remit {
     return (await this.#scoped('groups', scope, options)).map(groupOf);
   }
 
+  /** Returns the display names and stored parents of resources, except those whose grants the key cannot read. */
+  async describeResources(resources: readonly string[], options: ReadOptions = {}): Promise<ResourceDescription[]> {
+    const limits = this.#session.begin(options);
+    const described: ResourceDescription[] = [];
+    for (const left = resources.map(uri); left.length > 0;) {
+      const body = { resource_uris: left.splice(0, describedPerCall) };
+      const answer = await this.#session.read('access-service/v1/resource-descriptions', body, options, limits);
+      described.push(...field(answer, 'resources', isObjects).map(descriptionOf));
+    }
+    return described;
+  }
+
+  /** Lists the resources that have a stored link to exactly this parent, sorted. */
+  async linkedChildren(parent: string, options: ReadOptions = {}): Promise<string[]> {
+    // A URL would turn a lone surrogate into another character.
+    if (/\p{Surrogate}/u.test(uri(parent)))
+      throw invalid('INVALID_RESOURCE_URI', `${quote(parent)} is not valid Unicode`);
+    const limits = this.#session.begin(options);
+    for (;;) {
+      try {
+        const links = await this.#pages('links', 'links', { resource_uri: parent, children: 'true' }, options, limits);
+        return links.map((link) => field(link, 'resource_uri', isString));
+      } catch (error) {
+        if (!hasReason(error, 'LIST_EXPIRED') || performance.now() >= limits.deadline) throw error;
+      }
+    }
+  }
+
   /** Grants permissions and roles on and below a resource. Like all writes, it returns the revision token. */
   grant(grant: Grant, options?: WriteOptions): Promise<string> {
     return this.apply([{ ...grant, kind: 'grant' }], options);
@@ -131,10 +183,27 @@ export class Remit {
     return this.apply([{ ...revocation, kind: 'revoke' }], options);
   }
 
+  /** Makes a resource also inherit from a parent. With `previousParent`, moves it from there atomically. */
+  link(link: NewLink, options?: WriteOptions): Promise<string> {
+    return this.apply([{ ...link, kind: 'link_resource' }], options);
+  }
+
+  /** Removes a link, if it exists. */
+  unlink(link: Link, options?: WriteOptions): Promise<string> {
+    return this.apply([{ ...link, kind: 'unlink_resource' }], options);
+  }
+
+  /** Sets the name by which people find a resource. An empty name removes it. */
+  setDisplayName(resource: string, displayName: string, options?: WriteOptions): Promise<string> {
+    return this.apply([{ kind: 'set_display_name', resource, name: displayName }], options);
+  }
+
   /** Applies 1 to 10,000 changes in order, as one atomic transaction. */
   async apply(changes: readonly Change[], options: WriteOptions = {}): Promise<string> {
     // Plain JavaScript has no compiler to say so, and the grant would last for ever.
     if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant');
+    if ('previousParent' in options)
+      throw invalid('INVALID_LINK', 'previousParent is not an option: set it on the link');
     const answer = await this.#session.write(changeFields(changes), options, this.#session.begin(options));
     requireFinished(answer);
     return field(answer, 'token', isString);
@@ -154,7 +223,7 @@ export class Remit {
     return this.#inSteps('remove_principal_from_resource', request, options);
   }
 
-  /** Removes all grants on and below a resource, and deletes the roles and groups whose scope is there. */
+  /** Removes all grants, links and display names on and below a resource, and the roles and groups scoped there. */
   async removeResource(resource: string, options: WriteOptions = {}): Promise<string> {
     return this.#inSteps('remove_resource', { resource_uri: uri(resource) }, options);
   }
@@ -184,12 +253,21 @@ export class Remit {
   }
 
   async #scoped(kind: 'roles' | 'groups', scope: string, options: ReadOptions): Promise<Answer[]> {
-    const query = { scope: validScope(scope), limit: recordsPerPage };
-    const limits = this.#session.begin(options);
+    return this.#pages(`scoped-${kind}`, kind, { scope: validScope(scope) }, options, this.#session.begin(options));
+  }
+
+  async #pages(
+    path: string,
+    kind: string,
+    fields: Record<string, string>,
+    options: ReadOptions,
+    limits: Limits,
+  ): Promise<Answer[]> {
+    const query = { ...fields, limit: recordsPerPage };
     const records: Answer[] = [];
     let cursor = '';
     do {
-      const page = await this.#session.get(`access-service/v1/scoped-${kind}`, { ...query, cursor }, options, limits);
+      const page = await this.#session.get(`access-service/v1/${path}`, { ...query, cursor }, options, limits);
       records.push(...field(page, kind, isObjects));
       cursor = field(field(page, 'pagination', isObject), 'next_cursor', isString);
     } while (cursor !== '');

@@ -17,7 +17,7 @@ export interface GuardOptions<Request> {
 /** A template with route parameters, such as `/documents/{id}` or `/files/{path...}`, or a function. */
 export type ResourceOf<Args extends unknown[]> = string | ((...args: Args) => Awaitable<string>);
 
-/** The options for a route's check, such as values or a revision token. */
+/** The options for a route's check, such as values, parents from your database or a revision token. */
 export type OptionsOf<Args extends unknown[]> = QuestionOptions | ((...args: Args) => Awaitable<QuestionOptions>);
 
 export const statusTexts = {

@@ -2,8 +2,16 @@ export type { Change, Grant, Revocation } from './changes.js';
 export { type Question, Remit } from './client.js';
 export { type Code, RemitError } from './errors.js';
 export type { Fetch } from './fetch-transport.js';
+export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
 export { ResourceList } from './list.js';
-export type { CallOptions, QuestionOptions, ReadOptions, WhereOptions, WriteOptions } from './options.js';
+export type {
+  CallOptions,
+  FilterOptions,
+  QuestionOptions,
+  ReadOptions,
+  WhereOptions,
+  WriteOptions,
+} from './options.js';
 export { resource } from './resource.js';
 export { type ScopedGroup, scopedName, type ScopedRole } from './scopes.js';
 export type { CacheOptions, RemitOptions } from './settings.js';

@@ -1,3 +1,4 @@
+import type { Parents } from './links.js';
 import type { Values } from './subject.js';
 
 export interface CallOptions {
@@ -17,6 +18,16 @@ export interface ReadOptions extends CallOptions {
 export interface QuestionOptions extends ReadOptions {
   /** The values against which role conditions are evaluated. */
   values?: Values | undefined;
+  /**
+   * Parents for this request, in addition to the stored ones. `where` takes only links. Take them from your database
+   * row, never from the URL: a user who can choose the parent can access any resource.
+   */
+  parents?: Parents | undefined;
+}
+
+export interface FilterOptions<T> extends Omit<QuestionOptions, 'parents'> {
+  /** The parents of all items, or a function that returns those of one. */
+  parents?: Parents | ((item: T) => Parents) | undefined;
 }
 
 export interface WhereOptions extends QuestionOptions {

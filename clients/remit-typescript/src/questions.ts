@@ -91,7 +91,9 @@ export function inParts(questions: readonly Asked[], method: Method): Part[] {
       }
     }
     parts.push([question]);
-    if (questions.length > 1) size = sizeOf(question.fields);
+    // Every part of a filter needs all of its parents, so smaller parts would not help.
+    if (questions.length > 1)
+      size = sizeOf(method === filter ? { ...question.fields, parents: undefined } : question.fields);
   }
   return parts;
 }

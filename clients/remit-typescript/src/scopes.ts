@@ -1,6 +1,6 @@
 // Scoped roles and groups: their full names, and what the lists of them return.
 import { type Answer, field, isObject, isObjects, isString, isStrings } from './answer.js';
-import { hasReason, invalid, RemitError } from './errors.js';
+import { invalid, type RemitError } from './errors.js';
 import { valid } from './resource.js';
 import { quote } from './text.js';
 
@@ -64,15 +64,4 @@ export function roleOf(record: Answer): ScopedRole {
   const all = field(record, 'permissions', isObjects).map((permission) => field(permission, 'name', isString));
   const permissions = all.filter((name) => !inherited.has(name));
   return { ...groupOf(record), permissions, roles: field(included, 'roles', isStrings) };
-}
-
-const scopedChanges = new Set(['create_scoped_role', 'create_scoped_group', 'remove_principal_from_resource']);
-
-/** Rethrows an error, or a clearer one if a node did not recognize a call or a change about scopes. */
-export function explainOlderNode(error: unknown): never {
-  const isUnknownList = hasReason(error, 'UNKNOWN_PATH') && error.metadata.path?.includes('/scoped-');
-  const isUnknownChange = hasReason(error, 'INVALID_BODY') && scopedChanges.has(error.metadata.field ?? '');
-  if (!isUnknownList && !isUnknownChange) throw error;
-  const message = 'the node runs an older release that does not support scopes: upgrade every node';
-  throw new RemitError('UNIMPLEMENTED', 'SCOPES_UNSUPPORTED', message, {}, { cause: error });
 }

@@ -7,13 +7,15 @@ import type { ChangeFields } from './changes.js';
 import { invalid } from './errors.js';
 import { fetchTransport } from './fetch-transport.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated, raised } from './freshness.js';
-import type { CallOptions, QuestionOptions, ReadOptions, WriteOptions } from './options.js';
+import { explainOlderNode } from './older-nodes.js';
+import type { CallOptions, ReadOptions, WriteOptions } from './options.js';
 import { type Asked, inParts, type Method, type QuestionFields } from './questions.js';
-import { explainOlderNode } from './scopes.js';
 import { atLeast, type RemitOptions, settingsOf } from './settings.js';
 import { quote } from './text.js';
 import { isAtLeast, type Token } from './token.js';
 
+// The keys of a filter with a link for each resource would take quadratic time.
+const maxCachedParents = 100;
 const attemptMsPerChange = 0.2;
 // Nodes wait up to ten seconds for one that is away.
 const everywhereAttemptMs = 11_000;
@@ -55,10 +57,11 @@ export class Session {
   }
 
   /** Answers questions from the cache, and asks nodes about the rest. */
-  async decide(method: Method, questions: readonly QuestionFields[], options: QuestionOptions): Promise<boolean[]> {
+  async decide(method: Method, questions: readonly QuestionFields[], options: ReadOptions): Promise<boolean[]> {
     const limits = this.begin(options);
     const freshness = freshnessOf(options, this.#token);
-    const cache = freshness.kind === 'consistent' ? undefined : this.#cache;
+    const isLarge = questions.some(({ parents = [] }) => parents.length > maxCachedParents);
+    const cache = freshness.kind === 'consistent' || isLarge ? undefined : this.#cache;
     const open: Asked[] = [];
     const results = questions.map((fields, place) => {
       const kept = cache?.get(JSON.stringify(fields), freshness);
@@ -78,13 +81,13 @@ export class Session {
   }
 
   /** Asks a node, without the cache. */
-  read(path: string, body: object, options: QuestionOptions, limits: Limits): Promise<Answer> {
+  read(path: string, body: object, options: ReadOptions, limits: Limits): Promise<Answer> {
     return this.#ask(path, body, freshnessOf(options, this.#token), limits);
   }
 
   /** Like `read`, for a call that takes its fields as a query. */
   get(path: string, query: Record<string, string>, options: ReadOptions, limits: Limits): Promise<Answer> {
-    return this.#ask(path, query, freshnessOf(options, this.#token), limits, 'GET').catch(explainOlderNode);
+    return this.#ask(path, query, freshnessOf(options, this.#token), limits, 'GET');
   }
 
   async write(
@@ -126,7 +129,7 @@ export class Session {
       if (freshness.kind === 'consistent') this.#keep(tokenOf(answer));
       return answer;
     } catch (error) {
-      if (!isOutdated(freshness, error)) throw error;
+      if (!isOutdated(freshness, error)) explainOlderNode(error);
       return this.#ask(path, question, { kind: 'consistent' }, limits, method);
     }
   }

@@ -1,4 +1,5 @@
 import { invalid } from './errors.js';
+import type { LinkFields } from './links.js';
 import { decimal, quote } from './text.js';
 
 // No unique symbol: in an object literal, TypeScript would widen that to any symbol.
@@ -24,13 +25,14 @@ export type Subject =
 /** The request attributes against which role conditions are evaluated. */
 export type Values = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
 
-/** A subject and values, as the API has them. */
+/** A subject, values and parents, as the API has them. */
 export interface SubjectFields {
   principal_id?: string;
   everyone?: true;
   acting?: { principal_id?: string; everyone?: true; actor_id: string };
   groups?: readonly string[];
   values?: Record<string, string>;
+  parents?: LinkFields[];
 }
 
 export function subjectFields(subject: Subject, values: Values | undefined): SubjectFields {

@@ -4,6 +4,7 @@ import { createInterface } from 'node:readline';
 import {
   type Change,
   everyone,
+  type Link,
   type Principal,
   Remit,
   RemitError,
@@ -43,6 +44,8 @@ interface Asked extends Who {
   actor?: string;
   permission?: string;
   resource?: string;
+  parents?: string[];
+  links?: Link[];
   values?: Record<string, string>;
 }
 
@@ -56,6 +59,8 @@ interface Changed extends Who {
   roles?: string[];
   members?: string[];
   conditions?: string[];
+  parent?: string;
+  previous?: string;
   until?: string;
 }
 
@@ -95,7 +100,8 @@ function principalOf(who: Who): Principal {
 
 function questionOf(asked: Asked) {
   const { groups, actor, permission = '', resource: uri = '', values } = asked;
-  return { subject: { principal: principalOf(asked), groups, actor }, permission, resource: uri, values };
+  const parents = [...(asked.parents ?? []), ...(asked.links ?? [])];
+  return { subject: { principal: principalOf(asked), groups, actor }, permission, resource: uri, values, parents };
 }
 
 function changeOf(changed: Changed): Change {
@@ -105,6 +111,8 @@ function changeOf(changed: Changed): Change {
     scope: '',
     principal: '',
     resource: '',
+    parent: '',
+    previousParent: changed.previous,
     members: [],
     conditions: [],
     ...changed,
@@ -139,14 +147,18 @@ function replace(next: Remit): void {
 
 async function run(command: Command): Promise<unknown> {
   const { token, consistent, below, resources = [], scope = '', reason, everywhere } = command;
-  const { subject, permission, resource: uri, values } = questionOf(command);
-  const asked = { values, token, consistent };
+  const { subject, permission, resource: uri, values, parents } = questionOf(command);
+  const asked = { values, parents, token, consistent };
   const origin = { reason, everywhere, onBehalfOf: command.on_behalf_of, requestId: command.request_id };
   const changes = (command.changes ?? []).map(changeOf);
   const [first] = changes;
 
   if (command.op === 'grant' && first?.kind === 'grant') return remit.grant(first, origin);
   if (command.op === 'revoke' && first?.kind === 'revoke') return remit.revoke(first, origin);
+  if (command.op === 'link' && first?.kind === 'link_resource') return remit.link(first, origin);
+  if (command.op === 'unlink' && first?.kind === 'unlink_resource') return remit.unlink(first, origin);
+  if (command.op === 'set_display_name' && first?.kind === 'set_display_name')
+    return remit.setDisplayName(first.resource, first.name, origin);
   switch (command.op) {
     case 'open':
       return replace(open(command.settings));
@@ -166,6 +178,10 @@ async function run(command: Command): Promise<unknown> {
       return (await remit.scopedRoles(scope, asked)).map(recordOf);
     case 'scoped_groups':
       return (await remit.scopedGroups(scope, asked)).map(recordOf);
+    case 'describe_resources':
+      return (await remit.describeResources(resources, asked)).map((one) => Object.values(one));
+    case 'linked_children':
+      return remit.linkedChildren(uri, asked);
     case 'apply':
       return remit.apply(changes, origin);
     case 'remove_principal':

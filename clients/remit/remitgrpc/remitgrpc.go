@@ -35,6 +35,9 @@ type Guard struct {
 	Subject func(context.Context) (remit.Subject, error)
 	// Rules maps full method names, such as "/documents.v1.Documents/Get", to their rules.
 	Rules map[string]Rule
+	// Parents, if set, looks up the parents of the resource in your database. Never take them from the
+	// request: see [remit.Link]. For a resource that does not exist, return none.
+	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
 }
 
 // A Rule specifies what a method requires. The zero Rule denies every call.
@@ -114,7 +117,7 @@ func (g Guard) judge(ctx context.Context, method string, request any) error {
 	if _, isEarly := request.(notYet); isEarly && !rule.isFixed {
 		resource = nil
 	}
-	code := route.Judge(ctx, g.Client, func() (remit.Subject, error) { return g.Subject(ctx) }, rule.permission, resource)
+	code := route.Judge(ctx, g.Client, func() (remit.Subject, error) { return g.Subject(ctx) }, rule.permission, resource, g.Parents)
 	return status.Error(code, messages[code])
 }
 

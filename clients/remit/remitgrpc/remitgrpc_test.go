@@ -121,3 +121,20 @@ func TestGuard(t *testing.T) {
 	client.Close()
 	try("anna", "Field", "7", codes.Unavailable)
 }
+
+func TestParents(t *testing.T) {
+	guard := remitgrpc.Guard{
+		Client:  remittest.New(t, remit.Grant{Principal: "anna", Resource: "/folders/1", Permissions: []string{"read"}}),
+		Subject: func(context.Context) (remit.Subject, error) { return remit.Principal("anna"), nil },
+		Rules:   map[string]remitgrpc.Rule{"/Test/Get": remitgrpc.Require("read", "/documents/{project_name}")},
+		Parents: func(_ context.Context, resource string) ([]remit.Link, error) {
+			return map[string][]remit.Link{"/documents/7": {{Parent: "/folders/1"}}}[resource], nil
+		},
+	}
+	echo := func(_ context.Context, r any) (any, error) { return r, nil }
+	for id, want := range map[string]codes.Code{"7": codes.OK, "8": codes.PermissionDenied} {
+		if _, err := guard.Unary(t.Context(), &request{ProjectName: id}, &grpc.UnaryServerInfo{FullMethod: "/Test/Get"}, echo); status.Code(err) != want {
+			t.Errorf("document %s: got %v, want %s", id, err, want)
+		}
+	}
+}

@@ -9,6 +9,7 @@
 package remithttp
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -27,6 +28,9 @@ type Guard struct {
 	Subject func(*http.Request) (remit.Subject, error)
 	// Refuse writes the response to a rejected request. By default, the body is the status text.
 	Refuse func(w http.ResponseWriter, r *http.Request, status int)
+	// Parents, if set, looks up the parents of the resource in your database. Never take them from the
+	// request: see [remit.Link]. For a resource that does not exist, return none.
+	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
 }
 
 var statuses = map[codes.Code]int{
@@ -61,7 +65,7 @@ func (g Guard) RequireFunc(permission string, resource func(*http.Request) (stri
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			code := route.Judge(r.Context(), g.Client,
-				func() (remit.Subject, error) { return g.Subject(r) }, permission, func() (string, error) { return resource(r) })
+				func() (remit.Subject, error) { return g.Subject(r) }, permission, func() (string, error) { return resource(r) }, g.Parents)
 			switch {
 			case code == codes.OK:
 				next.ServeHTTP(w, r)

@@ -1,6 +1,7 @@
 package remithttp_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -40,6 +41,14 @@ func TestRequire(t *testing.T) {
 	mux.Handle("/typo/{id}", guard.Require("read", "/files/{di}")(secret))
 	mux.Handle("/root", guard.Require("read", "/")(secret))
 	mux.Handle("/query", guard.RequireFunc("read", func(r *http.Request) (string, error) { return remit.Resource("files", r.FormValue("name")), nil })(secret))
+	linked := guard
+	linked.Parents = func(_ context.Context, resource string) ([]remit.Link, error) {
+		if resource == "/notes/broken" {
+			return nil, errors.New("the database is gone")
+		}
+		return map[string][]remit.Link{"/notes/1": {{Parent: "/files/public"}}, "/notes/3": {{Parent: "/files/*"}}}[resource], nil
+	}
+	mux.Handle("/notes/{id}", linked.Require("read", "/notes/{id}")(secret))
 	guard.Refuse = func(w http.ResponseWriter, _ *http.Request, status int) { w.WriteHeader(status + 1) }
 	mux.Handle("/own", guard.Require("write", "/")(secret))
 	try := func(user, path string, want int) {
@@ -63,6 +72,7 @@ func TestRequire(t *testing.T) {
 		{"anna", "/flat/board/minutes", 400}, {"anna", "/documents/a%2Fb", 400}, {"anna", "/typo/board", 503}, {"anna", "/files/", 400},
 		{"anna", "/files/a/%2E%2E/board", 400}, {"anna", "/documents/%00", 400}, {"anna", "/documents/%FF", 400},
 		{"anna", "/query?name=a", 200}, {"anna", "/query?name=board", 403}, {"anna", "/query", 400},
+		{"ben", "/notes/1", 200}, {"ben", "/notes/2", 403}, {"ben", "/notes/3", 400}, {"anna", "/notes/broken", 503}, {"", "/notes/broken", 401},
 	} {
 		try(test.user, test.path, test.status)
 	}

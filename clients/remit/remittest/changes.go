@@ -49,6 +49,12 @@ func (s *state) apply(change *changesv1.Change) (*changesv1.Result, error) {
 		err = s.setClosed(c.CloseResource.ResourceUri, true)
 	case *changesv1.Change_OpenResource:
 		err = s.setClosed(c.OpenResource.ResourceUri, false)
+	case *changesv1.Change_LinkResource:
+		err = s.link(c.LinkResource)
+	case *changesv1.Change_UnlinkResource:
+		err = s.unlink(c.UnlinkResource.ResourceUri, c.UnlinkResource.ParentUri)
+	case *changesv1.Change_SetDisplayName:
+		err = s.setDisplayName(c.SetDisplayName.ResourceUri, c.SetDisplayName.DisplayName)
 	case *changesv1.Change_StopPrincipal:
 		err = s.setStopped(c.StopPrincipal.PrincipalId, true)
 	case *changesv1.Change_StartPrincipal:
@@ -251,6 +257,8 @@ func (s *state) removeResource(resource string) error {
 		return refuse(codes.InvalidArgument, "INVALID_RESOURCE_URI", "'/' covers all resources: specify a resource below it")
 	}
 	maps.DeleteFunc(s.grants, func(g grant, _ time.Time) bool { return beginsWith(g.pattern, resource) })
+	maps.DeleteFunc(s.links, func(l link, _ bool) bool { return l.touches(resource) })
+	maps.DeleteFunc(s.displayNames, func(named, _ string) bool { return beginsWith(named, resource) })
 	s.deleteScoped(resource)
 	return err
 }
@@ -263,6 +271,11 @@ func (s *state) moveResource(from, to string) error {
 	}
 	if beginsWith(from, to) || beginsWith(to, from) {
 		return refuse(codes.InvalidArgument, "INVALID_RESOURCE_URI", "cannot move %q to %q: one contains the other", from, to)
+	}
+	for l := range s.links {
+		if l.touches(from) || l.touches(to) {
+			return refuse(codes.FailedPrecondition, "RESOURCE_LINKED", "cannot move by path, because %q is linked to %q: unlink it first", l.child, l.parent)
+		}
 	}
 	if len(scopedIn(s, s.roles, from))+len(scopedIn(s, s.groups, from)) > 0 {
 		return refuse(codes.FailedPrecondition, "MOVE_OF_SCOPE", "cannot move '%s', because roles or groups have their scope on or below it", from)
@@ -277,11 +290,16 @@ func (s *state) moveResource(from, to string) error {
 			extend(s.grants, g, end)
 		}
 	}
-	for closed := range maps.Clone(s.closed) {
-		if beginsWith(closed, from) {
-			delete(s.closed, closed)
-			s.closed[to+strings.TrimPrefix(closed, from)] = true
+	moveKeys(s.closed, from, to)
+	moveKeys(s.displayNames, from, to)
+	return nil
+}
+
+func moveKeys[V any](byResource map[string]V, from, to string) {
+	for resource, value := range maps.Clone(byResource) {
+		if beginsWith(resource, from) {
+			delete(byResource, resource)
+			byResource[to+strings.TrimPrefix(resource, from)] = value
 		}
 	}
-	return nil
 }

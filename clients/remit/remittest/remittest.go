@@ -108,6 +108,12 @@ func (d *double) Invoke(ctx context.Context, method string, request, answer any,
 	case *accessv1.ListScopedGroupsRequest:
 		groups, wrong := d.state.scopedGroups(r.Scope)
 		result, err = &accessv1.ListScopedGroupsResponse{Groups: groups, Token: d.token()}, wrong
+	case *accessv1.DescribeResourcesRequest:
+		resources, wrong := d.state.describe(r.ResourceUris)
+		result, err = &accessv1.DescribeResourcesResponse{Resources: resources, Token: d.token()}, wrong
+	case *accessv1.ListLinksRequest:
+		links, wrong := d.state.linksTo(r.ResourceUri)
+		result, err = &accessv1.ListLinksResponse{Links: links, Token: d.token()}, wrong
 	case *changesv1.ApplyRequest:
 		headers, _ := metadata.FromOutgoingContext(ctx)
 		result, err = d.apply(r, headers.Get("remit-request-id")[0])

@@ -21,6 +21,8 @@ type state struct {
 	roles                        map[string]role
 	grants                       map[grant]time.Time // with their ends
 	members                      map[membership]time.Time
+	links                        map[link]bool
+	displayNames                 map[string]string
 	usesScopes                   bool // until then, a name like reviewer@/ws/1 is plain text
 }
 
@@ -42,14 +44,14 @@ var never = time.Unix(1<<40, 0)
 func newState() *state {
 	return &state{
 		map[string]bool{}, map[string]bool{}, map[string]bool{}, map[string]string{},
-		map[string]role{}, map[grant]time.Time{}, map[membership]time.Time{}, false,
+		map[string]role{}, map[grant]time.Time{}, map[membership]time.Time{}, map[link]bool{}, map[string]string{}, false,
 	}
 }
 
 func (s *state) clone() *state {
 	return &state{
 		maps.Clone(s.permissions), maps.Clone(s.closed), maps.Clone(s.stopped), maps.Clone(s.groups),
-		maps.Clone(s.roles), maps.Clone(s.grants), maps.Clone(s.members), s.usesScopes,
+		maps.Clone(s.roles), maps.Clone(s.grants), maps.Clone(s.members), maps.Clone(s.links), maps.Clone(s.displayNames), s.usesScopes,
 	}
 }
 
@@ -86,6 +88,7 @@ type question interface {
 	GetEveryone() bool
 	GetActing() *permissionsv1.Acting
 	GetGroups() []string
+	GetParents() []*permissionsv1.Link
 	GetValues() map[string]string
 }
 
@@ -147,6 +150,10 @@ func beginsWith(pattern, resource string) bool {
 
 // held returns where the subject of a question has a permission, on a resource and below it.
 func (s *state) held(q question, permission, below string) (list remit.List, err error) {
+	links, err := s.linksFor(q, below)
+	if err != nil {
+		return list, err
+	}
 	principal, actor, err := subjectOf(q)
 	below, wrong := resourceOf(index.ParseURI(below))
 	if err := cmp.Or(err, wrong); err != nil {
@@ -154,9 +161,9 @@ func (s *state) held(q question, permission, below string) (list remit.List, err
 	}
 	var actors []string
 	if actor != "" {
-		actors = s.patterns(actor, nil, permission, q.GetValues())
+		actors = s.withLinked(s.patterns(actor, nil, permission, q.GetValues()), links)
 	}
-	for _, own := range s.patterns(principal, q.GetGroups(), permission, q.GetValues()) {
+	for _, own := range s.withLinked(s.patterns(principal, q.GetGroups(), permission, q.GetValues()), links) {
 		narrow, meets := index.Meet(own, below)
 		if meets && actor == "" && s.counts(own, narrow) {
 			list.Resources = append(list.Resources, narrow)

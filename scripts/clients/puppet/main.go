@@ -27,10 +27,12 @@ type fields struct {
 
 	Principal, Actor, Permission, Resource, Below, To, Name, Token, Reason string
 	Groups, Resources, Names, Permissions, Roles, Members, Conditions      []string
-	Scope, Description                                                     string
+	Scope, Description, Parent, Previous                                   string
 	Everyone, Consistent, Everywhere                                       bool
 
 	Values     map[string]string
+	Parents    []string
+	Links      []remit.Link
 	Until      time.Time
 	OnBehalfOf string `json:"on_behalf_of"`
 	RequestID  string `json:"request_id"`
@@ -84,7 +86,7 @@ func (c *fields) subject() remit.Subject {
 }
 
 func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
-	asking := []remit.QuestionOption{remit.AtLeast(c.Token), remit.Values(c.Values), remit.Below(c.Below)}
+	asking := []remit.QuestionOption{remit.AtLeast(c.Token), remit.Values(c.Values), remit.Below(c.Below), remit.Parents(c.Parents...), remit.Links(c.Links...)}
 	if c.Consistent {
 		asking = append(asking, remit.Consistent())
 	}
@@ -98,7 +100,10 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 	case "check_many":
 		var questions []remit.Question
 		for _, q := range c.Questions {
-			questions = append(questions, remit.Question{Subject: q.subject(), Permission: q.Permission, Resource: q.Resource, Values: q.Values})
+			for _, parent := range q.Parents {
+				q.Links = append(q.Links, remit.Link{Parent: parent})
+			}
+			questions = append(questions, remit.Question{Subject: q.subject(), Permission: q.Permission, Resource: q.Resource, Values: q.Values, Parents: q.Links})
 		}
 		return client.CheckMany(ctx, questions, asking...)
 	case "filter":
@@ -120,6 +125,21 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		return records(groups, func(g remit.ScopedGroup) record {
 			return record{Name: g.Name, LocalName: g.LocalName, Scope: g.Scope, Description: g.Description}
 		}), err
+	case "describe_resources":
+		described, err := client.DescribeResources(ctx, c.Resources, asking...)
+		rows := [][]any{}
+		for _, d := range described {
+			rows = append(rows, []any{d.Resource, d.DisplayName, append([]string{}, d.Parents...), d.Closed})
+		}
+		return rows, err
+	case "linked_children":
+		return client.LinkedChildren(ctx, c.Resource, asking...)
+	case "link":
+		return client.Link(ctx, c.changes()[0].(remit.LinkResource), writing...)
+	case "unlink":
+		return client.Unlink(ctx, c.changes()[0].(remit.UnlinkResource), writing...)
+	case "set_display_name":
+		return client.SetDisplayName(ctx, c.Changes[0].Resource, c.Changes[0].Name, writing...)
 	case "grant":
 		return client.Grant(ctx, c.changes()[0].(remit.Grant), writing...)
 	case "revoke":
@@ -177,6 +197,9 @@ func (c *fields) changes() (all []remit.Change) {
 			"remove_members":      remit.RemoveMembers{Group: c.Name, Members: c.Members},
 			"close_resource":      remit.CloseResource{Resource: c.Resource},
 			"open_resource":       remit.OpenResource{Resource: c.Resource},
+			"link_resource":       remit.LinkResource{Resource: c.Resource, Parent: c.Parent, PreviousParent: c.Previous},
+			"unlink_resource":     remit.UnlinkResource{Resource: c.Resource, Parent: c.Parent},
+			"set_display_name":    remit.SetDisplayName{Resource: c.Resource, Name: c.Name},
 			"stop_principal":      remit.StopPrincipal{Principal: c.Principal},
 			"start_principal":     remit.StartPrincipal{Principal: c.Principal},
 

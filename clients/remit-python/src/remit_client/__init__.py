@@ -12,13 +12,16 @@ from ._changes import (
     CreateScopedGroup,
     CreateScopedRole,
     Grant,
+    LinkResource,
     OpenResource,
     RemoveMembers,
     RemovePrincipalFromResource,
     Revoke,
+    SetDisplayName,
     SetRoleConditions,
     StartPrincipal,
     StopPrincipal,
+    UnlinkResource,
 )
 from ._client import Remit
 from ._errors import (
@@ -36,6 +39,7 @@ from ._errors import (
     UnavailableError,
     UnimplementedError,
 )
+from ._links import Link, ResourceDescription
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
@@ -60,6 +64,8 @@ __all__ = [
     "Grant",
     "InternalError",
     "InvalidArgumentError",
+    "Link",
+    "LinkResource",
     "NotFoundError",
     "OpenResource",
     "OutOfRangeError",
@@ -69,10 +75,12 @@ __all__ = [
     "RemitError",
     "RemoveMembers",
     "RemovePrincipalFromResource",
+    "ResourceDescription",
     "ResourceExhaustedError",
     "Revoke",
     "ScopedGroup",
     "ScopedRole",
+    "SetDisplayName",
     "SetRoleConditions",
     "StartPrincipal",
     "StopPrincipal",
@@ -80,6 +88,7 @@ __all__ = [
     "UnauthenticatedError",
     "UnavailableError",
     "UnimplementedError",
+    "UnlinkResource",
     "Where",
     "resource",
     "scoped_name",

@@ -9,8 +9,9 @@ import httpx
 
 from ._async_runner import AsyncRunner
 from ._cache import Cache
-from ._changes import Change, Grant, Revoke, Until
+from ._changes import Change, Grant, LinkResource, Revoke, SetDisplayName, UnlinkResource, Until
 from ._core import Core, WriteOptions
+from ._links import Link, Parents, ResourceDescription
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
 from ._scopes import ScopedGroup, ScopedRole
@@ -55,12 +56,13 @@ class AsyncRemit:
         resource: str,
         *,
         values: Values | None = None,
+        parents: Parents = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> bool:
         """Return whether a subject has a permission on a resource."""
-        question = Question(subject, permission, resource, values=values)
+        question = Question(subject, permission, resource, values=values, parents=parents)
         return await self._run(self._core.check(question, token, consistent, timeout))
 
     async def check_many(
@@ -82,6 +84,7 @@ class AsyncRemit:
         resources: Iterable[str],
         *,
         values: Values | None = None,
+        parents: Parents | Callable[[str], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -96,6 +99,7 @@ class AsyncRemit:
         *,
         key: Callable[[T], str],
         values: Values | None = None,
+        parents: Parents | Callable[[T], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -109,13 +113,17 @@ class AsyncRemit:
         *,
         key: Callable[[Any], str] | None = None,
         values: Values | None = None,
+        parents: Parents | Callable[[Any], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> list[Any]:
-        """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource."""
+        """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource.
+
+        `parents` can also be a function that returns the parents of each item.
+        """
         return await self._run(
-            self._core.filter(subject, permission, resources, key, values, token, consistent, timeout)
+            self._core.filter(subject, permission, resources, key, values, token, consistent, timeout, parents)
         )
 
     async def where(
@@ -125,6 +133,7 @@ class AsyncRemit:
         *,
         below: str = "/",
         values: Values | None = None,
+        parents: Iterable[Link] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -133,7 +142,9 @@ class AsyncRemit:
 
         The API key must be allowed to read grants, for example through the admin role viewer.
         """
-        return await self._run(self._core.where(subject, permission, below, values, token, consistent, timeout))
+        return await self._run(
+            self._core.where(subject, permission, below, values, token, consistent, timeout, parents)
+        )
 
     async def scoped_roles(
         self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
@@ -146,6 +157,23 @@ class AsyncRemit:
     ) -> list[ScopedGroup]:
         """Return the groups whose scope is on or below a resource, sorted by scope and name."""
         return await self._run(self._core.scoped_groups(scope, token, consistent, timeout))
+
+    async def describe_resources(
+        self,
+        resources: Iterable[str],
+        *,
+        token: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> list[ResourceDescription]:
+        """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
+        return await self._run(self._core.describe_resources(resources, token, consistent, timeout))
+
+    async def linked_children(
+        self, parent: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
+    ) -> list[str]:
+        """Return the resources that have a stored link to exactly this parent, sorted."""
+        return await self._run(self._core.linked_children(parent, token, consistent, timeout))
 
     async def grant(
         self,
@@ -174,6 +202,20 @@ class AsyncRemit:
         """Revoke what was granted on exactly this resource. See `apply` for the options and the result."""
         return await self.apply([Revoke(principal, resource, permissions=permissions, roles=roles)], **options)
 
+    async def link(
+        self, resource: str, parent: str, *, previous_parent: str | None = None, **options: Unpack[WriteOptions]
+    ) -> str:
+        """Make a resource also inherit from a parent. With `previous_parent`, move it from there atomically."""
+        return await self.apply([LinkResource(resource, parent, previous_parent=previous_parent)], **options)
+
+    async def unlink(self, resource: str, parent: str, **options: Unpack[WriteOptions]) -> str:
+        """Remove the link from a resource to a parent, if it exists."""
+        return await self.apply([UnlinkResource(resource, parent)], **options)
+
+    async def set_display_name(self, resource: str, name: str, **options: Unpack[WriteOptions]) -> str:
+        """Set the name by which people find a resource. An empty name removes it."""
+        return await self.apply([SetDisplayName(resource, name)], **options)
+
     async def apply(self, changes: Iterable[Change], **options: Unpack[WriteOptions]) -> str:
         """Apply changes as one atomic transaction and return its revision token."""
         return await self._run(self._core.apply(changes, options))
@@ -192,7 +234,7 @@ class AsyncRemit:
         return await self._run(self._core.remove_principal_from_resource(principal, resource, options))
 
     async def remove_resource(self, resource: str, **options: Unpack[WriteOptions]) -> str:
-        """Remove all grants on and below a resource, and delete the roles and groups whose scope is there.
+        """Remove all grants, links and display names on and below a resource, and the roles and groups scoped there.
 
         It works in batches of about 1,000. On error, call it again.
         """

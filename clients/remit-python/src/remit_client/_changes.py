@@ -163,6 +163,35 @@ class OpenResource:
 
 
 @dataclass(frozen=True)
+class LinkResource:
+    """Make a resource, and everything below it, also inherit from a parent.
+
+    With `previous_parent`, this is an atomic move, which fails with `LINK_NOT_FOUND` if that is not a parent.
+    """
+
+    resource: str
+    parent: str
+    _: KW_ONLY
+    previous_parent: str | None = None
+
+
+@dataclass(frozen=True)
+class UnlinkResource:
+    """Remove the link from a resource to a parent, if it exists."""
+
+    resource: str
+    parent: str
+
+
+@dataclass(frozen=True)
+class SetDisplayName:
+    """Set the name by which people find a resource. An empty name removes it."""
+
+    resource: str
+    name: str
+
+
+@dataclass(frozen=True)
 class StopPrincipal:
     """Stop (suspend) a principal, so that all checks for it are denied regardless of its grants."""
 
@@ -190,6 +219,9 @@ Change: TypeAlias = (
     | RemovePrincipalFromResource
     | CloseResource
     | OpenResource
+    | LinkResource
+    | UnlinkResource
+    | SetDisplayName
     | StopPrincipal
     | StartPrincipal
 )
@@ -224,6 +256,13 @@ def change_fields(change: Change) -> Json:
             return {"close_resource": {"resource_uri": resource}}
         case OpenResource(resource):
             return {"open_resource": {"resource_uri": resource}}
+        case LinkResource(resource, parent, previous_parent=previous):
+            move = {} if previous is None else {"previous_parent_uri": previous}
+            return {"link_resource": {"resource_uri": resource, "parent_uri": parent, **move}}
+        case UnlinkResource(resource, parent):
+            return {"unlink_resource": {"resource_uri": resource, "parent_uri": parent}}
+        case SetDisplayName(resource, name):
+            return {"set_display_name": {"resource_uri": resource, "display_name": name}}
         case StopPrincipal(principal):
             return {"stop_principal": principal_fields(principal)}
         case StartPrincipal(principal):

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 import httpx
 
 from ._cache import Cache
-from ._changes import Change, Grant, Revoke, Until
+from ._changes import Change, Grant, LinkResource, Revoke, SetDisplayName, UnlinkResource, Until
 from ._core import Core, WriteOptions
+from ._links import Link, Parents, ResourceDescription
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
 from ._scopes import ScopedGroup, ScopedRole
@@ -68,6 +69,7 @@ class Remit:
         resource: str,
         *,
         values: Values | None = None,
+        parents: Parents = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -78,11 +80,13 @@ class Remit:
 
         Args:
             values: The values against which role conditions are evaluated, such as `{"amount": 120}`.
+            parents: Parents of the resource for this request, and a `Link` for each further hop. Take them from your
+                database row, never from the URL: a user who can choose the parent can access any resource.
             token: A revision token. The data read is at least as fresh.
             consistent: Reflect every previously acknowledged write by any client.
             timeout: The timeout of this call in seconds.
         """
-        question = Question(subject, permission, resource, values=values)
+        question = Question(subject, permission, resource, values=values, parents=parents)
         return self._run(self._core.check(question, token, consistent, timeout))
 
     def check_many(
@@ -104,6 +108,7 @@ class Remit:
         resources: Iterable[str],
         *,
         values: Values | None = None,
+        parents: Parents | Callable[[str], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -118,6 +123,7 @@ class Remit:
         *,
         key: Callable[[T], str],
         values: Values | None = None,
+        parents: Parents | Callable[[T], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -131,12 +137,18 @@ class Remit:
         *,
         key: Callable[[Any], str] | None = None,
         values: Values | None = None,
+        parents: Parents | Callable[[Any], Parents] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
     ) -> list[Any]:
-        """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource."""
-        return self._run(self._core.filter(subject, permission, resources, key, values, token, consistent, timeout))
+        """Return the allowed resources in order. To filter other objects, pass a `key` that returns their resource.
+
+        `parents` can also be a function that returns the parents of each item.
+        """
+        return self._run(
+            self._core.filter(subject, permission, resources, key, values, token, consistent, timeout, parents)
+        )
 
     def where(
         self,
@@ -145,6 +157,7 @@ class Remit:
         *,
         below: str = "/",
         values: Values | None = None,
+        parents: Iterable[Link] = (),
         token: str | None = None,
         consistent: bool = False,
         timeout: float | None = None,
@@ -153,7 +166,7 @@ class Remit:
 
         The API key must be allowed to read grants, for example through the admin role viewer.
         """
-        return self._run(self._core.where(subject, permission, below, values, token, consistent, timeout))
+        return self._run(self._core.where(subject, permission, below, values, token, consistent, timeout, parents))
 
     def scoped_roles(
         self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
@@ -166,6 +179,23 @@ class Remit:
     ) -> list[ScopedGroup]:
         """Return the groups whose scope is on or below a resource, sorted by scope and name."""
         return self._run(self._core.scoped_groups(scope, token, consistent, timeout))
+
+    def describe_resources(
+        self,
+        resources: Iterable[str],
+        *,
+        token: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> list[ResourceDescription]:
+        """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
+        return self._run(self._core.describe_resources(resources, token, consistent, timeout))
+
+    def linked_children(
+        self, parent: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
+    ) -> list[str]:
+        """Return the resources that have a stored link to exactly this parent, sorted."""
+        return self._run(self._core.linked_children(parent, token, consistent, timeout))
 
     def grant(
         self,
@@ -192,6 +222,20 @@ class Remit:
         """Revoke what was granted on exactly this resource. See `apply` for the options and the result."""
         return self.apply([Revoke(principal, resource, permissions=permissions, roles=roles)], **options)
 
+    def link(
+        self, resource: str, parent: str, *, previous_parent: str | None = None, **options: Unpack[WriteOptions]
+    ) -> str:
+        """Make a resource also inherit from a parent. With `previous_parent`, move it from there atomically."""
+        return self.apply([LinkResource(resource, parent, previous_parent=previous_parent)], **options)
+
+    def unlink(self, resource: str, parent: str, **options: Unpack[WriteOptions]) -> str:
+        """Remove the link from a resource to a parent, if it exists."""
+        return self.apply([UnlinkResource(resource, parent)], **options)
+
+    def set_display_name(self, resource: str, name: str, **options: Unpack[WriteOptions]) -> str:
+        """Set the name by which people find a resource. An empty name removes it."""
+        return self.apply([SetDisplayName(resource, name)], **options)
+
     def apply(self, changes: Iterable[Change], **options: Unpack[WriteOptions]) -> str:
         """Apply changes as one atomic transaction and return its revision token.
 
@@ -216,7 +260,7 @@ class Remit:
         return self._run(self._core.remove_principal_from_resource(principal, resource, options))
 
     def remove_resource(self, resource: str, **options: Unpack[WriteOptions]) -> str:
-        """Remove all grants on and below a resource, and delete the roles and groups whose scope is there.
+        """Remove all grants, links and display names on and below a resource, and the roles and groups scoped there.
 
         It works in batches of about 1,000. On error, call it again.
         """

@@ -4,6 +4,7 @@ import re
 import time
 import uuid
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from itertools import compress
 from typing import TypeAlias, TypedDict, TypeVar, cast
 
 from ._answers import error_in, field, texts, token_in, unexpected
@@ -11,10 +12,12 @@ from ._attempts import FIRST_PAUSE, Attempts, Call, encode
 from ._cache import Cache, CachedAnswers
 from ._changes import Change, change_fields
 from ._errors import FailedPreconditionError, InvalidArgumentError, RemitError, error_of
+from ._links import Parents, ResourceDescription, parents_field
+from ._older_nodes import reject_older_node
 from ._process import PerProcess
-from ._questions import Json, Question, Values, Who, principal_fields, subject_fields
+from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
 from ._resources import parse
-from ._scopes import ScopedGroup, ScopedRole, group_in, invalid_scope, reject_older_node, role_in
+from ._scopes import ScopedGroup, ScopedRole, group_in, invalid_scope, role_in
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
 from ._tokens import FULLY_CONSISTENT, Freshness, OwnToken, Token
@@ -28,11 +31,14 @@ FILTER = "/access-service/v1/filter"
 LIST_RESOURCES = "/access-service/v1/resources"
 SCOPED_ROLES = "/access-service/v1/scoped-roles"
 SCOPED_GROUPS = "/access-service/v1/scoped-groups"
+DESCRIBE_RESOURCES = "/access-service/v1/resource-descriptions"
+LIST_LINKS = "/access-service/v1/links"
 APPLY = "/changes-service/v1/changes"
 
 MAX_PART_QUESTIONS = 1000
 MAX_PART_TEXTS = 10_000
 MAX_PART_BYTES = 1 << 20
+MAX_CACHED_PARENTS = 100  # the keys of a filter with a link for each resource would take quadratic space
 PAGE_SIZE = 100
 SECONDS_PER_CHANGE = 0.0002
 EVERYWHERE_ATTEMPT_SECONDS = 11.0
@@ -72,7 +78,7 @@ class Core:
 
     def check(self, question: Question, token: str | None, consistent: bool, timeout: float | None) -> Steps[bool]:
         deadline = self._deadline(timeout)
-        about = subject_fields(question.subject, question.values)
+        about = subject_fields(question.subject, question.values) | parents_field(question.parents)
 
         def ask(_: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
             fields = {**about, "permissions": [question.permission], "resource_uris": [question.resource]}
@@ -87,7 +93,10 @@ class Core:
         self, questions: Iterable[Question], token: str | None, consistent: bool, timeout: float | None
     ) -> Steps[list[bool]]:
         deadline = self._deadline(timeout)
-        asked = [_question_fields(subject_fields(q.subject, q.values), q.permission, q.resource) for q in questions]
+        asked = [
+            _question_fields(subject_fields(q.subject, q.values) | parents_field(q.parents), q.permission, q.resource)
+            for q in questions
+        ]
 
         def ask(places: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
             message = yield from self._read(BATCH_CHECK, {"checks": [asked[i] for i in places]}, freshness, deadline)
@@ -108,15 +117,23 @@ class Core:
         token: str | None,
         consistent: bool,
         timeout: float | None,
+        parents: Parents | Callable[[T], Parents] = (),
     ) -> Steps[list[T]]:
         deadline = self._deadline(timeout)
         about = subject_fields(subject, values)
         given = [cast(T, items)] if isinstance(items, str) else list(items)
         uris = [key(item) if key else cast(str, item) for item in given]
+        if callable(parents):
+            questions = [
+                Question(subject, permission, uri, values=values, parents=parents(item))
+                for item, uri in zip(given, uris, strict=True)
+            ]
+            return list(compress(given, (yield from self.check_many(questions, token, consistent, timeout))))
+        links = parents_field(parents)  # every part needs all of them, so they do not count towards its size
 
         def ask(places: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
             part = [uris[i] for i in places]
-            fields = {**about, "permission": permission, "resource_uris": part}
+            fields = {**about, **links, "permission": permission, "resource_uris": part}
             message = yield from self._read(FILTER, fields, freshness, deadline)
             answered = texts(message, "resource_uris")
             allowed = set(answered)
@@ -124,7 +141,7 @@ class Core:
                 raise unexpected("it contains resources that were not in the request")
             return [uri in allowed for uri in part], token_in(message)
 
-        asked = [_question_fields(about, permission, uri) for uri in uris]
+        asked = [_question_fields(about | links, permission, uri) for uri in uris]
         answers = yield from self._decide(asked, self._own.freshness(token, consistent), ask, lambda i: uris[i], about)
         return [item for item, allowed in zip(given, answers, strict=True) if allowed]
 
@@ -137,11 +154,12 @@ class Core:
         token: str | None,
         consistent: bool,
         timeout: float | None,
+        parents: Parents = (),
     ) -> Steps[Where]:
         if not permission:  # to a node, that would mean any permission
             raise InvalidArgumentError("INCOMPLETE_REQUEST", "permission is required, such as document.read")
         deadline = self._deadline(timeout)
-        fields = subject_fields(subject, values)
+        fields = subject_fields(subject, values) | parents_field(parents)
         fields |= {"permission": permission, "below": below, "accept_closed_resources": True}
         too_large: RemitError | None = None
         while True:
@@ -169,6 +187,32 @@ class Core:
     ) -> Steps[list[ScopedGroup]]:
         freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
         return list(map(group_in, (yield from self._read_scoped(SCOPED_GROUPS, "groups", scope, freshness, deadline))))
+
+    def describe_resources(
+        self, resources: Iterable[str], token: str | None, consistent: bool, timeout: float | None
+    ) -> Steps[list[ResourceDescription]]:
+        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        uris = as_names(resources)
+        described: list[ResourceDescription] = []
+        for start in range(0, len(uris), PAGE_SIZE):
+            fields = {"resource_uris": uris[start : start + PAGE_SIZE]}
+            message = yield from self._read(DESCRIBE_RESOURCES, fields, freshness, deadline)
+            described += map(_description_in, field(message, "resources", list))
+        return described
+
+    def linked_children(
+        self, parent: str, token: str | None, consistent: bool, timeout: float | None
+    ) -> Steps[list[str]]:
+        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        query = {"resource_uri": parse(parent), "children": "true"}
+        while True:
+            try:
+                links = yield from self._read_pages(LIST_LINKS, "links", query, freshness, deadline)
+                return [field(link, "resource_uri", str) for link in links]
+            except RemitError as error:
+                if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
+                    raise
+            yield Sleep(FIRST_PAUSE)
 
     def apply(self, changes: Iterable[Change], options: WriteOptions) -> Steps[str]:
         request_id, deadline = self._begin_write(options)
@@ -208,6 +252,7 @@ class Core:
         answers: list[bool | None] = [None] * len(questions)
         # Check denies an empty permission where the other calls refuse it, so such an answer does not serve them.
         is_cached = questions and not freshness.consistent and all(q["permission"] for q in questions)
+        is_cached = is_cached and all(len(q.get("parents", ())) <= MAX_CACHED_PARENTS for q in questions)
         cache = self._cache.get() if self._cache and is_cached else None
         keys = [encode(question) for question in questions] if cache else []
         if cache:
@@ -226,7 +271,8 @@ class Core:
     ) -> Steps[Json]:
         try:
             answer = yield from self._attempts.make(Call(path, fields | freshness.fields(), method), deadline)
-        except InvalidArgumentError as error:
+        except RemitError as error:
+            reject_older_node(error)
             is_own_refused = error.reason == "INVALID_REVISION_TOKEN" and not freshness.of_caller
             if not freshness.token or not (is_own_refused or error.reason == "REVISION_TOKEN_EXPIRED"):
                 raise
@@ -260,14 +306,15 @@ class Core:
     ) -> Steps[list[Json]]:
         if not scope:
             raise invalid_scope(scope)
+        return (yield from self._read_pages(path, kind, {"scope": parse(scope)}, freshness, deadline))
+
+    def _read_pages(
+        self, path: str, kind: str, query: Json, freshness: Freshness, deadline: float
+    ) -> Steps[list[Json]]:
         records: list[Json] = []
-        query: Json = {"scope": parse(scope), "limit": PAGE_SIZE}
+        query = {**query, "limit": PAGE_SIZE}
         while True:
-            try:
-                message = yield from self._read(path, query, freshness, deadline, "GET")
-            except RemitError as error:
-                reject_older_node(error)
-                raise
+            message = yield from self._read(path, query, freshness, deadline, "GET")
             records += field(message, kind, list)
             pagination = field(message, "pagination", dict)
             if not pagination.get("next_cursor"):
@@ -343,6 +390,11 @@ def _question_fields(about: Json, permission: str, resource: str) -> Json:
     return {**about, "permission": permission, "resource_uri": resource}
 
 
+def _description_in(message: Json) -> ResourceDescription:
+    resource, name = field(message, "resource_uri", str), field(message, "display_name", str)
+    return ResourceDescription(resource, name, tuple(texts(message, "parent_uris")), field(message, "closed", bool))
+
+
 def _allowed_in(result: object, place: int) -> bool:
     if error := error_in(result):
         metadata = {**error.metadata, "question": str(place)}
@@ -373,4 +425,6 @@ def _parts(places: Sequence[int], item_at: Callable[[int], object], common: obje
 def _count_texts(value: object) -> int:
     if isinstance(value, dict):
         return len(value) + sum(map(_count_texts, value.values()))
+    if isinstance(value, list):
+        return sum(map(_count_texts, value))
     return len(value) if isinstance(value, tuple) else 1

@@ -6,6 +6,8 @@ from dataclasses import KW_ONLY, dataclass
 from decimal import Decimal
 from typing import Any, Final, TypeAlias
 
+from ._links import Parents, as_parents
+
 Json: TypeAlias = dict[str, Any]
 Values: TypeAlias = Mapping[str, str | int | float | Decimal]
 
@@ -54,6 +56,10 @@ class Question:
     resource: str
     _: KW_ONLY
     values: Values | None = None
+    parents: Parents = ()
+
+    def __post_init__(self) -> None:
+        object.__setattr__(self, "parents", as_parents(self.parents))
 
 
 def as_names(names: Iterable[str]) -> tuple[str, ...]:

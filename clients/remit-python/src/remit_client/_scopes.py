@@ -3,11 +3,9 @@
 from dataclasses import dataclass
 
 from ._answers import field, texts
-from ._errors import InvalidArgumentError, RemitError, UnimplementedError
+from ._errors import InvalidArgumentError
 from ._questions import Json
 from ._resources import parse
-
-_SCOPED_CHANGES = ("create_scoped_role", "create_scoped_group", "remove_principal_from_resource")
 
 
 @dataclass(frozen=True)
@@ -73,11 +71,3 @@ def role_in(message: Json) -> ScopedRole:
     permissions = (field(permission, "name", str) for permission in field(message, "permissions", list))
     own = tuple(name for name in permissions if name not in inherited)
     return ScopedRole(**vars(record), permissions=own, roles=tuple(texts(included, "roles")))
-
-
-def reject_older_node(error: RemitError) -> None:
-    """Raise a clearer error if a node did not recognize a call or a change about scopes."""
-    is_unknown_list = error.reason == "UNKNOWN_PATH" and "/scoped-" in error.metadata.get("path", "")
-    if is_unknown_list or (error.reason == "INVALID_BODY" and error.metadata.get("field") in _SCOPED_CHANGES):
-        message = "the node runs an older release that does not support scopes: upgrade every node"
-        raise UnimplementedError("SCOPES_UNSUPPORTED", message) from error

@@ -15,6 +15,7 @@ from django.views import View
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._guard import Template, is_nobody, status_of
+from ._links import Parents
 from ._questions import Values, Who
 from ._sql import condition
 from ._where import Where
@@ -48,12 +49,15 @@ class Guard:
         resource: str | Callable[..., str | Awaitable[str]],
         *,
         values: Callable[..., Values | Awaitable[Values]] | None = None,
+        parents: Callable[..., Parents | Awaitable[Parents]] | None = None,
         consistent: bool = False,
     ) -> Callable[[_View], _View]:
         """Return a decorator for a view function, a class-based view or one of its methods, sync or async.
 
         `resource` is a template, such as `/documents/{id}` or `/files/{path...}`, or a function. Functions receive the
         view's arguments.
+
+        `parents` looks up the resource's parents in your database. Never take them from the request.
         """
         source = Template(resource) if isinstance(resource, str) else resource
 
@@ -64,7 +68,9 @@ class Guard:
                     return _response(HTTPStatus.UNAUTHORIZED)
                 uri = source.fill(kwargs) if isinstance(source, Template) else _call(source, request, *args, **kwargs)
                 known = _call(values, request, *args, **kwargs) if values else None
-                allowed = _call(self._client.check, who, permission, uri, values=known, consistent=consistent)
+                # Omitted if unused, because a subclass may override check without it.
+                links = {"parents": _call(parents, request, *args, **kwargs)} if parents else {}
+                allowed = _call(self._client.check, who, permission, uri, values=known, consistent=consistent, **links)
             except (Http404, PermissionDenied, BadRequest):
                 raise
             except Exception as error:

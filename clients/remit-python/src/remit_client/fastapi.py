@@ -17,6 +17,7 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._guard import Template, is_nobody, status_of
+from ._links import Parents
 from ._questions import Values, Who
 
 __all__ = ["Guard"]
@@ -43,6 +44,7 @@ class Guard:
         resource: str | Callable[..., str | Awaitable[str]],
         *,
         values: Callable[..., Values | Awaitable[Values]] | None = None,
+        parents: Callable[..., Parents | Awaitable[Parents]] | None = None,
         consistent: bool = False,
     ) -> Any:
         """Return a dependency whose value is the subject.
@@ -50,6 +52,8 @@ class Guard:
         `resource` is a template, such as `/documents/{id}` or `/files/{path...}`, or a function. Functions receive the
         request, and the path parameters as keyword arguments. Parameters have the values that the handler receives:
         with `id: int`, `/documents/007` is checked as `/documents/7`.
+
+        `parents` looks up the resource's parents in your database. Never take them from the request.
         """
         source = Template(resource) if isinstance(resource, str) else resource
 
@@ -61,7 +65,11 @@ class Guard:
                 given = _path_parameters(request)
                 uri = source.fill(given) if isinstance(source, Template) else await _call(source, request, **given)
                 known = await _call(values, request, **given) if values else None
-                allowed = await _call(self._client.check, who, permission, uri, values=known, consistent=consistent)
+                # Omitted if unused, because a subclass may override check without it.
+                links = {"parents": await _call(parents, request, **given)} if parents else {}
+                allowed = await _call(
+                    self._client.check, who, permission, uri, values=known, consistent=consistent, **links
+                )
             except StarletteHTTPException:
                 raise
             except Exception as error:

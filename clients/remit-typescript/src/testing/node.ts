@@ -2,23 +2,22 @@ import type { ChangeFields } from '../changes.js';
 import { codes, invalid, numbered, RemitError } from '../errors.js';
 import type { Fetch } from '../fetch-transport.js';
 import type { QuestionFields } from '../questions.js';
-import type { SubjectFields } from '../subject.js';
 import { quote } from '../text.js';
 import { formatToken, parseToken } from '../token.js';
+import { describe, linksTo } from './links.js';
 import { checkText } from './names.js';
 import { Project } from './project.js';
-import { decider, list } from './reads.js';
+import { type About, decider, list } from './reads.js';
 import { listGroups, listRoles } from './scopes.js';
 import { change } from './writes.js';
 
 const maxChanges = 10_000;
 
 /** The fields of all requests that the client sends. */
-interface Body extends SubjectFields {
+interface Body extends About {
   token?: string;
   permission?: string;
   permissions?: string[];
-  resource_uris?: string[];
   checks?: QuestionFields[];
   below?: string;
   scope?: string;
@@ -126,13 +125,17 @@ function read(p: Project, path: string, body: Body): object {
       return { roles: listRoles(p, scope), pagination: { next_cursor: '' } };
     case '/access-service/v1/scoped-groups':
       return { groups: listGroups(p, scope), pagination: { next_cursor: '' } };
+    case '/access-service/v1/resource-descriptions':
+      return { resources: resource_uris.map((uri) => describe(p, uri)) };
+    case '/access-service/v1/links':
+      return { links: linksTo(p, body.resource_uri ?? ''), pagination: { next_cursor: '' } };
     default:
       throw new RemitError('NOT_FOUND', 'UNKNOWN_PATH', `the fake does not support the path ${quote(path)}`, { path });
   }
 }
 
 /** Calls with many questions refuse an empty permission, which a single check denies. */
-function strictDecider(p: Project, subject: SubjectFields, permission: string): (resource: string) => boolean {
+function strictDecider(p: Project, subject: About, permission: string): (resource: string) => boolean {
   const decide = decider(p, subject, permission);
   return (resource) => {
     const allowed = decide(resource);

@@ -1,4 +1,5 @@
 import { RemitError } from '../errors.js';
+import type { Link } from '../links.js';
 import { quote } from '../text.js';
 import type { Condition } from './conditions.js';
 
@@ -41,6 +42,8 @@ export class Project {
   readonly memberships: Map<string, Membership>;
   readonly closed: Set<string>;
   readonly stopped: Set<string>;
+  readonly links: Map<string, Link>;
+  readonly displayNames: Map<string, string>;
   /** Until this is set, a name like reviewer@/ws/1 is plain text. */
   usesScopes: boolean;
 
@@ -52,6 +55,8 @@ export class Project {
     this.memberships = new Map(from?.memberships);
     this.closed = new Set(from?.closed);
     this.stopped = new Set(from?.stopped);
+    this.links = new Map(from?.links);
+    this.displayNames = new Map(from?.displayNames);
     this.usesScopes = from?.usesScopes ?? false;
   }
 
@@ -104,7 +109,7 @@ function notFound(kind: 'permission' | 'role' | 'group', name: string): RemitErr
   return new RemitError('NOT_FOUND', `${kind.toUpperCase()}_NOT_FOUND`, message, { [kind]: name });
 }
 
-function reach(from: readonly string[], next: (name: string) => readonly string[]): Set<string> {
+export function reach(from: readonly string[], next: (name: string) => readonly string[]): Set<string> {
   const found = new Set(from);
   for (const name of found) for (const other of next(name)) found.add(other);
   return found;

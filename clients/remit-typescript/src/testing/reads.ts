@@ -4,11 +4,18 @@ import { closedAbove, counts, covers, segments, valid } from '../resource.js';
 import type { SubjectFields } from '../subject.js';
 import { quote } from '../text.js';
 import { checkValues, type Values } from './conditions.js';
+import { linksFor, withLinked } from './links.js';
 import { checkCount, checkGroup, checkLength, checkNotJoined, checkText, isGroup } from './names.js';
 import { everyoneName, type Granted, type Project } from './project.js';
 
+/** The subject of a request, and the resources to which its plain parents apply. */
+export interface About extends SubjectFields {
+  resource_uri?: string;
+  resource_uris?: string[];
+}
+
 /** Decides on which resources a subject has a permission. */
-export function decider(p: Project, subject: SubjectFields, permission: string): (resource: string) => boolean {
+export function decider(p: Project, subject: About, permission: string): (resource: string) => boolean {
   checkLength('permission', permission);
   const held = heldByEach(p, subject, permission);
   return (resource) => {
@@ -18,7 +25,7 @@ export function decider(p: Project, subject: SubjectFields, permission: string):
 }
 
 /** Where a subject has a permission, on a resource and below it. */
-export function list(p: Project, subject: SubjectFields, permission: string, below: string) {
+export function list(p: Project, subject: About, permission: string, below: string) {
   const [own, acting] = heldByEach(p, subject, permission);
   checkNotJoined(
     subject.groups ?? [],
@@ -53,11 +60,12 @@ function meet(a: string, b: string): [string] | [] {
 }
 
 /** The patterns on which the principal has the permission, and those of who acts for it. */
-function heldByEach(p: Project, subject: SubjectFields, permission: string): [string[]] | [string[], string[]] {
-  const { acting, groups = [] } = subject;
+function heldByEach(p: Project, subject: About, permission: string): [string[]] | [string[], string[]] {
+  const { acting, groups = [], parents = [], resource_uri, resource_uris = [] } = subject;
   const { principal_id = '', everyone } = acting ?? subject;
   const values = new Map(Object.entries(subject.values ?? {}));
   if (acting?.actor_id === '') throw invalid('ACTOR_NOT_NAMED', 'an actor is required, such as agent:invoices');
+  const links = linksFor(p, parents, resource_uri === undefined ? resource_uris : [resource_uri]);
   if (!everyone) checkText('principal', principal_id);
   if (acting) checkActor(acting.actor_id);
   checkValues(values);
@@ -68,9 +76,10 @@ function heldByEach(p: Project, subject: SubjectFields, permission: string): [st
     if (p.stopped.has(principal)) return [];
     const holders = p.withGroups([principal, ...more]);
     if (!isGroup(principal)) holders.add(everyoneName);
-    return [...p.grants.values()]
+    const granted = [...p.grants.values()]
       .filter((g) => holders.has(g.principal) && gives(p, g, permission, values))
       .map((g) => g.pattern);
+    return withLinked(p, granted, links);
   };
   const own = patternsOf(everyone ? everyoneName : principal_id, groups);
   return acting ? [own, patternsOf(acting.actor_id, [])] : [own];

@@ -4,6 +4,7 @@ import { invalid, RemitError } from '../errors.js';
 import { covers, valid } from '../resource.js';
 import { quote } from '../text.js';
 import { parseCondition } from './conditions.js';
+import { addLink, removeLink, removeLinksWithin, requireNoLinks, setDisplayName, takeDisplayNames } from './links.js';
 import {
   checkCount,
   checkGroup,
@@ -45,6 +46,9 @@ export function change(p: Project, c: ChangeFields): object {
   if (c.remove_members) removeMembers(p, c.remove_members, until);
   if (c.close_resource) p.closed.add(closable(c.close_resource.resource_uri));
   if (c.open_resource) p.closed.delete(closable(c.open_resource.resource_uri));
+  if (c.link_resource) addLink(p, c.link_resource);
+  if (c.unlink_resource) removeLink(p, c.unlink_resource.resource_uri, c.unlink_resource.parent_uri);
+  if (c.set_display_name) setDisplayName(p, c.set_display_name.resource_uri, c.set_display_name.display_name);
   if (c.stop_principal) p.stopped.add(noKey(stoppable(c.stop_principal.principal_id)));
   if (c.start_principal) p.stopped.delete(stoppable(c.start_principal.principal_id));
   if (c.remove_principal)
@@ -277,6 +281,8 @@ function take(p: Project, uri: string): Granted[] {
 }
 
 function removeResource(p: Project, uri: string): number {
+  removeLinksWithin(p, uri);
+  takeDisplayNames(p, uri);
   deleteScoped(p, uri);
   return take(p, uri).length;
 }
@@ -290,6 +296,8 @@ function moveResource(p: Project, fields: Fields<'move_resource'>): number {
       value: to,
     });
   }
+  requireNoLinks(p, from);
+  requireNoLinks(p, to);
   if (scopedIn(p, [...p.roles.keys(), ...p.groups.keys()], from).length > 0) {
     const message = `cannot move ${quote(from)}, because roles or groups have their scope on or below it`;
     throw refused('MOVE_OF_SCOPE', message, { resource: from });
@@ -305,5 +313,6 @@ function moveResource(p: Project, fields: Fields<'move_resource'>): number {
     p.closed.delete(uri);
     p.closed.add(moved(uri));
   }
+  for (const [uri, name] of takeDisplayNames(p, from)) p.displayNames.set(moved(uri), name);
   return taken.length;
 }

@@ -84,8 +84,11 @@ func (t Template) Fill(value func(parameter string) (string, error)) (string, er
 }
 
 // Judge says what becomes of a request: OK, Unauthenticated, InvalidArgument, PermissionDenied or Unavailable. Without a resource, it only
-// wants a subject.
-func Judge(ctx context.Context, client *remit.Client, subject func() (remit.Subject, error), permission string, resource func() (string, error)) codes.Code {
+// wants a subject. parents may be nil.
+func Judge(
+	ctx context.Context, client *remit.Client, subject func() (remit.Subject, error), permission string, resource func() (string, error),
+	parents func(ctx context.Context, resource string) ([]remit.Link, error),
+) codes.Code {
 	failed := func(err error) codes.Code {
 		if errors.Is(err, errNoResource) {
 			return codes.InvalidArgument
@@ -111,7 +114,17 @@ func Judge(ctx context.Context, client *remit.Client, subject func() (remit.Subj
 	if _, err := index.ParseURI(uri); err != nil {
 		return codes.InvalidArgument
 	}
-	switch allowed, err := client.Check(ctx, who, permission, uri); {
+	var options []remit.QuestionOption
+	if parents != nil {
+		links, err := parents(ctx, uri)
+		if err != nil {
+			return failed(err)
+		}
+		options = append(options, remit.Links(links...))
+	}
+	switch allowed, err := client.Check(ctx, who, permission, uri, options...); {
+	case remit.Reason(err) == "INVALID_RESOURCE_URI": // of a parent
+		return codes.InvalidArgument
 	case err != nil:
 		return failed(err)
 	case !allowed:

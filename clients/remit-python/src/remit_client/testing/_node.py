@@ -9,11 +9,22 @@ from dataclasses import replace
 
 import httpx
 
-from .._core import APPLY, BATCH_CHECK, CHECK, FILTER, LIST_RESOURCES, SCOPED_GROUPS, SCOPED_ROLES
+from .._core import (
+    APPLY,
+    BATCH_CHECK,
+    CHECK,
+    DESCRIBE_RESOURCES,
+    FILTER,
+    LIST_LINKS,
+    LIST_RESOURCES,
+    SCOPED_GROUPS,
+    SCOPED_ROLES,
+)
 from .._errors import InvalidArgumentError, RemitError, UnimplementedError, error_of
 from .._questions import Json
+from .._resources import parse
 from .._tokens import Token, parse_token
-from . import _reads, _scopes, _writes
+from . import _links, _reads, _scopes, _writes
 from ._names import validate_text
 from ._project import Project
 
@@ -64,6 +75,10 @@ class Node:
             return {"roles": _scopes.list_roles(self._project, fields["scope"]), "pagination": {}}
         if path == SCOPED_GROUPS:
             return {"groups": _scopes.list_groups(self._project, fields["scope"]), "pagination": {}}
+        if path == DESCRIBE_RESOURCES:
+            return {"resources": [_links.describe(self._project, parse(uri)) for uri in fields["resource_uris"]]}
+        if path == LIST_LINKS:
+            return {"links": _links.links_to(self._project, fields["resource_uri"]), "pagination": {}}
         raise UnimplementedError("UNKNOWN_METHOD", f"the fake does not support {path}")
 
     def _filter(self, question: Json, resources: list[str]) -> list[str]:

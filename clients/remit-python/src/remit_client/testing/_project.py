@@ -6,6 +6,7 @@ from dataclasses import dataclass, field, fields
 from typing import NamedTuple
 
 from .._errors import NotFoundError
+from .._links import Link
 from ._conditions import Condition
 
 EVERYONE = "\0everyone"  # as a principal. No name has such a character
@@ -44,6 +45,8 @@ class Project:
     memberships: dict[Membership, float] = field(default_factory=dict)
     closed: set[str] = field(default_factory=set)
     stopped: set[str] = field(default_factory=set)
+    links: set[Link] = field(default_factory=set)
+    display_names: dict[str, str] = field(default_factory=dict)
     uses_scopes: bool = False  # until then, a name like reviewer@/ws/1 is plain text
 
     def copy(self) -> "Project":

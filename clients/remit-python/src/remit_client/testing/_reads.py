@@ -8,6 +8,7 @@ from .._questions import Json
 from .._resources import WILDCARD, covers, nearest_closed, parse, segments
 from .._where import Where
 from ._conditions import validate_values
+from ._links import links_for, with_linked
 from ._names import is_group, refuse_joined, validate_group, validate_length, validate_text
 from ._project import EVERYONE, Project, reach
 
@@ -17,12 +18,14 @@ MAX_GROUPS = 1000
 def allowed(project: Project, question: Json, permission: str, resources: Sequence[str]) -> list[bool]:
     """Say for each resource whether the subject of a question has a permission there."""
     validate_length("permission name", permission)
-    lists = [Where(patterns, project.closed) for patterns in _patterns_of_each(project, question, permission)]
+    lists = [
+        Where(patterns, project.closed) for patterns in _patterns_of_each(project, question, permission, resources)
+    ]
     return [all(where.covers(uri) for where in lists) for uri in map(parse, resources)]
 
 
 def list_resources(project: Project, question: Json) -> Json:
-    lists = _patterns_of_each(project, question, question["permission"])
+    lists = _patterns_of_each(project, question, question["permission"], ())
     granted = {right.principal for right in project.rights}
     refuse_joined(question.get("groups", ()), lambda name: name in project.groups or name in granted)
     below = parse(question["below"] or "/")
@@ -38,12 +41,13 @@ def list_resources(project: Project, question: Json) -> Json:
     return {"resource_uris": sorted(found), "closed_resources": sorted(closed), "pagination": {"next_cursor": ""}}
 
 
-def _patterns_of_each(project: Project, question: Json, permission: str) -> list[set[str]]:
+def _patterns_of_each(project: Project, question: Json, permission: str, resources: Sequence[str]) -> list[set[str]]:
     """Return on what the principal was granted a permission and, if there is one, on what the actor was."""
     who, groups, values = question.get("acting", question), question.get("groups", ()), question.get("values", {})
     principal, actor = who.get("principal_id", EVERYONE), who.get("actor_id")
     if actor == "":
         raise InvalidArgumentError("ACTOR_NOT_NAMED", "an actor is required, such as agent:invoices")
+    links = links_for(project, question, resources)
     if "principal_id" in who:
         validate_text("principal", principal)
     if actor:
@@ -60,7 +64,9 @@ def _patterns_of_each(project: Project, question: Json, permission: str) -> list
         validate_group(group)
 
     lists = [_patterns(project, principal, groups, permission, values)]
-    return [*lists, _patterns(project, actor, (), permission, values)] if actor else lists
+    if actor:
+        lists.append(_patterns(project, actor, (), permission, values))
+    return [with_linked(project, patterns, links) for patterns in lists]
 
 
 def _patterns(project: Project, principal: str, groups: Sequence[str], permission: str, values: Json) -> set[str]:

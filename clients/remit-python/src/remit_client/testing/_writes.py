@@ -8,6 +8,7 @@ from datetime import datetime
 from .._errors import FailedPreconditionError, InvalidArgumentError, NotFoundError, ResourceExhaustedError
 from .._questions import Json
 from .._resources import covers, invalid_resource, parse
+from . import _links as links
 from . import _names as names
 from . import _scopes as scopes
 from ._conditions import parse_condition
@@ -58,6 +59,12 @@ def make(project: Project, change: Json, now: float) -> Json:
             project.closed.add(_closable(fields["resource_uri"]))
         case "open_resource":
             project.closed.discard(_closable(fields["resource_uri"]))
+        case "link_resource":
+            links.add(project, fields)
+        case "unlink_resource":
+            project.links.discard(links.parse_link(fields["resource_uri"], fields["parent_uri"]))
+        case "set_display_name":
+            links.set_display_name(project, fields["resource_uri"], fields["display_name"])
         case "stop_principal":
             project.stopped.add(_stoppable(fields["principal_id"]))
             _refuse_key(fields["principal_id"])
@@ -71,6 +78,8 @@ def make(project: Project, change: Json, now: float) -> Json:
         case "remove_resource":
             uri = _below_root(fields["resource_uri"])
             result = {"removed": len(_take_within(project, uri)), "more": False}
+            project.links -= links.touching(project, uri)
+            links.take_display_names(project, uri)
             scopes.delete_scoped(project, uri)
         case "move_resource":
             result = {"moved": _move(project, fields["resource_uri"], fields["new_resource_uri"]), "more": False}
@@ -235,6 +244,10 @@ def _move(project: Project, resource: str, to: str) -> int:
     old, new = _below_root(resource), parse(to)
     if covers(old, new) or covers(new, old):
         raise invalid_resource(old, "INTO_ITSELF", f"cannot move it to {new!r}: one contains the other")
+    for uri in (old, new):
+        if links.touching(project, uri):
+            message = f"cannot move by path, because there are links on or below {uri!r}: unlink them first"
+            raise FailedPreconditionError("RESOURCE_LINKED", message, {"resource": uri})
     if scopes.scoped_in(project, [*project.roles, *project.groups], old):
         message = f"cannot move {old!r}, because roles or groups have their scope on or below it"
         raise FailedPreconditionError("MOVE_OF_SCOPE", message, {"resource": old})
@@ -244,4 +257,6 @@ def _move(project: Project, resource: str, to: str) -> int:
         scopes.require_right_in_scope(project, moved)
         project.rights[moved] = max(end, project.rights.get(moved, end))
     project.closed = {parse(new + uri.removeprefix(old)) if covers(old, uri) else uri for uri in project.closed}
+    for uri, name in links.take_display_names(project, old).items():
+        project.display_names[parse(new + uri.removeprefix(old))] = name
     return len(taken)

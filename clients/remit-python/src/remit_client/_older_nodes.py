@@ -1,0 +1,24 @@
+"""Errors for calls that a node of an older release does not know."""
+
+from ._errors import RemitError, UnimplementedError
+
+# The request fields, and the last segments of the paths, that each feature has added.
+_FEATURES = {
+    "scopes": (
+        "create_scoped_role",
+        "create_scoped_group",
+        "remove_principal_from_resource",
+        "scoped-roles",
+        "scoped-groups",
+    ),
+    "links": ("link_resource", "unlink_resource", "set_display_name", "parents", "resource-descriptions", "links"),
+}
+
+
+def reject_older_node(error: RemitError) -> None:
+    """Raise a clearer error if a node did not recognize a call or a field."""
+    kind = {"UNKNOWN_PATH": "path", "INVALID_BODY": "field"}.get(error.reason)
+    for feature, names in _FEATURES.items():
+        if kind and error.metadata.get(kind, "").rpartition("/")[2] in names:
+            message = f"the node runs an older release that does not support {feature}: upgrade every node"
+            raise UnimplementedError(f"{feature.upper()}_UNSUPPORTED", message) from error

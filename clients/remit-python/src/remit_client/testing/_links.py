@@ -1,0 +1,97 @@
+"""The fake's links and display names."""
+
+from collections.abc import Iterable, Sequence
+
+from .._errors import FailedPreconditionError, InvalidArgumentError, ResourceExhaustedError
+from .._links import Link
+from .._questions import Json
+from .._resources import covers, nearest_closed, parse
+from ._names import validate_text
+from ._project import Project, reach
+
+MAX_PARENTS = 16
+
+
+def parse_link(resource: str, parent: str) -> Link:
+    if not parent:
+        message = f"the link from {resource!r} has no parent: specify the parent's path"
+        raise InvalidArgumentError("INVALID_LINK", message, {"resource": resource})
+    link = Link(parse(resource), parse(parent))
+    if "/" in (link.resource, link.parent):
+        message = f"invalid link from {resource!r} to {parent!r}: specify two resources below '/'"
+        raise InvalidArgumentError("INVALID_LINK", message, vars(link))
+    return link
+
+
+def add(project: Project, fields: Json) -> None:
+    new = parse_link(fields["resource_uri"], fields["parent_uri"])
+    if "previous_parent_uri" in fields:
+        old = parse_link(new.resource, fields["previous_parent_uri"])
+        if old not in project.links:
+            message = f"{old.resource!r} is not linked to {old.parent!r}: look up its current parents"
+            raise FailedPreconditionError("LINK_NOT_FOUND", message, vars(old))
+        project.links.remove(old)
+    project.links.add(new)
+    if len(_parents_of(project, new.resource)) > MAX_PARENTS:
+        message = f"{new.resource!r} has reached the limit of {MAX_PARENTS} parents: unlink one"
+        raise ResourceExhaustedError("LIMIT_REACHED", message, {"resource": new.resource, "limit": str(MAX_PARENTS)})
+    # Closed resources count, because they can be reopened.
+    ancestors = reach([new.parent], lambda uri: (link.parent for link in project.links if covers(link.resource, uri)))
+    if any(covers(new.resource, uri) for uri in ancestors):
+        message = f"linking {new.resource!r} to {new.parent!r} would create an inheritance cycle: choose another parent"
+        raise FailedPreconditionError("LINK_CYCLE", message, vars(new))
+
+
+def set_display_name(project: Project, resource: str, name: str) -> None:
+    if name:
+        validate_text("display name", name)
+        project.display_names[parse(resource)] = name
+    else:
+        project.display_names.pop(parse(resource), None)
+
+
+def take_display_names(project: Project, uri: str) -> dict[str, str]:
+    return {named: project.display_names.pop(named) for named in list(project.display_names) if covers(uri, named)}
+
+
+def touching(project: Project, uri: str) -> set[Link]:
+    """Return the links that have an end on or below a resource."""
+    return {link for link in project.links if covers(uri, link.resource) or covers(uri, link.parent)}
+
+
+def links_for(project: Project, question: Json, resources: Sequence[str]) -> set[Link]:
+    """Return the stored links, and those of a request about some resources."""
+    links = set(project.links)
+    for fields in question.get("parents", ()):
+        children = [fields["resource_uri"]] if "resource_uri" in fields else resources
+        if not children:
+            message = f"the link to {fields['parent_uri']!r} has no resource: specify the resource that inherits"
+            raise InvalidArgumentError("INVALID_LINK", message, {"parent": fields["parent_uri"]})
+        links.update(parse_link(child, fields["parent_uri"]) for child in children)
+    return links
+
+
+def with_linked(project: Project, patterns: set[str], links: set[Link]) -> set[str]:
+    """Add the resources that inherit from some patterns, as if they had the grant themselves."""
+
+    def children(pattern: str) -> Iterable[str]:
+        for link in links:
+            applies = covers(pattern, link.parent) and covers(nearest_closed(link.parent, project.closed), pattern)
+            if applies and link.resource not in project.closed:
+                yield link.resource
+
+    return reach(patterns, children)
+
+
+def describe(project: Project, uri: str) -> Json:
+    name, parents = project.display_names.get(uri, ""), _parents_of(project, uri)
+    return {"resource_uri": uri, "display_name": name, "parent_uris": parents, "closed": uri in project.closed}
+
+
+def links_to(project: Project, parent: str) -> list[Json]:
+    children = sorted(link.resource for link in project.links if link.parent == parent)
+    return [{"resource_uri": child, "parent_uri": parent} for child in children]
+
+
+def _parents_of(project: Project, uri: str) -> list[str]:
+    return sorted(link.parent for link in project.links if link.resource == uri)

@@ -1,0 +1,68 @@
+"""What the shared cases cannot show about links."""
+
+from typing import Any
+
+import pytest
+from django.core.exceptions import PermissionDenied
+from django.test import RequestFactory
+from fastapi import FastAPI
+from fastapi.testclient import TestClient
+
+from remit_client import Grant, Link, LinkResource, Question, RemitError, django, fastapi
+from remit_client.testing import fake
+from world import World, error, ok
+
+GRANT = Grant("anna", "/folders/1", permissions="read")
+
+
+def folder_of(_: object, id: str) -> list[str]:
+    return {"7": ["/folders/1"], "8": ["/folders/2"]}[id]
+
+
+def test_a_filter_takes_the_parents_of_each_item() -> None:
+    allowed = fake(GRANT).filter(
+        "anna", "read", range(4), key=lambda n: f"/docs/{n}", parents=lambda n: f"/folders/{n % 2}"
+    )
+    assert allowed == [1, 3]
+
+
+@pytest.mark.parametrize("parents", [{"/folders/1": "/a"}, [None], [("/a", "/folders/1")], [Link("", "/folders/1")]])
+def test_malformed_parents_allow_nothing(parents: Any) -> None:
+    with pytest.raises(TypeError, match="invalid parent"):
+        fake(GRANT).check("anna", "read", "/docs/7", parents=parents)
+
+
+def test_an_older_node(world: World) -> None:
+    question = Question("anna", "read", "/a", parents=["/b"])
+    for reply, call in (
+        (error(3, "INVALID_BODY", field="parents"), world.core.check(question, None, False, None)),
+        (error(3, "INVALID_BODY", field="link_resource"), world.core.apply([LinkResource("/a", "/b")], {})),
+        (
+            error(5, "UNKNOWN_PATH", path="/access-service/v1/links"),
+            world.core.linked_children("/b", None, False, None),
+        ),
+    ):
+        world.script(reply)
+        with pytest.raises(RemitError) as raised:
+            world.run(call)
+        assert raised.value.reason == "LINKS_UNSUPPORTED"
+
+
+def test_an_expired_list_of_children_is_read_again(world: World) -> None:
+    first = ok(links=[{"resource_uri": "/old"}], pagination={"next_cursor": "2"})
+    world.script(first, error(9, "LIST_EXPIRED"), ok(links=[{"resource_uri": "/new"}], pagination={}))
+    assert world.run(world.core.linked_children("/a", None, False, None)) == ["/new"]
+
+
+def test_fastapi_looks_up_parents() -> None:
+    app, requires = FastAPI(), fastapi.Guard(fake(GRANT), subject=lambda: "anna")
+    app.get("/{id}", dependencies=[requires("read", "/docs/{id}", parents=folder_of)])(lambda: None)
+    assert [TestClient(app).get(f"/{id}").status_code for id in "789"] == [200, 403, 503]
+
+
+def test_django_looks_up_parents() -> None:
+    request, requires = RequestFactory().get("/"), django.Guard(fake(GRANT), subject=lambda _: "anna")
+    view = requires("read", "/docs/{id}", parents=folder_of)(lambda request, id: "secret")
+    assert (view(request, id="7"), view(request, id="9").status_code) == ("secret", 503)
+    with pytest.raises(PermissionDenied):
+        view(request, id="8")

@@ -1,0 +1,23 @@
+import { hasReason, RemitError } from './errors.js';
+
+/** The request fields, and the last segments of the paths, that each feature has added. */
+const features = {
+  scopes: [
+    'create_scoped_role',
+    'create_scoped_group',
+    'remove_principal_from_resource',
+    'scoped-roles',
+    'scoped-groups',
+  ],
+  links: ['link_resource', 'unlink_resource', 'set_display_name', 'parents', 'resource-descriptions', 'links'],
+};
+
+/** Rethrows an error, or a clearer one if a node did not recognize a call or a field. */
+export function explainOlderNode(error: unknown): never {
+  const path = hasReason(error, 'UNKNOWN_PATH') ? error.metadata.path?.split('/').at(-1) : undefined;
+  const unknown = hasReason(error, 'INVALID_BODY') ? error.metadata.field : path;
+  const [feature] = Object.entries(features).find(([, names]) => names.includes(unknown ?? '')) ?? [];
+  if (feature === undefined) throw error;
+  const message = `the node runs an older release that does not support ${feature}: upgrade every node`;
+  throw new RemitError('UNIMPLEMENTED', `${feature.toUpperCase()}_UNSUPPORTED`, message, {}, { cause: error });
+}

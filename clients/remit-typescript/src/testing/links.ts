@@ -1,0 +1,108 @@
+// The fake's links and display names.
+import type { ChangeFields } from '../changes.js';
+import { invalid, RemitError } from '../errors.js';
+import type { Link, LinkFields } from '../links.js';
+import { counts, covers, valid } from '../resource.js';
+import { quote } from '../text.js';
+import { checkText } from './names.js';
+import { type Project, reach } from './project.js';
+
+const maxParents = 16;
+
+const linkKey = (link: Link): string => JSON.stringify([link.resource, link.parent]);
+const touches = (link: Link, uri: string): boolean => covers(uri, link.resource) || covers(uri, link.parent);
+
+function parseLink(resource: string, parent: string): Link {
+  if (parent === '')
+    throw invalid('INVALID_LINK', `the link from ${quote(resource)} has no parent: specify one`, { resource });
+  const link = { resource: valid(resource, 'resource'), parent: valid(parent, 'resource') };
+  if (link.resource !== '/' && link.parent !== '/') return link;
+  const message = `invalid link from ${quote(resource)} to ${quote(parent)}: specify two resources below '/'`;
+  throw invalid('INVALID_LINK', message, link);
+}
+
+function parentsOf(p: Project, isChild: (resource: string) => boolean): string[] {
+  return [...p.links.values()].filter((link) => isChild(link.resource)).map((link) => link.parent);
+}
+
+export function addLink(p: Project, fields: NonNullable<ChangeFields['link_resource']>): void {
+  const link = parseLink(fields.resource_uri, fields.parent_uri);
+  const { resource, parent } = link;
+  const previous = fields.previous_parent_uri;
+  if (previous !== undefined && !removeLink(p, resource, previous)) {
+    const message = `${quote(resource)} is not linked to ${quote(previous)}: look up its current parents`;
+    throw new RemitError('FAILED_PRECONDITION', 'LINK_NOT_FOUND', message, { resource, parent: previous });
+  }
+  p.links.set(linkKey(link), link);
+  if (parentsOf(p, (child) => child === resource).length > maxParents) {
+    const message = `${quote(resource)} has reached the limit of ${maxParents} parents: unlink one`;
+    throw new RemitError('RESOURCE_EXHAUSTED', 'LIMIT_REACHED', message, { resource, limit: String(maxParents) });
+  }
+  // Closed resources count, because they can be reopened.
+  const ancestors = reach([parent], (uri) => parentsOf(p, (child) => covers(child, uri)));
+  if ([...ancestors].some((uri) => covers(resource, uri))) {
+    const message = `linking ${quote(resource)} to ${quote(parent)} would create an inheritance cycle: choose another parent`;
+    throw new RemitError('FAILED_PRECONDITION', 'LINK_CYCLE', message, { resource, parent });
+  }
+}
+
+/** Returns whether the link existed. */
+export function removeLink(p: Project, resource: string, parent: string): boolean {
+  return p.links.delete(linkKey(parseLink(resource, parent)));
+}
+
+export function removeLinksWithin(p: Project, uri: string): void {
+  for (const [key, link] of p.links) if (touches(link, uri)) p.links.delete(key);
+}
+
+export function requireNoLinks(p: Project, uri: string): void {
+  if (![...p.links.values()].some((link) => touches(link, uri))) return;
+  const message = `cannot move by path, because there are links on or below ${quote(uri)}: unlink them first`;
+  throw new RemitError('FAILED_PRECONDITION', 'RESOURCE_LINKED', message, { resource: uri });
+}
+
+export function setDisplayName(p: Project, resource: string, name: string): void {
+  if (name === '') {
+    p.displayNames.delete(valid(resource, 'resource'));
+  } else {
+    checkText('display name', name);
+    p.displayNames.set(valid(resource, 'resource'), name);
+  }
+}
+
+/** Removes the display names on and below a resource, and returns them. */
+export function takeDisplayNames(p: Project, uri: string): [string, string][] {
+  const taken = [...p.displayNames].filter(([named]) => covers(uri, named));
+  for (const [named] of taken) p.displayNames.delete(named);
+  return taken;
+}
+
+/** The stored links, and those of a request about some resources. */
+export function linksFor(p: Project, parents: readonly LinkFields[], resources: readonly string[]): Link[] {
+  const requested = parents.flatMap(({ resource_uri, parent_uri: parent }) => {
+    const children = resource_uri ? [resource_uri] : resources;
+    if (children.length > 0) return children.map((child) => parseLink(child, parent));
+    throw invalid('INVALID_LINK', `the link to ${quote(parent)} has no resource: specify one`, { parent });
+  });
+  return [...p.links.values(), ...requested];
+}
+
+/** Adds the resources that inherit from some patterns, as if they had the grant themselves. */
+export function withLinked(p: Project, patterns: readonly string[], links: readonly Link[]): string[] {
+  const open = links.filter((link) => !p.closed.has(link.resource));
+  const children = (pattern: string) =>
+    open.filter((link) => counts(pattern, link.parent, p.closed)).map((link) => link.resource);
+  return [...reach(patterns, children)];
+}
+
+export function describe(p: Project, resource: string): object {
+  const uri = valid(resource, 'resource');
+  const parent_uris = parentsOf(p, (child) => child === uri).toSorted();
+  return { resource_uri: uri, display_name: p.displayNames.get(uri) ?? '', parent_uris, closed: p.closed.has(uri) };
+}
+
+export function linksTo(p: Project, parent: string): LinkFields[] {
+  const parent_uri = valid(parent, 'resource');
+  const children = [...p.links.values()].filter((link) => link.parent === parent_uri).map((link) => link.resource);
+  return children.toSorted().map((resource_uri) => ({ resource_uri, parent_uri }));
+}

@@ -1,0 +1,51 @@
+// What the shared cases cannot show about links.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { guard } from '@remit-io/client/next';
+import { fake } from '@remit-io/client/testing';
+
+import { answer, failure, grant, question, scripted, untyped, yes } from './support/nodes.js';
+
+const granted = () => fake([{ ...grant, kind: 'grant', resource: '/folders/1' }]);
+
+test('a filter takes the parents of each item', async () => {
+  const allowed = await granted().filter('anna', 'read', [0, 1, 2, 3], (n) => `/docs/${n}`, {
+    parents: (n) => [`/folders/${n % 2}`],
+  });
+  assert.deepEqual(allowed, [1, 3]);
+});
+
+test('many links do not make the batches of a filter smaller', async (t) => {
+  const { remit, sent } = scripted(t, () => answer({ resource_uris: [] }));
+  const resources = Array.from({ length: 3000 }, (_, i) => `/docs/${i}`);
+  await remit.filter('anna', 'read', resources, { parents: resources.map((resource) => ({ resource, parent: '/a' })) });
+  assert.equal(sent.length, 3);
+});
+
+test('malformed parents allow nothing', async () => {
+  for (const odd of [
+    undefined,
+    ['/a', '/folders/1'],
+    { parent: '/folders/1' },
+    { resource: '', parent: '/folders/1' },
+  ]) {
+    await assert.rejects(granted().check(...question, { parents: [untyped(odd)] }), { reason: 'INVALID_LINK' });
+  }
+  const misplaced = untyped({ previousParent: '/c' });
+  await assert.rejects(granted().link({ resource: '/a', parent: '/b' }, misplaced), { reason: 'INVALID_LINK' });
+});
+
+test('an older node serves checks until they have parents', async (t) => {
+  const { remit } = scripted(t, ({ text }) =>
+    text.includes('parents') ? failure(3, 'INVALID_BODY', { field: 'parents' }) : yes(),
+  );
+  assert.equal(await remit.check(...question, { parents: [] }), true);
+  await assert.rejects(remit.check(...question, { parents: ['/b'] }), { reason: 'LINKS_UNSUPPORTED' });
+});
+
+test('a guard passes parents on', async () => {
+  const can = guard(granted(), { subject: () => 'anna' });
+  await can.assert('read', '/docs/7', { parents: ['/folders/1'] });
+  await assert.rejects(can.assert('read', '/docs/7', { parents: ['/folders/2'] }), { status: 403 });
+});

@@ -1,0 +1,43 @@
+package remit
+
+import (
+	"cmp"
+	"strconv"
+
+	"google.golang.org/grpc/codes"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+func linksUnsupported() *Error {
+	return &Error{Code: codes.Unimplemented, Reason: LinksUnsupported,
+		Message: "the node runs an older release that does not support links or display names: upgrade every node"}
+}
+
+func scopesUnsupported() *Error {
+	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported,
+		Message: "the node runs an older release that does not support scopes: upgrade every node"}
+}
+
+// explainOlderNode replaces the error of a node that does not know a change, and so reports it as empty.
+func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
+	number, _ := strconv.Atoi(cmp.Or(err.Metadata["change"], "1"))
+	if err.Reason != "INCOMPLETE_REQUEST" || number < 1 || number > len(changes) {
+		return err
+	}
+	switch changes[number-1].Change.(type) {
+	case *changesv1.Change_CreateScopedRole, *changesv1.Change_CreateScopedGroup, *changesv1.Change_RemovePrincipalFromResource:
+		return scopesUnsupported()
+	case *changesv1.Change_LinkResource, *changesv1.Change_UnlinkResource, *changesv1.Change_SetDisplayName:
+		return linksUnsupported()
+	}
+	return err
+}
+
+// explainUnknownMethod replaces the error of a node that does not know a call.
+func explainUnknownMethod(err *Error, unsupported func() *Error) *Error {
+	if err.Code == codes.Unimplemented {
+		return unsupported()
+	}
+	return err
+}
