@@ -63,7 +63,7 @@ func (h *handler) evaluation(request object) (respond, error) {
 		}
 		resp, err := h.permissions.Check(c.Context, &permissionsv1.CheckPermissionRequest{
 			PrincipalId: q.PrincipalId, Everyone: q.Everyone, ResourceUris: []string{q.ResourceUri}, Permissions: []string{q.Permission}, Expected: q.Expected,
-			Acting: q.Acting, Values: q.Values,
+			Acting: q.Acting, Values: q.Values, Parents: q.Parents,
 		}, c.Header())
 		return decision{Decision: resp.GetPassed()}, err
 	}, err
@@ -78,6 +78,7 @@ func (h *handler) question(request object) (*accessv1.Question, error) {
 type parts struct {
 	asker
 	permission, uri                    string
+	parents                            []*permissionsv1.Link
 	circumstance                       circumstance
 	subject, action, resource, context error
 }
@@ -101,7 +102,7 @@ func (h *handler) parts(evaluation object, defaults *parts) parts {
 	}
 	if value, named := evaluation["resource"]; named || defaults == nil {
 		var r reader
-		p.uri = r.uri(value, h.templates)
+		p.uri, p.parents = r.resource(value, h.templates)
 		p.resource = r.err
 	}
 	if value := evaluation["context"]; isSet(value) { // some clients write null for what they leave out
@@ -118,7 +119,7 @@ func (p parts) question() (*accessv1.Question, error) {
 	acting := p.acting(p.circumstance.actor)
 	return &accessv1.Question{
 		PrincipalId: p.principal, Everyone: p.everyone, Acting: acting, Groups: p.groups, Permission: p.permission, ResourceUri: p.uri,
-		Expected: p.circumstance.expected, Values: p.circumstance.values,
+		Expected: p.circumstance.expected, Values: p.circumstance.values, Parents: p.parents,
 	}, cmp.Or(p.subject, p.action, p.resource, p.context)
 }
 
@@ -129,7 +130,7 @@ func (h *handler) evaluations(request object) (respond, error) {
 	var questions []*accessv1.Question
 	var places []int // of the questions, in decisions
 	isLast := r.semantic(request)
-	defaults := h.parts(request, nil)
+	defaults, parents := h.parts(request, nil), 0
 	for i, element := range r.elements(request["evaluations"], "evaluations") {
 		if i == maxEvaluations {
 			return nil, tooManyEvaluations.With(maxEvaluations)
@@ -143,6 +144,9 @@ func (h *handler) evaluations(request object) (respond, error) {
 		if err != nil {
 			decisions = append(decisions, failed(err))
 			continue
+		}
+		if parents += len(q.Parents); parents > maxBatchParents {
+			return nil, tooManyParents.With("the request", maxBatchParents)
 		}
 		questions, places, decisions = append(questions, q), append(places, i), append(decisions, decision{})
 	}

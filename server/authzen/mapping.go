@@ -147,18 +147,17 @@ var (
 	textOf    = strings.NewReplacer("%25", "%", "%2F", "/", "%2A", "*").Replace
 )
 
-// uri reads the URI of the resource that a request is about.
-func (r *reader) uri(value json.RawMessage, templates Templates) string {
-	resource := r.object(value, "resource")
-	kind, id := r.text(resource["type"], "resource.type"), r.text(resource["id"], "resource.id")
+// uri reads the URI of a resource.
+func (r *reader) uri(resource object, path string, templates Templates) string {
+	kind, id := r.text(resource["type"], path+".type"), r.text(resource["id"], path+".id")
 	template := templates[kind]
-	if r.isObject(resource["properties"], "resource.properties") && template != nil {
-		if folder := r.folder(r.object(resource["properties"], "resource.properties"), template); folder != "" {
+	if r.isObject(resource["properties"], path+".properties") && template != nil {
+		if folder := r.folder(r.object(resource["properties"], path+".properties"), path, template); folder != "" {
 			return folder + "/" + segmentOf(id)
 		}
 	}
 	if template != nil && id == template[1] { // this URI is that of the folder of all others
-		r.err = cmp.Or(r.err, memberMissing.With("resource.properties."+strings.Trim(template[2], "{}")))
+		r.err = cmp.Or(r.err, memberMissing.With(path+".properties."+strings.Trim(template[2], "{}")))
 	}
 	return uriOfType(kind) + "/" + segmentOf(id)
 }
@@ -166,7 +165,7 @@ func (r *reader) uri(value json.RawMessage, templates Templates) string {
 func uriOfType(kind string) string { return "/" + segmentOf(kind) }
 
 // folder reads the URI above a resource that has a template. It is empty if a property is missing.
-func (r *reader) folder(properties object, t Template) string {
+func (r *reader) folder(properties object, path string, t Template) string {
 	uri := "/" + t[0] + "/" + t[1]
 	for _, segment := range t[2 : len(t)-1] {
 		name, _ := variable(segment)
@@ -177,7 +176,7 @@ func (r *reader) folder(properties object, t Template) string {
 		case strings.IndexByte("-0123456789", value[0]) >= 0: // many owners are numbers
 			uri += "/" + string(value)
 		default:
-			uri += "/" + segmentOf(r.text(value, "resource.properties."+name))
+			uri += "/" + segmentOf(r.text(value, path+".properties."+name))
 		}
 	}
 	return uri

@@ -55,6 +55,7 @@ type unnamed struct {
 	Everyone         bool     `json:"everyone,omitempty"`
 	UnresolvedGroups []string `json:"unresolved_groups,omitempty"`
 	ResourceURIs     []string `json:"resource_uris,omitempty"`
+	Redacted         bool     `json:"redacted,omitempty"`
 }
 
 // A list is a part of what remit has, from which a search leaves some out.
@@ -134,9 +135,11 @@ func (h *handler) searchSubject(request object) (respond, error) {
 	var r reader
 	kind, prefix := r.kind(r.object(request["subject"], "subject"), "subject")
 	in := r.context(request["context"])
+	permission := r.permission(request["action"])
+	uri, parents := r.resource(request["resource"], h.templates)
 	asked := &accessv1.ListHoldersRequest{
 		ActorId: in.actor, Values: in.values,
-		Permission: r.permission(request["action"]), ResourceUri: r.uri(request["resource"], h.templates), Pagination: r.page(request), ExpandGroups: prefix != groupPrefix,
+		Permission: permission, ResourceUri: uri, Parents: parents, Pagination: r.page(request), ExpandGroups: prefix != groupPrefix,
 		AcceptClosedResources: true, // those below do not matter
 	}
 	return func(c *httpcall.Call) (any, error) {
@@ -144,6 +147,7 @@ func (h *handler) searchSubject(request object) (respond, error) {
 		unresolved, next, err := answer.fill(asked.Pagination, func() (list[subject], error) {
 			resp, err := h.access.ListHolders(c.Context, asked, c.Header())
 			l := list[subject]{next: resp.GetPagination()}
+			answer.Context.Redacted = answer.Context.Redacted || resp.GetRedacted()
 			for i, holder := range resp.GetHolders() {
 				who := subjectOf(holder.PrincipalId)
 				if holder.Everyone {
@@ -169,12 +173,12 @@ func (h *handler) searchResource(request object) (respond, error) {
 	var r reader
 	who := r.subject(request["subject"])
 	resource := r.object(request["resource"], "resource")
-	r.isObject(resource["properties"], "resource.properties")
+	parents := r.parents(resource, h.templates)
 	in := r.context(request["context"])
 	acting := who.acting(in.actor)
 	asked := &accessv1.ListResourcesRequest{
 		PrincipalId: who.principal, Everyone: who.everyone, Acting: acting, Groups: who.groups, Values: in.values, Permission: r.permission(request["action"]), Pagination: r.page(request),
-		Below: uriOfType(r.text(resource["type"], "resource.type")), AcceptClosedResources: true,
+		Below: uriOfType(r.text(resource["type"], "resource.type")), Parents: parents, AcceptClosedResources: true,
 	}
 	return func(c *httpcall.Call) (any, error) {
 		answer := &found[foundResource]{Results: []foundResource{}}
@@ -234,8 +238,9 @@ func (h *handler) searchAction(request object) (respond, error) {
 	who := r.subject(request["subject"])
 	in := r.context(request["context"])
 	acting := who.acting(in.actor)
+	uri, parents := r.resource(request["resource"], h.templates)
 	asked := &accessv1.ListHeldPermissionsRequest{
-		PrincipalId: who.principal, Everyone: who.everyone, Acting: acting, Groups: who.groups, Values: in.values, ResourceUri: r.uri(request["resource"], h.templates), Pagination: r.page(request),
+		PrincipalId: who.principal, Everyone: who.everyone, Acting: acting, Groups: who.groups, Values: in.values, ResourceUri: uri, Parents: parents, Pagination: r.page(request),
 	}
 	return func(c *httpcall.Call) (any, error) {
 		resp, err := h.access.ListHeldPermissions(c.Context, asked, c.Header())

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestSearchesAgreeWithEvaluations_Long: with actors, conditions, closed resources, stops, groups and everyone together, each search finds
-// what evaluations with the same context permit.
+// TestSearchesAgreeWithEvaluations_Long: with actors, conditions, closed resources, stops, groups, everyone and links together, each
+// search finds what evaluations with the same context permit.
 func TestSearchesAgreeWithEvaluations_Long(t *testing.T) {
 	t.Parallel()
 	p := newDecisionPoint(t)
@@ -42,10 +42,12 @@ func TestSearchesAgreeWithEvaluations_Long(t *testing.T) {
 		for range 6 {
 			add("grant", "revoke", fmt.Sprintf(`%s,"resource_uri":%q,%s`,
 				pick(`"user_id":"anna"`, `"user_id":"ben"`, `"user_id":"agent:x"`, `"user_id":"agent:x"`, `"user_id":"group:outer"`, `"everyone":true`),
-				pick("/", "/doc", "/doc/*", "/*/1", "/doc/1", "/doc/2", "/doc/1/summary", "/doc/*/summary"),
+				pick("/", "/doc", "/doc/*", "/*/1", "/doc/1", "/doc/2", "/doc/1/summary", "/doc/*/summary", "/folder/a", "/folder/b", "/folder/*"),
 				pick(`"permissions":["read"]`, `"roles":["clerk"]`)))
 		}
 		add("add_members", "remove_members", fmt.Sprintf(`"name":%q,"members":[%q]`, pick("group:inner", "group:outer"), pick("anna", "agent:x")))
+		add("link_resource", "unlink_resource", fmt.Sprintf(`"resource_uri":%q,"parent_uri":"/folder/b"`, pick("/doc", "/doc/1", "/doc/2", "/folder/a")))
+		parents := pick("", `{"resource":"/doc/1","parent":"/folder/a"}`, `{"resource":"/doc/2","parent":"/doc/1"}`)
 		if isClosed = r.IntN(3) == 0; isClosed {
 			add("close_resource", "open_resource", fmt.Sprintf(`"resource_uri":%q`, pick("/doc", "/doc/1", "/doc/1/summary")))
 		}
@@ -57,7 +59,8 @@ func TestSearchesAgreeWithEvaluations_Long(t *testing.T) {
 		context := fmt.Sprintf(`{%s"amount":%s}`, pick("", `"actor":{"type":"agent","id":"x"},`, `"actor":{"type":"agent","id":"x"},`), pick("1", "7"))
 		for _, who := range []string{"anna", "ben", "stranger"} {
 			for _, id := range []string{"1", "2"} {
-				request := fmt.Sprintf(`{"subject":{"type":"user","id":%q},"action":{"name":"read"},"resource":{"type":"doc","id":%q},"context":%s}`, who, id, context)
+				request := fmt.Sprintf(`{"subject":{"type":"user","id":%q},"action":{"name":"read"},"resource":{"type":"doc","id":%q,`+
+					`"properties":{"remit_parents":[%s]}},"context":%s}`, who, id, parents, context)
 				search := func(kind string) (f found) {
 					if err := json.Unmarshal([]byte(p.must("/access/v1/search/"+kind, request)), &f); err != nil {
 						t.Fatal(err)
