@@ -39,6 +39,7 @@ type Decision struct {
 	Values       []string  `json:"values,omitempty"`   // for conditions, such as amount=100
 	Permissions  []string  `json:"permissions"`
 	Resources    []string  `json:"resources"`
+	Parents      []Link    `json:"parents,omitempty"` // that the request supplied
 	Missing      []Missing `json:"missing,omitempty"`
 	Cut          bool      `json:"cut,omitempty"` // something of the lists before is left out
 	Consistency  string    `json:"consistency"`
@@ -63,6 +64,12 @@ type Request struct {
 	Cause         string `json:"cause,omitempty"`          // why, in words
 }
 
+// A Link makes a resource inherit from a parent.
+type Link struct {
+	Resource string `json:"resource"`
+	Parent   string `json:"parent"`
+}
+
 // Missing is what the principal does not hold on one resource.
 type Missing struct {
 	Resource    string   `json:"resource"`
@@ -80,6 +87,12 @@ func (d *Decision) Fit() {
 	d.Values = d.fit(d.Values, &left)
 	d.Permissions = d.fit(d.Permissions, &left)
 	d.Resources = d.fit(d.Resources, &left)
+	for i, link := range d.Parents {
+		if left -= len(link.Resource) + len(link.Parent) + len(`{"resource":"","parent":""},`); left < 0 {
+			d.Parents, d.Cut = slices.Clone(d.Parents[:i]), true
+			break
+		}
+	}
 	for i := range d.Missing {
 		m := &d.Missing[i]
 		if left -= len(m.Resource); left < 0 {
@@ -101,7 +114,7 @@ func (d *Decision) fit(texts []string, left *int) []string {
 }
 
 func (d *Decision) items() int {
-	all := len(d.Groups) + len(d.Values) + len(d.Permissions) + len(d.Resources)
+	all := len(d.Groups) + len(d.Values) + len(d.Permissions) + len(d.Resources) + len(d.Parents)
 	for _, m := range d.Missing {
 		all += 1 + len(m.Permissions)
 	}
@@ -115,6 +128,7 @@ func (d *Decision) between(from, to int, number part) any {
 	some.Values = within(d.Values, &from, &to)
 	some.Permissions = within(d.Permissions, &from, &to)
 	some.Resources = within(d.Resources, &from, &to)
+	some.Parents = within(d.Parents, &from, &to)
 	some.Missing = nil
 	for _, m := range d.Missing {
 		named := len(within([]string{m.Resource}, &from, &to)) > 0
@@ -136,6 +150,9 @@ func (d *Decision) size() int64 {
 		for _, t := range list {
 			size += text + len(t)
 		}
+	}
+	for _, link := range d.Parents {
+		size += 2*text + len(link.Resource) + len(link.Parent)
 	}
 	for _, m := range d.Missing { // whose texts are those above
 		size += 2*text + text*len(m.Permissions)

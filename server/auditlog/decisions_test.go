@@ -150,3 +150,14 @@ func TestLargeDecisions(t *testing.T) {
 		t.Errorf("the line has %d bytes, with %d resources and %d missing", len(line), len(d.Resources), len(d.Missing))
 	}
 }
+
+func TestManyParents(t *testing.T) {
+	d := Decision{Resources: []string{"/a"}, Parents: make([]Link, 20_000)}
+	d.Fit()
+	if line := encode(&d); !d.Cut || len(line) > 2*maxTexts || len(d.Resources) != 1 || len(d.Parents) == 0 {
+		t.Errorf("the line has %d bytes and %d parents", len(line), len(d.Parents))
+	}
+	if rest := d.between(3, d.items(), part{}).(Decision); len(rest.Parents) != len(d.Parents)-2 {
+		t.Errorf("the last part has %d of %d parents", len(rest.Parents), len(d.Parents))
+	}
+}

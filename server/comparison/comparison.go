@@ -34,7 +34,11 @@ type Check struct {
 	Expected                       bool
 	Actor                          string            // who acts for the principal
 	Values                         map[string]string // for conditions
+	Parents                        []Link            `json:",omitempty"` // that the request supplied, in order
 }
+
+// A Link makes a resource inherit from a parent.
+type Link struct{ Child, Parent string }
 
 // Key returns a text that no other check has.
 func (c *Check) Key() string {
@@ -51,6 +55,9 @@ func (c *Check) Key() string {
 	if c.Actor != "" || len(c.Values) > 0 {
 		key = fmt.Appendf(key, "%q%q", c.Actor, c.Values) // in the order of their names
 	}
+	if len(c.Parents) > 0 {
+		key = fmt.Appendf(key, "%q", c.Parents)
+	}
 	return string(key)
 }
 
@@ -65,6 +72,9 @@ func (c *Check) textBytes() (n int) {
 			n += len(text) + 16
 		}
 	}
+	for _, link := range c.Parents {
+		n += len(link.Child) + len(link.Parent) + 32
+	}
 	return n
 }
 
@@ -78,6 +88,9 @@ func (c *Check) clone() Check {
 	}
 	copied := Check{Principal: strings.Clone(c.Principal), Groups: all(c.Groups), Permissions: all(c.Permissions), Resources: all(c.Resources), Expected: c.Expected}
 	copied.Actor = strings.Clone(c.Actor)
+	for _, link := range c.Parents {
+		copied.Parents = append(copied.Parents, Link{strings.Clone(link.Child), strings.Clone(link.Parent)})
+	}
 	for name, value := range c.Values {
 		if copied.Values == nil {
 			copied.Values = map[string]string{}
@@ -156,11 +169,15 @@ func (r *Recorder) Add(organisation, project [16]byte, c Check, answered bool, n
 		return
 	}
 	hour.Differed++
+	if c.textBytes() > maxCheckBytes { // before its key is built, which could take megabytes
+		p.lost = now
+		return
+	}
 	key := c.Key()
 	m := p.mismatches[key]
 	if m == nil {
 		m = &Mismatch{Check: c, First: now}
-		if c.textBytes() > maxCheckBytes || !r.hasRoom(o, m.bytes()) {
+		if !r.hasRoom(o, m.bytes()) {
 			p.lost = now
 			return
 		}

@@ -27,13 +27,16 @@ func (n *Node) CallEnded(c *server.EndedCall) {
 func decisionOf(c *server.EndedCall, d *server.Decision) *auditlog.Decision {
 	line := &auditlog.Decision{
 		Time: auditlog.Time(c.Ended), Decision: "denied", Organisation: c.Caller.Organisation.ID.String(), Project: d.ProjectName,
-		Groups: d.Groups, Actor: d.Actor, Permissions: d.Permissions, Resources: d.Resources,
+		Groups: d.Groups, Actor: d.Actor, Permissions: d.Permissions, Resources: d.Resources, Cut: d.MoreParents,
 		Consistency: metrics.Consistency(d.Consistency), Revision: d.Revision,
 		KeyID: c.Caller.ID().String(), KeyName: c.Caller.Name(), Address: c.Address(), Request: requestOf(forwardauth.OutcomeOf(c)),
 	}
 	line.Principal, line.Everyone = convert.Named(d.Principal)
 	for _, name := range slices.Sorted(maps.Keys(d.Values)) {
 		line.Values = append(line.Values, name+"="+d.Values[name])
+	}
+	for _, link := range d.Parents {
+		line.Parents = append(line.Parents, auditlog.Link{Resource: link.Child, Parent: link.Parent})
 	}
 	if d.Passed {
 		line.Decision = "allowed"

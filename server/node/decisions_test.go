@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -11,12 +12,24 @@ import (
 
 	"google.golang.org/grpc"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/auditlog"
 )
 
 // TestDecisionLog: each check is a line with what was asked and what the answer was.
 func TestDecisionLog(t *testing.T) {
+	// Each decision of a filter records only its own links, up to a limit.
+	links := []auditlog.Link{{Resource: "/doc", Parent: "/folder/1"}, {Resource: "/folder", Parent: "/a"}}
+	for i := range 101 {
+		links = append(links, auditlog.Link{Resource: "/shared", Parent: fmt.Sprintf("/a/%03d", i)})
+	}
+	filter := &accessv1.FilterRequest{
+		PrincipalId: "anna", Permission: "read", ResourceUris: []string{"/doc/7/", "/shared"}, ProjectName: project, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+	}
+	for _, link := range links {
+		filter.Parents = append(filter.Parents, &permissionsv1.Link{ResourceUri: link.Resource, ParentUri: link.Parent})
+	}
 	path := filepath.Join(t.TempDir(), "decisions.jsonl")
 	m := newMember(t, "a", 1, nil)
 	var err error
@@ -47,7 +60,11 @@ func TestDecisionLog(t *testing.T) {
 		}); err != nil {
 			return err
 		}
+		if _, err := accessv1.NewAccessServiceClient(conn).Filter(ctx, filter); err != nil {
+			return err
+		}
 		_, err := client.Check(ctx, &permissionsv1.CheckPermissionRequest{
+			Parents:  []*permissionsv1.Link{{ParentUri: "/b"}},
 			Everyone: true, ResourceUris: []string{"/a"}, Permissions: []string{"read"}, ProjectName: project, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 		})
 		return err
@@ -77,7 +94,12 @@ func TestDecisionLog(t *testing.T) {
 			Missing: []auditlog.Missing{{Resource: "/b", Permissions: []string{"read"}}}},
 		{Decision: "denied", Project: project, Principal: "anna", Actor: "agent:x", Values: []string{"amount=7", "region=eu"}, Permissions: []string{"read"}, Resources: []string{"/a"},
 			Consistency: "fully_consistent", KeyName: "root", Missing: []auditlog.Missing{{Resource: "/a", Permissions: []string{"read"}}}},
-		{Decision: "denied", Project: project, Everyone: true, Permissions: []string{"read"}, Resources: []string{"/a"}, Consistency: "fully_consistent", KeyName: "root",
+		{Decision: "allowed", Project: project, Principal: "anna", Permissions: []string{"read"}, Consistency: "fully_consistent", KeyName: "root",
+			Resources: []string{"/doc/7/"}, Parents: links[:2]},
+		{Decision: "allowed", Project: project, Principal: "anna", Permissions: []string{"read"}, Consistency: "fully_consistent", KeyName: "root",
+			Resources: []string{"/shared"}, Parents: links[2:102], Cut: true},
+		{Decision: "denied", Project: project, Everyone: true, Parents: []auditlog.Link{{Resource: "/a", Parent: "/b"}},
+			Permissions: []string{"read"}, Resources: []string{"/a"}, Consistency: "fully_consistent", KeyName: "root",
 			Missing: []auditlog.Missing{{Resource: "/a", Permissions: []string{"read"}}}},
 	}
 	if !reflect.DeepEqual(got, want) {

@@ -9,6 +9,7 @@ package usagev1
 import (
 	v11 "github.com/remit-io/remit/proto/access/v1"
 	v1 "github.com/remit-io/remit/proto/pagination/v1"
+	v12 "github.com/remit-io/remit/proto/permissions/v1"
 	protoreflect "google.golang.org/protobuf/reflect/protoreflect"
 	protoimpl "google.golang.org/protobuf/runtime/protoimpl"
 	timestamppb "google.golang.org/protobuf/types/known/timestamppb"
@@ -1001,7 +1002,9 @@ type ComparedCheck struct {
 	// The actor that acted for the principal. Empty if there was none.
 	ActorId string `protobuf:"bytes,10,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`
 	// The condition values of the check, keyed by name.
-	Values        map[string]string `protobuf:"bytes,11,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Values map[string]string `protobuf:"bytes,11,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The links that the check supplied, sorted. Each has a resource_uri.
+	Parents       []*v12.Link `protobuf:"bytes,12,rep,name=parents,proto3" json:"parents,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1113,11 +1116,18 @@ func (x *ComparedCheck) GetValues() map[string]string {
 	return nil
 }
 
+func (x *ComparedCheck) GetParents() []*v12.Link {
+	if x != nil {
+		return x.Parents
+	}
+	return nil
+}
+
 var File_proto_usage_v1_usage_service_proto protoreflect.FileDescriptor
 
 const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\n" +
-	"\"proto/usage/v1/usage_service.proto\x12\busage.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a$proto/pagination/v1/pagination.proto\"\xf4\x01\n" +
+	"\"proto/usage/v1/usage_service.proto\x12\busage.v1\x1a\x1fgoogle/protobuf/timestamp.proto\x1a$proto/access/v1/access_service.proto\x1a$proto/pagination/v1/pagination.proto\x1a.proto/permissions/v1/permissions_service.proto\"\xf4\x01\n" +
 	"\x17ListUnusedGrantsRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
 	"\x04days\x18\x02 \x01(\x05R\x04days\x12E\n" +
@@ -1214,7 +1224,7 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\bexamples\x18\t \x03(\v2\x17.usage.v1.ComparedCheckR\bexamples\x12'\n" +
 	"\x0fclosed_resource\x18\n" +
 	" \x01(\tR\x0eclosedResource\x12\x19\n" +
-	"\bactor_id\x18\v \x01(\tR\aactorId\"\xe6\x03\n" +
+	"\bactor_id\x18\v \x01(\tR\aactorId\"\x96\x04\n" +
 	"\rComparedCheck\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x16\n" +
 	"\x06groups\x18\x02 \x03(\tR\x06groups\x12 \n" +
@@ -1228,7 +1238,8 @@ const file_proto_usage_v1_usage_service_proto_rawDesc = "" +
 	"\beveryone\x18\t \x01(\bR\beveryone\x12\x19\n" +
 	"\bactor_id\x18\n" +
 	" \x01(\tR\aactorId\x12;\n" +
-	"\x06values\x18\v \x03(\v2#.usage.v1.ComparedCheck.ValuesEntryR\x06values\x1a9\n" +
+	"\x06values\x18\v \x03(\v2#.usage.v1.ComparedCheck.ValuesEntryR\x06values\x12.\n" +
+	"\aparents\x18\f \x03(\v2\x14.permissions.v1.LinkR\aparents\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\xfe\x01\n" +
@@ -1268,6 +1279,7 @@ var file_proto_usage_v1_usage_service_proto_goTypes = []any{
 	(*timestamppb.Timestamp)(nil),    // 14: google.protobuf.Timestamp
 	(v11.DenialReason)(0),            // 15: access.v1.DenialReason
 	(*v11.Source)(nil),               // 16: access.v1.Source
+	(*v12.Link)(nil),                 // 17: permissions.v1.Link
 }
 var file_proto_usage_v1_usage_service_proto_depIdxs = []int32{
 	12, // 0: usage.v1.ListUnusedGrantsRequest.pagination:type_name -> pagination.v1.PaginationRequest
@@ -1290,17 +1302,18 @@ var file_proto_usage_v1_usage_service_proto_depIdxs = []int32{
 	14, // 17: usage.v1.ComparedCheck.first_time:type_name -> google.protobuf.Timestamp
 	14, // 18: usage.v1.ComparedCheck.last_time:type_name -> google.protobuf.Timestamp
 	11, // 19: usage.v1.ComparedCheck.values:type_name -> usage.v1.ComparedCheck.ValuesEntry
-	3,  // 20: usage.v1.UsageService.GetUsage:input_type -> usage.v1.GetUsageRequest
-	0,  // 21: usage.v1.UsageService.ListUnusedGrants:input_type -> usage.v1.ListUnusedGrantsRequest
-	7,  // 22: usage.v1.UsageService.GetMismatches:input_type -> usage.v1.GetMismatchesRequest
-	4,  // 23: usage.v1.UsageService.GetUsage:output_type -> usage.v1.GetUsageResponse
-	1,  // 24: usage.v1.UsageService.ListUnusedGrants:output_type -> usage.v1.ListUnusedGrantsResponse
-	8,  // 25: usage.v1.UsageService.GetMismatches:output_type -> usage.v1.GetMismatchesResponse
-	23, // [23:26] is the sub-list for method output_type
-	20, // [20:23] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	17, // 20: usage.v1.ComparedCheck.parents:type_name -> permissions.v1.Link
+	3,  // 21: usage.v1.UsageService.GetUsage:input_type -> usage.v1.GetUsageRequest
+	0,  // 22: usage.v1.UsageService.ListUnusedGrants:input_type -> usage.v1.ListUnusedGrantsRequest
+	7,  // 23: usage.v1.UsageService.GetMismatches:input_type -> usage.v1.GetMismatchesRequest
+	4,  // 24: usage.v1.UsageService.GetUsage:output_type -> usage.v1.GetUsageResponse
+	1,  // 25: usage.v1.UsageService.ListUnusedGrants:output_type -> usage.v1.ListUnusedGrantsResponse
+	8,  // 26: usage.v1.UsageService.GetMismatches:output_type -> usage.v1.GetMismatchesResponse
+	24, // [24:27] is the sub-list for method output_type
+	21, // [21:24] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_proto_usage_v1_usage_service_proto_init() }

@@ -103,6 +103,8 @@ type Decision struct {
 	Principal   string
 	Actor       string            // who acts for the principal; empty if nobody does
 	Values      map[string]string // for conditions
+	Parents     []fsm.Link        // that the request supplied
+	MoreParents bool              // whether Parents was truncated
 	Permissions []string
 	Resources   []string
 	Passed      bool

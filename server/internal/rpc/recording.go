@@ -18,6 +18,9 @@ func (b *boundary) compare(c *EndedCall) {
 			check := comparison.Check{
 				Principal: d.Principal, Groups: d.Groups, Permissions: d.Permissions, Resources: d.Resources, Expected: *d.Expected, Actor: d.Actor, Values: d.Values,
 			}
+			for _, link := range d.Parents {
+				check.Parents = append(check.Parents, comparison.Link(link))
+			}
 			b.Compared.Add(c.Caller.Organisation.ID, d.Project, check, d.Passed, c.Ended)
 		}
 	}

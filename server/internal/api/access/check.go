@@ -3,6 +3,8 @@ package access
 import (
 	"cmp"
 	"context"
+	"slices"
+	"strings"
 
 	"google.golang.org/grpc/status"
 
@@ -65,7 +67,7 @@ func (s *Service) Filter(ctx context.Context, req *accessv1.FilterRequest) (*acc
 		return nil, err
 	}
 	err = s.decideAll(ctx, c, req.ProjectName, len(req.ResourceUris), &resp.Token, func(i int) batchItem {
-		return batchItem{who: who, permission: req.Permission, uri: req.ResourceUris[i]}
+		return batchItem{who: who, permission: req.Permission, uri: req.ResourceUris[i], sharesParents: true}
 	}, func(i int, allowed bool, err error) error {
 		if allowed {
 			resp.ResourceUris = append(resp.ResourceUris, req.ResourceUris[i])
@@ -83,6 +85,7 @@ type batchItem struct {
 	who             fsm.Subject
 	permission, uri string
 	expected        *bool // what another system answered
+	sharesParents   bool  // with the other checks of the call
 	err             error
 }
 
@@ -111,7 +114,7 @@ func (s *Service) decideAll(
 		names[2*i], names[2*i+1] = a.permission, a.uri
 		decisions = append(decisions, rpc.Decision{
 			Project: v.Project.ID, ProjectName: v.Project.Name, Principal: a.who.Principal, Actor: a.who.Actor, Values: a.who.Values, Groups: a.who.Groups,
-			Permissions: names[2*i : 2*i+1], Resources: names[2*i+1 : 2*i+2],
+			Permissions: names[2*i : 2*i+1], Resources: names[2*i+1 : 2*i+2], Parents: a.who.Parents.All(),
 			Consistency: consistency, Revision: v.State.Revision, Expected: a.expected,
 		})
 		d := &decisions[len(decisions)-1]
@@ -121,6 +124,9 @@ func (s *Service) decideAll(
 			before := len(used)
 			decision, err = checker.Check(a.who, d.Resources, d.Permissions, use)
 			d.Used = used[before:len(used):len(used)]
+		}
+		if err == nil && a.sharesParents && d.Parents != nil {
+			d.Parents, d.MoreParents = parentsAbove(v.Project, a.uri, a.who.Parents)
 		}
 		if w.Err() != nil {
 			return w.Err()
@@ -145,4 +151,29 @@ func (s *Service) decideAll(
 	*token = s.TokenOf(v.State)
 	rpc.AllDecided(ctx, decisions)
 	return nil
+}
+
+// maxRecordedParents is how many of a filter's links each of its decisions records.
+const maxRecordedParents = 100
+
+// parentsAbove returns the links of a request that start on or above a valid resource or one of its ancestors. A filter usually has a link
+// for each resource, so recording all of them with each decision would take quadratic space.
+func parentsAbove(p *fsm.Project, resource string, requested *fsm.RequestLinks) (found []fsm.Link, more bool) {
+	uri, _ := index.ParseURI(resource)
+	all, visited := requested.All(), map[string]bool{}
+	for _, child := range append([]string{uri}, p.Ancestors(uri, requested)...) {
+		for ; child != "" && !visited[child]; child = child[:strings.LastIndexByte(child, '/')] {
+			visited[child] = true
+			for i, _ := slices.BinarySearchFunc(all, fsm.Link{Child: child}, fsm.Link.Compare); i < len(all) && all[i].Child == child; i++ {
+				if len(found) == maxRecordedParents {
+					return found, true
+				}
+				found = append(found, all[i])
+			}
+			if p.IsClosed(child) {
+				break
+			}
+		}
+	}
+	return found, false
 }

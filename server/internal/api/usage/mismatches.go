@@ -96,7 +96,15 @@ func checkMessage(m *comparison.Mismatch) *usagev1.ComparedCheck {
 	return &usagev1.ComparedCheck{
 		PrincipalId: name, Everyone: everyone, Groups: m.Groups, Permissions: m.Permissions, ResourceUris: m.Resources, Expected: m.Expected,
 		Count: m.Count, FirstTime: timestamppb.New(m.First), LastTime: timestamppb.New(m.Last), ActorId: m.Actor, Values: m.Values,
+		Parents: convert.LinkMessages(parentsOf(m)),
 	}
+}
+
+func parentsOf(m *comparison.Mismatch) (all []fsm.Link) {
+	for _, link := range m.Parents {
+		all = append(all, fsm.Link(link))
+	}
+	return all
 }
 
 // summaryOf reads the response of another node.
@@ -114,6 +122,9 @@ func summaryOf(resp *usagev1.GetMismatchesResponse) comparison.Summary {
 				Principal: convert.PrincipalOf(c), Groups: c.Groups, Permissions: c.Permissions, Resources: c.ResourceUris, Expected: c.Expected, Actor: c.ActorId, Values: c.Values,
 			},
 			Count: c.Count, First: c.FirstTime.AsTime(), Last: c.LastTime.AsTime(),
+		}
+		for _, link := range c.Parents {
+			m.Parents = append(m.Parents, comparison.Link{Child: link.GetResourceUri(), Parent: link.GetParentUri()})
 		}
 		sum.Mismatches[m.Key()] = m
 	}
@@ -161,7 +172,8 @@ func StillDiffering(v convert.View, w *rpc.Work, sum *comparison.Summary) (open 
 
 // subjectOf returns who a check was about.
 func subjectOf(m *comparison.Mismatch) fsm.Subject {
-	return fsm.Subject{Principal: m.Principal, Groups: m.Groups, Actor: m.Actor, Values: m.Values}
+	parents, _ := fsm.ParseRequestLinks(parentsOf(m)) // the check has validated them
+	return fsm.Subject{Principal: m.Principal, Groups: m.Groups, Actor: m.Actor, Values: m.Values, Parents: parents}
 }
 
 // causes groups checks by what has to change for them to agree, the cause of most checks first.
