@@ -23,7 +23,7 @@ func (a Caller) isConcernedByChange(c Change) bool {
 	if p, ok := a.Organisation.ProjectByID(c.Project); ok && (c.Type == TypeRole || c.Type == TypeGroup || c.Type == TypeMembership) {
 		return a.isConcerned(c.Project, p.ScopeOf(c.Name))
 	}
-	return a.isConcerned(c.Project, c.Grant.URI)
+	return a.isConcerned(c.Project, c.Grant.URI) || c.Type == TypeLink && a.isConcerned(c.Project, c.Parent)
 }
 
 func (a Caller) isConcernedByCause(c Cause) bool {

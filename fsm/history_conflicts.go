@@ -33,9 +33,10 @@ func (f footprint) addTo(q *HistoryQuery) *HistoryQuery {
 }
 
 // addTo adds the changes and causes that conflictWith can object to. What a scoped role or group gives depends only on changes near
-// its scope, and on unscoped records.
+// its scope, on unscoped records, and on links.
 func (d *dependencies) addTo(q *HistoryQuery) {
 	q.Unscoped(TypeRole, TypePermission, TypePrincipal, TypePushedUser)
+	d.addLinksTo(q)
 	if !d.after.UsesScopes() {
 		q.Scoped(TypeRole)
 	}

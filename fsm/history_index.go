@@ -23,8 +23,8 @@ const (
 	keyChanged                      // the id of a record that changed
 	keyUses                         // the id of a permission or role in a grant or a role
 	keyRoleName                     // the name of a role that changed, or is used
-	keyOn                           // the resource, the scope, or either end of a link
-	keyBelow                        // each path above that
+	keyOn                           // the resource or the scope
+	keyBelow                        // each path above that, and on or above the parent of a link
 	keyType                         // the type of a record that is not a grant, and whether its name has a scope
 	// These are of whole entries.
 	keyCauseOn
@@ -258,7 +258,7 @@ func (x *entryIndexer) addChange(data []byte) {
 		x.add(keyMembers, name)
 		scoped = row.name == TypeMembership && x.addScope(name)
 	case TypeLink:
-		x.addPath(keyOn, keyBelow, parentIn(content), 0)
+		x.addPath(keyBelow, keyBelow, parentIn(content), 0)
 	case TypeOrganisation:
 		x.shared = append(x.shared, keySalt(0).key(keyOrganisation, nil))
 	}

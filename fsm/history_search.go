@@ -103,7 +103,7 @@ func (q *HistoryQuery) On(pattern string) *HistoryQuery {
 // Above adds the changes whose resource or scope covers a resource.
 func (q *HistoryQuery) Above(pattern string) *HistoryQuery { return q.addAbove(keyOn, pattern) }
 
-// Near adds those, and the changes below the resource.
+// Near adds those, the changes below the resource, and those of links whose parent is on or below it.
 func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
 	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
 }

@@ -45,13 +45,16 @@ type dependencies struct {
 	targets   map[string]bool // patterns that the commands name, even those that change nothing now
 	resources map[string]bool // patterns where something changes
 	opened    []string
-	reached   map[string]bool // patterns where a joined group has grants
-	gainers   map[string]bool // principals that gain something, and the groups inside them
-	joined    map[string]bool // groups that get members, and the groups that contain them
-	roles     map[ID]*Role    // that are given or changed, and those that they include
-	widened   map[ID]bool     // roles that give more than before
-	carriers  map[ID]bool     // of the roles looked at so far, whether they are or include a widened one
-	holders   map[string]bool // of the principals looked at so far, whether they were granted a carrier
+	given     map[string]bool     // patterns that are granted on, linked or opened
+	heirs     map[string][]string // by ancestor, the linked or opened resources that inherit from it
+	passedOn  map[string]bool     // patterns whose grants they inherit
+	reached   map[string]bool     // patterns where a joined group has grants
+	gainers   map[string]bool     // principals that gain something, and the groups inside them
+	joined    map[string]bool     // groups that get members, and the groups that contain them
+	roles     map[ID]*Role        // that are given or changed, and those that they include
+	widened   map[ID]bool         // roles that give more than before
+	carriers  map[ID]bool         // of the roles looked at so far, whether they are or include a widened one
+	holders   map[string]bool     // of the principals looked at so far, whether they were granted a carrier
 	names     map[recordName]bool
 	// isComplete is whether the grants of joined groups were read. They can be many, and few writes make them matter.
 	isComplete bool
@@ -75,6 +78,7 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 			targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
 			joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
 			widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
+			given: map[string]bool{}, heirs: map[string][]string{}, passedOn: map[string]bool{},
 		})
 		return all[len(all)-1]
 	}
@@ -88,6 +92,13 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 		case *PutGrant:
 			target(c.Scope, c.URI)
 		case *Revoke:
+			target(c.Scope, c.URI)
+		case *LinkResource:
+			target(c.Scope, c.URI)
+			target(c.Scope, c.Parent)
+		case *UnlinkResource:
+			target(c.Scope, c.URI)
+		case *SetDisplayName:
 			target(c.Scope, c.URI)
 		case *CloseResource:
 			target(c.Scope, c.URI)
@@ -104,6 +115,7 @@ func (d *dependencies) add(c *Change) {
 	case c.Type == TypeGrant:
 		d.resources[c.Grant.URI] = true
 		if c.Action == Granted {
+			d.given[c.Grant.URI] = true
 			d.addGrant(c.Grant)
 		}
 	case c.Type == TypeMembership && c.Action == Granted:
@@ -117,6 +129,13 @@ func (d *dependencies) add(c *Change) {
 		d.resources[c.Grant.URI] = true
 		if c.Action == Opened {
 			d.addOpened(c.Grant.URI)
+			d.addInherited(c)
+		}
+	case c.Type == TypeLink:
+		d.resources[c.Grant.URI] = true
+		if c.Action == Linked {
+			d.resources[c.Parent] = true
+			d.addInherited(c)
 		}
 	case c.Type == TypeRole:
 		d.names[recordName{c.Type, c.Name}] = true
@@ -195,7 +214,8 @@ func (d *dependencies) complete() {
 // conflictWith reports whether a later entry changed one of the dependencies.
 func (d *dependencies) conflictWith(e *Entry) bool {
 	for i := range e.Changes {
-		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) && (d.changedBy(c) || d.spreadBy(c)) {
+		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) &&
+			(d.changedBy(c) || d.spreadBy(c) || d.widensInherited(c) || d.spreadThroughLinks(c)) {
 			return true
 		}
 	}

@@ -48,7 +48,7 @@ func (l *Lifted) add(r Restriction) {
 }
 
 // LiftedSince returns the restrictions of the state before a restore that this state, the one after it, does not have. It reads
-// restrictions, keys and users, but not all grants: those that were revoked and come back are not among them.
+// restrictions, keys and users, but not all grants or links: those that were removed and come back are not among them.
 //
 // What the earlier state lacks counts as deleted only if the two share an organisation. Otherwise the backup is of another cluster.
 func (s *State) LiftedSince(before *State) Lifted {

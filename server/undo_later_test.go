@@ -82,6 +82,14 @@ func (s *story) make(words []string) {
 		request = &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: "/r", Roles: []string{b}}
 	case "move":
 		request = &changesv1.MoveResourceRequest{ResourceUri: a, NewResourceUri: b}
+	case "link":
+		request = &changesv1.LinkResourceRequest{ResourceUri: a, ParentUri: b}
+	case "unlink":
+		request = &changesv1.UnlinkResourceRequest{ResourceUri: a, ParentUri: b}
+	case "relink":
+		s.apply(changeWith(&changesv1.LinkResourceRequest{ResourceUri: a, PreviousParentUri: &b, ParentUri: words[3]}))
+	case "name":
+		request = &changesv1.SetDisplayNameRequest{ResourceUri: a, DisplayName: b}
 	case "close":
 		request = &changesv1.CloseResourceRequest{ResourceUri: a}
 	case "open":
@@ -154,6 +162,7 @@ func (s *story) stored() string {
 			all = append(all, kind+" "+name)
 		}
 	}
+	all = append(all, storedLinksAndNames(p)...)
 	add("member", slices.Collect(p.Members("group:g", "")))
 	add("closed", slices.Collect(p.ClosedBelow("/", "")))
 	add("stopped", slices.Collect(p.Stopped("")))
@@ -164,6 +173,16 @@ func (s *story) stored() string {
 		add("permission", []string{x.Name})
 	}
 	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "role reader" || s == "permission read" }), ", ")
+}
+
+func storedLinksAndNames(p *fsm.Project) (all []string) {
+	for l := range p.LinksFrom("/", fsm.Link{}) {
+		all = append(all, l.Child+">"+l.Parent)
+	}
+	for r := range p.NamedResources("/", "") {
+		all = append(all, r.URI+"="+r.Name)
+	}
+	return all
 }
 
 type undoCase struct{ name, story, conflicts, left string }
@@ -316,6 +335,10 @@ func TestUndoAfterLaterChangesAtLevel16_Long(t *testing.T) {
 func TestUndoRacesWithLaterChanges_Long(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ story, meanwhile, left string }{
+		{"link /c /a; *unlink /c /a", "link /c /b", "/c>/b"},
+		{"link /c /a; *relink /c /a /b", "relink /c /b /d", "/c>/d"},
+		{"grant u /a; link /c /a; *unlink /c /a", "remove /a", ""},
+		{"*name /a A", "name /a B", "/a=B"},
 		{"grant a /x; *revoke a /x", "remove a", ""},
 		{"grant a /x; grant b /x; *remove /x", "remove a", "b /x"},
 		{"*grant a /x/y", "move /x /z", ""},

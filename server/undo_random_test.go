@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -115,6 +116,25 @@ func randomConditions(r *rand.Rand) *changesv1.Change {
 	return changeWith(&accessv1.SetRoleConditionsRequest{Role: pick("reader", "writer", "chief"), Conditions: conditions, Always: len(conditions) == 0})
 }
 
+// randomLink draws a link, an unlink, a move to another parent, or a display name.
+func randomLink(r *rand.Rand, p *fsm.Project) *changesv1.Change {
+	pick := func(from ...string) string { return from[r.IntN(len(from))] }
+	uris := []string{"/a", "/a/b", "/c", "/f", "/g"}
+	child, parent, previous := pick(uris...), pick(uris...), pick(uris...)
+	if parents := p.Parents(child); len(parents) > 0 {
+		previous = pick(parents...)
+	}
+	switch r.IntN(4) {
+	case 0:
+		return changeWith(&changesv1.LinkResourceRequest{ResourceUri: child, ParentUri: parent})
+	case 1:
+		return changeWith(&changesv1.LinkResourceRequest{ResourceUri: child, ParentUri: parent, PreviousParentUri: &previous})
+	case 2:
+		return changeWith(&changesv1.UnlinkResourceRequest{ResourceUri: child, ParentUri: previous})
+	}
+	return changeWith(&changesv1.SetDisplayNameRequest{ResourceUri: child, DisplayName: pick("", "One", "Two")})
+}
+
 // asEveryone makes a grant or a revocation one of everyone.
 func asEveryone(req proto.Message) {
 	switch r := req.(type) {
@@ -140,20 +160,24 @@ func TestRandomUndo_Long(t *testing.T) {
 	t.Parallel()
 	undone := 0
 	seeds := []uint64{191, 2952} // in which a permission of a role comes from an included one, too: without conditions
-	most := uint64(25)
+	pinned, most := len(seeds), uint64(25)
 	if os.Getenv("REMIT_NIGHTLY") != "" {
 		most = 12_500
 	}
 	for seed := range most {
 		seeds = append(seeds, seed)
 	}
-	for _, seed := range seeds {
+	for place, seed := range seeds {
+		hasLinks := place >= pinned && seed%3 == 0
 		r, ofConditions := rand.New(rand.NewPCG(seed, 3)), rand.New(rand.NewPCG(seed, 4))
 		api := newNode(t).run().client(serviceName)
 		client := changesv1.NewChangesServiceClient(api.conn)
 		var said []string
 		deleting := false // a removal takes what was deleted, too, and the history does not say so
 		draw := func() *changesv1.Change {
+			if hasLinks && r.IntN(3) > 0 {
+				return randomLink(r, api.view().Project)
+			}
 			if seed < most && seed%2 == 1 && r.IntN(2) == 0 {
 				return randomScopedChange(r)
 			}

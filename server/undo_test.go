@@ -29,6 +29,9 @@ func (n *node) rightsNow() string {
 	for uri := range p.ClosedBelow("/", "") {
 		fmt.Fprintln(&all, "closed", uri)
 	}
+	for _, line := range storedLinksAndNames(p) {
+		fmt.Fprintln(&all, line)
+	}
 	for principal := range p.Principals("") {
 		for g := range p.Grants(principal, "") {
 			fmt.Fprint(&all, g.Principal, " ", g.URI)

@@ -1,6 +1,7 @@
 package auditlog
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -92,5 +93,15 @@ func TestLineOfPerson(t *testing.T) {
 		`"call":"ConfigureProvider","key_id":"id-1","key_name":"anna@example.com","person":"corp/anna"}` + "\n"
 	if got := string(encode(lineOf(event, 0))); got != want {
 		t.Errorf("the line is\n%swanted\n%s", got, want)
+	}
+}
+
+func TestLineOfLink(t *testing.T) {
+	link := &historyv1.Change{
+		Action: historyv1.Action_LINKED, Type: historyv1.RecordType_LINK, ResourceUri: "/c", Record: &historyv1.Record{ParentUri: new("/p")},
+	}
+	line := string(encode(lineOf(&historyv1.Event{Changes: []*historyv1.Change{link}}, 0)))
+	if want := `"action":"linked","type":"link","resource":"/c","parent":"/p"`; !strings.Contains(line, want) {
+		t.Errorf("got %s, want %s in it", line, want)
 	}
 }

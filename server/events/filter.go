@@ -25,6 +25,8 @@ type Filter struct {
 	// It hears of the grants of all groups. Questions name groups of which remit does not know the members,
 	// and a principal may have been in a group that it is not in any more.
 	Following bool
+	// Ancestors has, by project, the resources that Resource or something below it inherits from through links. It is for Following.
+	Ancestors map[fsm.ID][]string
 	// MayAct, if set, reports whether a principal may act for the Principals. Then its grants change answers about them, too.
 	MayAct func(principal string) bool
 	// Organisation is the caller's. It tells which projects use scopes, and Query needs it.
@@ -88,6 +90,10 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 		}),
 		f.Permission != "" && !f.concernsPermission(c):
 		return false
+	case c.Type == fsm.TypeDisplayName: // which changes nobody's access
+		return len(f.Principals) == 0 && (f.Resource == "" || index.Covers(f.Resource, c.Grant.URI))
+	case c.Type == fsm.TypeLink:
+		return (len(f.Principals) == 0 || f.Following) && (f.Resource == "" || f.concernsResource(c) || index.Covers(f.Resource, c.Parent))
 	case !grant && f.Following:
 		return !f.isElsewhere(c)
 	case !grant && f.Held[c.ID] && c.Action != fsm.Created:
@@ -104,7 +110,7 @@ func (f *Filter) matches(e *fsm.Entry, c *fsm.Change) bool {
 // concernsResource reports whether a change applies to the resource or below it, or is scoped there.
 func (f *Filter) concernsResource(c *fsm.Change) bool {
 	if c.Grant.URI != "" {
-		return index.Covers(c.Grant.URI, f.Resource) || !f.Reviews && index.ReachesBelow(c.Grant.URI, f.Resource)
+		return index.Covers(c.Grant.URI, f.Resource) || !f.Reviews && index.ReachesBelow(c.Grant.URI, f.Resource) || f.coversAncestor(c.Project, c.Grant.URI)
 	}
 	scope := f.scopeOf(c)
 	return scope != "" && index.Covers(f.Resource, scope)
@@ -120,7 +126,11 @@ func (f *Filter) isElsewhere(c *fsm.Change) bool {
 	if c.Type == fsm.TypeResource && f.usesScopes(c.ProjectName) {
 		path = c.Grant.URI
 	}
-	return path != "" && !index.Covers(path, f.Resource) && !index.Covers(f.Resource, path)
+	return path != "" && !index.Covers(path, f.Resource) && !index.Covers(f.Resource, path) && !f.coversAncestor(c.Project, path)
+}
+
+func (f *Filter) coversAncestor(project fsm.ID, pattern string) bool {
+	return slices.ContainsFunc(f.Ancestors[project], func(uri string) bool { return index.Covers(pattern, uri) })
 }
 
 // scopeOf returns the scope of a role, a group or the group of a membership, or "".

@@ -50,6 +50,7 @@ func (f *Filter) Query() *fsm.HistoryQuery {
 }
 
 func (f *Filter) addResource(q *fsm.HistoryQuery) *fsm.HistoryQuery {
+	addAncestors(q, f.Ancestors)
 	if q.Near(f.Resource); f.Following {
 		q.Unscoped(sharedTypes...).Unscoped(fsm.TypeProject, fsm.TypeKey, fsm.TypeReview, fsm.TypeOrganisation)
 		if !f.usesScopes(f.Project) {

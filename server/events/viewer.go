@@ -74,7 +74,7 @@ func (v *Viewer) cause(cause *fsm.Cause, c *fsm.Change, audits bool) *historyv1.
 	}
 	for _, path := range []*string{&m.From, &m.To} {
 		there := *c
-		if there.Grant.URI = *path; !v.mayRead(&there) {
+		if there.Grant.URI, there.Parent = *path, *path; !v.mayRead(&there) {
 			*path = ""
 		}
 	}

@@ -39,5 +39,6 @@ func (v *Viewer) auditsWithin(e *fsm.Entry, c *fsm.Change) bool {
 	if _, ok := v.usingScopes(c); !ok || !v.ActsOn(c.Project) {
 		return false
 	}
-	return e.Key == v.ID() && v.mayRead(c) || v.holdsOn(auditRight, c, cmp.Or(v.scopeOf(c), c.Grant.URI))
+	return e.Key == v.ID() && v.mayRead(c) || v.holdsOn(auditRight, c, cmp.Or(v.scopeOf(c), c.Grant.URI)) ||
+		c.Type == fsm.TypeLink && v.holdsOn(auditRight, c, c.Parent)
 }

@@ -51,6 +51,7 @@ type backup struct {
 	Permissions   int        `json:"permissions"`
 	Roles         int        `json:"roles"`
 	Grants        int        `json:"grants"`
+	Links         int        `json:"links"`
 	StateBytes    uint64     `json:"state_bytes"` // about what it takes in a node's memory
 	Digest        string     `json:"digest"`      // of the content, whatever file it is in
 	Operators     []operator `json:"operators"`
@@ -208,6 +209,7 @@ func (b *backup) examine() {
 	counting.Go(func() {
 		for o := range b.state.Organisations(fsm.ID{}) {
 			for p := range o.Projects("") {
+				b.Links += p.LinkCount()
 				for principal := range p.Principals("") {
 					for range p.Grants(principal, "") {
 						b.Grants++
@@ -249,6 +251,7 @@ func (b *backup) print(cmd *cobra.Command, output cli.Format) error {
 		cli.Line("Permissions", strconv.Itoa(b.Permissions)),
 		cli.Line("Roles", strconv.Itoa(b.Roles)),
 		cli.Line("Grants", strconv.Itoa(b.Grants)),
+		cli.Line("Links", strconv.Itoa(b.Links)),
 		cli.Line("Digest", b.Digest),
 		cli.Line("Cluster keys", b.operatorLines()...))
 }

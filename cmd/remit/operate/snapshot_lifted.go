@@ -93,7 +93,7 @@ func printLifted(w io.Writer, title string, lifted *clusterv1.LiftedRestrictions
 			fmt.Fprintf(w, "    and %d more\n", left)
 		}
 	}
-	fmt.Fprintln(w, "Grants and memberships that were revoked after the snapshot are also restored.")
+	fmt.Fprintln(w, "Grants, memberships and links that were removed after the snapshot are also restored.")
 }
 
 func liftedLine(r *clusterv1.LiftedRestriction, organisations map[string]string) string {

@@ -237,8 +237,10 @@ func addHistory(w *rpc.Work, v convert.View, uri string, e *explanation) {
 		case accessv1.DenialReason_NO_SUCH_PERMISSION: // it has lost nothing
 		default:
 			history.filter.Resource, history.filter.Following = uri, true // so that it has what happened to roles and groups, too
-			history.query = lostAccessQuery(w, v, who, uri)
-			d.Revoked = findLostAccess(v, w, who, uri, e.giving, history)
+			ancestry := findPastAncestry(w, v, who, uri)
+			history.filter.Ancestors = map[fsm.ID][]string{v.Project.ID: ancestry[1:]}
+			history.query = lostAccessQuery(w, v, who, ancestry)
+			d.Revoked = findLostAccess(v, w, who, ancestry, e.giving, history)
 		}
 		return
 	}

@@ -23,17 +23,22 @@ const maxLinkChanges = 5000
 // was cut. So it does not matter whether that was due to a grant, a group or a role. Resources that are not closed are links, too,
 // and so are roles whose conditions the request does not meet. Stops are left out: a stop that was lifted does not explain a denial.
 type lostAccess struct {
-	project *fsm.Project // as it is now, without closed resources
-	work    *rpc.Work
-	who     fsm.Subject
-	uri     string
-	wanted  map[string]bool // the permission, and deleted ones of its name, by id
-	current *fsm.Permission // the one that exists now
-	links   map[string]map[link]bool
+	project   *fsm.Project // as it is now, without closed resources
+	work      *rpc.Work
+	who       fsm.Subject
+	ancestry  pastAncestry
+	paths     []string        // of the ancestry
+	requested []fsm.Link      // the parents in the request that lead from them
+	wanted    map[string]bool // the permission, and deleted ones of its name, by id
+	current   *fsm.Permission // the one that exists now
+	links     map[string]map[link]bool
 }
 
 // open is what links to the resources lead from that are not closed. Nobody has this name.
 const open = "\x01open"
+
+// inherits is what the stored links between resources lead from: each to a parent, on its child. Nobody has this name.
+const inherits = "\x01inherits"
 
 // asserted marks a link to a group that the request names. It outlasts a deletion of the group, whose name can get grants again.
 const asserted = "asserted"
@@ -63,13 +68,21 @@ type linkChange struct {
 
 // findLostAccess returns the event, if the history has it. The first of giving is the permission.
 func findLostAccess(v convert.View,
-	w *rpc.Work, who fsm.Subject, uri string, giving []*historyv1.NamedRecord, history *historySearch,
+	w *rpc.Work, who fsm.Subject, ancestry pastAncestry, giving []*historyv1.NamedRecord, history *historySearch,
 ) *historyv1.Event {
 	l := &lostAccess{
-		project: v.Project.AllOpen(), work: w, who: who, uri: uri,
-		wanted: map[string]bool{giving[0].Id: true}, links: map[string]map[link]bool{open: {}},
+		project: v.Project.AllOpen(), work: w, who: who, ancestry: ancestry, paths: ancestry.paths(),
+		wanted: map[string]bool{giving[0].Id: true}, links: map[string]map[link]bool{open: {}, inherits: {}},
 	}
-	for above := range towardsRoot(uri) {
+	for _, requested := range who.Parents.All() {
+		if _, ok := slices.BinarySearch(l.paths, requested.Child); ok {
+			l.requested = append(l.requested, requested)
+		}
+	}
+	for _, above := range l.paths {
+		for _, parent := range v.Project.Parents(above) {
+			l.links[inherits][link{parent, above}] = true
+		}
 		if !v.Project.IsClosed(above) {
 			l.links[open][link{above, ""}] = true
 		}
@@ -146,7 +159,7 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 	deleted, onlyExpiry := change.Action == historyv1.Action_DELETED, change.Action == historyv1.Action_UPDATED
 	switch change.Type {
 	case historyv1.RecordType_GRANT:
-		if onlyExpiry || !l.project.Applies(change.ResourceUri, l.uri) {
+		if onlyExpiry || !l.ancestry.isCoveredBy(change.ResourceUri) {
 			return c, false
 		}
 		c.from, c.added = convert.PrincipalOf(change), links(change.ResourceUri, change.Permissions, change.Roles)
@@ -156,10 +169,15 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		}
 		c.from, c.added = change.PrincipalId, []link{{change.GetRecord().GetName(), ""}}
 	case historyv1.RecordType_RESOURCE:
-		if !l.project.Applies(change.ResourceUri, l.uri) {
+		if !l.ancestry.isCoveredBy(change.ResourceUri) {
 			return c, false
 		}
 		c.from, c.added = open, []link{{change.ResourceUri, ""}}
+	case historyv1.RecordType_LINK:
+		if !l.ancestry.isCoveredBy(change.ResourceUri) {
+			return c, false
+		}
+		c.from, c.added = inherits, []link{{change.Record.GetParentUri(), change.ResourceUri}}
 	case historyv1.RecordType_ROLE:
 		wasMet, isMet := l.who.Meets(change.Before.GetConditions()), l.who.Meets(change.Record.GetConditions())
 		if c.from = change.Id; deleted {
@@ -182,7 +200,7 @@ func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (
 		}
 		return linkChange{deletedRecord: change.Id}, deleted
 	}
-	if change.Action == historyv1.Action_REVOKED || change.Action == historyv1.Action_CLOSED {
+	if change.Action == historyv1.Action_REVOKED || change.Action == historyv1.Action_CLOSED || change.Action == historyv1.Action_UNLINKED {
 		c.added, c.removed = nil, c.added
 	}
 	return c, len(c.added)+len(c.removed) > 0
@@ -250,7 +268,7 @@ func (l *lostAccess) from(name string) map[link]bool {
 			links[link{group, asserted}] = true
 		}
 	}
-	for granted := range l.project.Reaching(name, l.uri) {
+	for granted := range l.ancestry.grantsOf(l.project, name) {
 		for _, p := range granted.Permissions {
 			links[link{p.ID.String(), granted.URI}] = true
 		}
@@ -261,11 +279,25 @@ func (l *lostAccess) from(name string) map[link]bool {
 	return links
 }
 
+// applicable returns a test of whether a grant on a pattern applies to the resource at this point of a replay. Redacted ancestors do not
+// count: to name the unlink from one would tell what was granted there.
+func (l *lostAccess) applicable() func(pattern string) bool {
+	closed := slices.DeleteFunc(slices.Clone(l.paths), func(above string) bool { return l.links[open][link{above, ""}] })
+	then, parents := l.project.WithClosed(closed), slices.Clone(l.requested)
+	for stored := range l.links[inherits] {
+		parents = append(parents, fsm.Link{Child: stored.on, Parent: stored.to})
+	}
+	ancestors := then.AncestorsThrough(l.ancestry[0], parents)
+	return func(pattern string) bool {
+		return then.Applies(pattern, l.ancestry[0]) ||
+			slices.ContainsFunc(ancestors, func(uri string) bool { return l.work.Spend(1) && then.Applies(pattern, uri) })
+	}
+}
+
 // isAllowed reports whether a path leads from the principal to the permission. The state has no earlier groups or roles, so this follows
 // the links itself, and asks fsm about closed resources and conditions. The tests named TestWhatTookAccessAgrees… compare it with checks.
 func (l *lostAccess) isAllowed() bool {
-	closed := slices.DeleteFunc(slices.Collect(towardsRoot(l.uri)), func(above string) bool { return l.links[open][link{above, ""}] })
-	then := l.project.WithClosed(closed)
+	applies := l.applicable()
 	seen, search := map[string]bool{}, []string{l.who.Principal}
 	for len(search) > 0 {
 		name := search[len(search)-1]
@@ -285,7 +317,7 @@ func (l *lostAccess) isAllowed() bool {
 			continue
 		}
 		for to := range links {
-			if isGrant := strings.HasPrefix(to.on, "/"); !isGrant || then.Applies(to.on, l.uri) {
+			if isGrant := strings.HasPrefix(to.on, "/"); !isGrant || applies(to.on) {
 				search = append(search, to.to)
 			}
 		}

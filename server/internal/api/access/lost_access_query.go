@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -14,7 +13,7 @@ import (
 type pastLinks struct {
 	project      *fsm.Project // as it is now, without closed resources
 	organisation fsm.ID
-	uri          string
+	ancestry     pastAncestry
 	holders      []string
 	roles        []fsm.ID
 	// These have the place of each in its list, from 1.
@@ -24,9 +23,9 @@ type pastLinks struct {
 
 // lostAccessQuery returns a query for the changes that findLostAccess needs. It returns nil if finding them takes too long: the latest
 // events may still have the answer.
-func lostAccessQuery(w *rpc.Work, v convert.View, who fsm.Subject, uri string) *fsm.HistoryQuery {
+func lostAccessQuery(w *rpc.Work, v convert.View, who fsm.Subject, ancestry pastAncestry) *fsm.HistoryQuery {
 	l := &pastLinks{
-		project: v.Project.AllOpen(), organisation: v.Organisation, uri: uri, holderNumbers: map[string]int{}, roleNumbers: map[fsm.ID]int{},
+		project: v.Project.AllOpen(), organisation: v.Organisation, ancestry: ancestry, holderNumbers: map[string]int{}, roleNumbers: map[fsm.ID]int{},
 	}
 	for _, name := range append([]string{who.Principal, fsm.Everyone}, who.Groups...) {
 		l.addHolder(name)
@@ -50,7 +49,7 @@ func lostAccessQuery(w *rpc.Work, v convert.View, who fsm.Subject, uri string) *
 			q.Group(name)
 		}
 	}
-	return q.Both(q.New().Above(uri), q.New().Unscoped(fsm.TypeResource))
+	return q.Both(ancestry.above(q.New()), q.New().Unscoped(fsm.TypeResource, fsm.TypeLink))
 }
 
 // linksOf returns a query for the changes of the links from some holders and roles.
@@ -59,7 +58,7 @@ func (l *pastLinks) linksOf(holders []string, roles []fsm.ID) *fsm.HistoryQuery 
 	from := q.New()
 	for _, name := range holders {
 		if name == fsm.Everyone { // which has no memberships: with those of others, its grants in all tenants would match everywhere
-			q.Both(q.New().Principal(name), q.New().Above(l.uri))
+			q.Both(q.New().Principal(name), l.ancestry.above(q.New()))
 		} else {
 			from.Principal(name)
 		}
@@ -67,7 +66,7 @@ func (l *pastLinks) linksOf(holders []string, roles []fsm.ID) *fsm.HistoryQuery 
 	for _, id := range roles {
 		q.Record(id)
 	}
-	return q.Both(from, q.New().Above(l.uri).Unscoped(fsm.TypeMembership, fsm.TypePushedMembership).Scoped(fsm.TypeMembership))
+	return q.Both(from, l.ancestry.above(q.New()).Unscoped(fsm.TypeMembership, fsm.TypePushedMembership).Scoped(fsm.TypeMembership))
 }
 
 // follow adds what changes have linked the first holders and roles to, or unlinked them from.
@@ -84,7 +83,7 @@ func (l *pastLinks) follow(changes []fsm.Change, holders, roles int) {
 		case n == 0 || n > holders:
 		case c.Type == fsm.TypeMembership || c.Type == fsm.TypePushedMembership:
 			l.addHolder(c.Name)
-		case c.Type == fsm.TypeGrant && l.project.Applies(c.Grant.URI, l.uri):
+		case c.Type == fsm.TypeGrant && l.ancestry.isCoveredBy(c.Grant.URI):
 			l.addRoles(c.Grant.Roles)
 		}
 	}
@@ -93,7 +92,7 @@ func (l *pastLinks) follow(changes []fsm.Change, holders, roles int) {
 // addHolder adds a principal, and what it is linked to today.
 func (l *pastLinks) addHolder(name string) {
 	scope := l.project.ScopeOfPrincipal(name)
-	if l.holderNumbers[name] != 0 || scope != "" && !index.Covers(scope, l.uri) {
+	if l.holderNumbers[name] != 0 || scope != "" && !l.ancestry.isCoveredBy(scope) {
 		return
 	}
 	l.holders = append(l.holders, name)
@@ -101,7 +100,7 @@ func (l *pastLinks) addHolder(name string) {
 	for group := range l.project.GroupsOf(name, "") {
 		l.addHolder(group)
 	}
-	for granted := range l.project.Reaching(name, l.uri) {
+	for granted := range l.ancestry.grantsOf(l.project, name) {
 		l.addRoles(granted.Roles)
 	}
 }

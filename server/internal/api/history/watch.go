@@ -116,11 +116,12 @@ type watchRequest interface {
 
 // A watcher is a call that hears of events.
 type watcher struct {
-	history *Service
-	call    *rpc.Call
-	filter  *events.Filter
-	place   rpc.HistoryPosition
-	quiet   bool // there were changes the last time, and none for it
+	history   *Service
+	call      *rpc.Call
+	filter    *events.Filter
+	ancestors events.WatchedAncestors
+	place     rpc.HistoryPosition
+	quiet     bool // there were changes the last time, and none for it
 }
 
 func (s *Service) watch(ctx context.Context, c *rpc.Call, r watchRequest) (*watcher, error) {
@@ -177,6 +178,9 @@ func (f *watcher) next(ctx context.Context) ([]*historyv1.Event, error) {
 		*f.call = *c                            // which lasts: it must not keep the state that it began with
 		viewer, filter := c.Viewer(), *f.filter // a copy, for the same reason
 		filter.MayAct, filter.Organisation = mayAct(c, w, filter.Project), c.Caller.Organisation
+		if f.ancestors.Widen(&filter, viewer, state, w.Budget); w.Err() != nil {
+			return rpc.EventSearch{}, w.Err()
+		}
 		return rpc.EventSearch{Query: viewer.Query(&filter), Budget: w.Budget, Event: func(e fsm.StoredEntry) *historyv1.Event {
 			return c.EventMessage(w, viewer, &filter, e)
 		}}, nil
