@@ -81,6 +81,8 @@ func (m *accessModel) changeWithLinks(r *rand.Rand) (_ *changesv1.Change, reject
 		return changeWith(&changesv1.RemoveResourceRequest{ResourceUri: link[0]}), ""
 	case n < 29:
 		return m.link(modelLink{old[0], link[1]}, &old[1])
+	case n < 35: // a chain
+		link[1] = old[0]
 	}
 	return m.link(link, nil)
 }

@@ -52,7 +52,7 @@ func (h *linkHistory) play() {
 	h.apply(append([]*changesv1.Change{
 		changeWith(&permissionsv1.CreatePermissionRequest{Name: "read"}), changeWith(&permissionsv1.CreateRoleRequest{Name: "reader", Permissions: []string{"read"}}),
 		changeWith(&accessv1.CreateGroupRequest{Name: "group:a"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:b"}),
-	}, h.draw(8+h.r.IntN(16))...)...)
+	}, h.draw(10+h.r.IntN(20))...)...)
 	if change, rejected := h.m.clone().changeWithLinks(h.r); rejected != "" {
 		_, err := h.tryToApply(change)
 		wantReason(h.t, err, rejected)
