@@ -14,7 +14,10 @@ import (
 type Condition struct {
 	Name     string // of the value
 	Operator Operator
-	Operands []string // several for In
+	Operands []string // several for In and NotIn
+	// In place of operands, a value can be compared with the one that Other names or, by Equal and NotEqual, with the principal.
+	Other       string
+	IsPrincipal bool
 }
 
 // An Operator says how a condition compares.
@@ -22,19 +25,23 @@ type Operator string
 
 // These are the operators.
 const (
-	Equal   = Operator(eval.Equal)
-	In      = Operator(eval.In)
-	AtMost  = Operator(eval.AtMost)
-	AtLeast = Operator(eval.AtLeast)
+	Equal    = Operator(eval.Equal)
+	In       = Operator(eval.In)
+	AtMost   = Operator(eval.AtMost)
+	AtLeast  = Operator(eval.AtLeast)
+	NotEqual = Operator(eval.NotEqual)
+	NotIn    = Operator(eval.NotIn)
+	Less     = Operator(eval.Less)
+	Greater  = Operator(eval.Greater)
 )
 
 func (c *Condition) rule() *eval.Condition {
-	return &eval.Condition{Name: c.Name, Operator: eval.Operator(c.Operator), Operands: c.Operands}
+	return &eval.Condition{Name: c.Name, Operator: eval.Operator(c.Operator), Operands: c.Operands, Other: c.Other, IsPrincipal: c.IsPrincipal}
 }
 
 func conditionsOf(rules []eval.Condition) (all []Condition) {
 	for _, c := range rules {
-		all = append(all, Condition{c.Name, Operator(c.Operator), c.Operands})
+		all = append(all, Condition{c.Name, Operator(c.Operator), c.Operands, c.Other, c.IsPrincipal})
 	}
 	return all
 }

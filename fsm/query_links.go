@@ -81,8 +81,12 @@ func (p *Project) followsLinks(requested *RequestLinks) bool {
 
 // ancestry appends to an empty slice the canonical URI and the resources that it inherits from through links.
 func (p *Project) ancestry(space eval.Ancestry, uri string, requested *RequestLinks) eval.Ancestry {
-	graph := eval.Graph{Closed: p.closed, Stored: p.links, Requested: requested.All(), Budget: p.budget}
-	return graph.Ancestors(space, uri)
+	return p.graph(requested).Ancestors(space, uri)
+}
+
+// graph must be inlined, or a check allocates.
+func (p *Project) graph(requested *RequestLinks) *eval.Graph {
+	return &eval.Graph{Closed: p.closed, Stored: p.links, Requested: requested.All(), Budget: p.budget}
 }
 
 // A route is one way in which a grant on a pattern applies to a resource: through the ancestor at a position.
@@ -151,14 +155,15 @@ type Redaction struct {
 func NewRedaction(mayRead func(uri string) bool) *Redaction { return &Redaction{mayRead: mayRead} }
 
 func (r *Redaction) hides(uri string) bool {
-	if r == nil || r.reads("/") || r.reads(uri) {
+	if r == nil || r.MayRead("/") || r.MayRead(uri) {
 		return false
 	}
 	r.Applied = true
 	return true
 }
 
-func (r *Redaction) reads(uri string) bool {
+// MayRead reports whether the caller may read what applies on a resource.
+func (r *Redaction) MayRead(uri string) bool {
 	may, isKnown := r.known[uri]
 	if !isKnown {
 		if r.known == nil || len(r.known) == maxKept {

@@ -2,9 +2,7 @@ package fsm
 
 import (
 	"iter"
-	"maps"
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -208,66 +206,33 @@ func (d *Descendants) Result() any { return d.found }
 // Reuse takes the result of an equal search.
 func (d *Descendants) Reuse(result any) { d.found = result.(*descendants) }
 
-const (
-	// lookedPerCheck is how many grants or links a search downwards can look at for the cost of testing one resource.
-	lookedPerCheck = 8
-	// maxLookedPerPage limits a search that each page repeats.
-	maxLookedPerPage = 20_000
-	// maxDescendantBytes limits the memory of a search.
-	maxDescendantBytes = 32 << 20
-)
+// maxLookedPerPage limits a search that each page repeats.
+const maxLookedPerPage = 20_000
 
-// find searches downwards, until that has cost more than testing the whole subtree would. It counts the subtree only as far as necessary.
 func (d *Descendants) find(p *Project) *descendants {
-	looked, counted, last, result := 0, 0, "", &descendants{}
-	most := maxLookedPerPage
+	search := descent{project: p, uri: d.URI, requested: d.Subject.Parents, most: maxLookedPerPage}
 	if d.IsReused {
-		most = maxSurveyed
+		search.most = maxSurveyed
 	}
-	goesOn := func() bool {
-		if looked++; looked > counted*lookedPerCheck {
-			more, _ := take(p.LinkedWithin(d.URI, d.Subject.Parents, last), 1+counted)
-			if len(more) == 0 {
-				return false
-			}
-			counted, last = counted+len(more), more[len(more)-1]
-		}
-		return looked <= most && result.bytes <= maxDescendantBytes && p.budget.Spend(lookSteps)
-	}
-	var queue []string
-	visited := map[string]bool{}
-	visit := func(child string) {
-		if !visited[child] && !p.IsClosed(child) {
-			visited[child], queue, result.bytes = true, append(queue, child), result.bytes+int64(16+len(child))
-		}
-	}
+	var linked []string
 	for _, link := range d.Subject.Parents.All() {
-		visit(link.Child)
+		linked = append(linked, link.Child)
 	}
-	rules := p.evaluator(&d.Subject)
+	patterns, rules := slices.Clone(linked), p.evaluator(&d.Subject)
 	for holder := range p.Holders(d.Subject) {
 		for pattern, value := range p.grantsOf(holder).Held(holder, "") {
-			if !goesOn() {
+			if !search.goesOn(0) {
 				return &descendants{}
 			}
 			if rules.Gives(packed.Set(value), d.Wanted.target()) {
-				queue = append(queue, pattern)
+				patterns = append(patterns, pattern)
 			}
 		}
 	}
-	for ; len(queue) > 0 && p.budget.Spend(childSteps); queue = queue[1:] {
-		pattern := queue[0]
-		for link := range p.links.To(eval.Plain(pattern), Link{}) {
-			if !goesOn() {
-				return &descendants{}
-			}
-			if p.Applies(pattern, link.Parent) && !p.Applies(pattern, link.Child) {
-				visit(strings.Clone(link.Child))
-			}
-		}
+	found, ok := search.from(patterns)
+	if !ok {
+		return &descendants{}
 	}
-	visited[d.URI] = true
-	p.budget.Spend(sortSteps * len(visited))
-	result.uris = slices.Sorted(where(maps.Keys(visited), func(uri string) bool { return index.Covers(d.URI, uri) }))
-	return result
+	found = slices.DeleteFunc(slices.Concat(found, linked, []string{d.URI}), func(uri string) bool { return !index.Covers(d.URI, uri) })
+	return &descendants{eval.SortPaths(found, p.budget), search.bytes}
 }

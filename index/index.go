@@ -236,6 +236,42 @@ func (x *Index) WithinAfter(uri string, after Grant) iter.Seq2[string, string] {
 	}
 }
 
+// WithinEach is Within for each of the URIs in turn, with its position. If they are in order, it is much faster than a call for each. The
+// pattern and the principal are valid only until yield returns.
+func (x *Index) WithinEach(uris []string, yield func(i int, pattern, principal string) bool) {
+	var c compactCursor
+	var space [keySpace]byte
+	passed := "" // the last URI. The cursor has passed only keys that sort before it, and those within it
+	moveTo := func(key string) {
+		if !c.atEnd && c.key() < key {
+			c.ahead(&x.byPattern, key)
+		}
+	}
+	for i, uri := range uris {
+		rest, isLonger := strings.CutPrefix(uri, passed)
+		if uri <= passed || passed == "/" || isLonger && rest[0] <= '/' {
+			c.seek(&x.byPattern, uri)
+		} else {
+			moveTo(uri)
+		}
+		passed = uri
+		for _, next := range [...]string{separator, "/"} {
+			if !c.has(uri) {
+				break
+			}
+			prefix := uri
+			if uri != "/" {
+				prefix = key(space[:0], uri, next)
+			}
+			for moveTo(prefix); c.has(prefix); c.advance() {
+				if pattern, principal, _ := strings.Cut(c.key(), separator); !yield(i, pattern, principal) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // On yields the principals that have a grant with exactly this pattern, in order, starting after the given one.
 func (x *Index) On(pattern, after string) iter.Seq[string] {
 	return func(yield func(principal string) bool) {

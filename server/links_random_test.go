@@ -33,12 +33,7 @@ func TestRandomLinks_Long(t *testing.T) {
 		histories = 100_000
 	}
 	for seed := uint64(0); seed < histories && !t.Failed(); seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			h := &linkHistory{apiClient: newNode(t).ready().client("local"), r: rand.New(rand.NewPCG(seed, 56)), seen: seen}
-			h.m = &accessModel{grants: map[[3]string]bool{}, closed: map[string]bool{}, groups: map[[2]string]bool{}, stopped: map[string]bool{}}
-			h.access = accessv1.NewAccessServiceClient(h.conn)
-			h.play()
-		})
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { newLinkHistory(t, rand.New(rand.NewPCG(seed, 56)), seen).play() })
 	}
 	t.Log(histories, "histories:", seen)
 	for _, what := range []string{"LINK_CYCLE", "LINK_NOT_FOUND", "chains of several links", "differences", "undos", "lists for older clients"} {
@@ -48,11 +43,19 @@ func TestRandomLinks_Long(t *testing.T) {
 	}
 }
 
-func (h *linkHistory) play() {
+// newLinkHistory starts a node with a random project.
+func newLinkHistory(t *testing.T, r *rand.Rand, seen map[string]int) *linkHistory {
+	h := &linkHistory{apiClient: newNode(t).ready().client("local"), r: r, seen: seen}
+	h.m = &accessModel{grants: map[[3]string]bool{}, closed: map[string]bool{}, groups: map[[2]string]bool{}, stopped: map[string]bool{}}
+	h.access = accessv1.NewAccessServiceClient(h.conn)
 	h.apply(append([]*changesv1.Change{
 		changeWith(&permissionsv1.CreatePermissionRequest{Name: "read"}), changeWith(&permissionsv1.CreateRoleRequest{Name: "reader", Permissions: []string{"read"}}),
 		changeWith(&accessv1.CreateGroupRequest{Name: "group:a"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:b"}),
 	}, h.draw(10+h.r.IntN(20))...)...)
+	return h
+}
+
+func (h *linkHistory) play() {
 	if change, rejected := h.m.clone().changeWithLinks(h.r); rejected != "" {
 		_, err := h.tryToApply(change)
 		wantReason(h.t, err, rejected)

@@ -87,6 +87,7 @@ var routes = map[string]struct{ verb, path string }{
 	"RemovePrincipal":     {"DELETE", "/principals/{principal_id}"},
 	"RemoveResource":      {"DELETE", "/resources"},
 	"MoveResource":        {"POST", "/resources/move"},
+	"GetListFilter":       {"POST", "/list-filter"},
 	"ListLinks":           {"GET", "/links"},
 	"DescribeResources":   {"POST", "/resource-descriptions"},
 	"LinkResource":        {"POST", "/resources/link"},

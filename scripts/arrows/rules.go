@@ -120,6 +120,7 @@ var rooms = []room{
 		folder: "server/internal/forwardauth", rooms: []string{"fsm", "proto", "server/httpcall", "server/internal/routes", "server/ratelimit", "server/signin"},
 		modules: []string{grpc, protobuf},
 	},
+	{folder: "server/internal/listfilter", rooms: []string{"fsm", "index", "proto", "server/internal/problem"}, modules: []string{protobuf}},
 	{folder: "server/internal/undo", rooms: []string{"fsm", "proto"}, modules: []string{protobuf, "github.com/tidwall/btree"}},
 	{folder: "server/internal/recordtest", testRooms: []string{"fsm", "index", "proto", "server", "server/seed"}, testModules: []string{grpc, protobuf}},
 	{folder: "server/seed", rooms: []string{"fsm"}},
@@ -276,7 +277,9 @@ var (
 		"server/internal/problem", "server/internal/rights", "server/internal/tokens", "server/internal/turns", "server/internal/wait", "server/kept",
 		"server/lookalike", "server/ratelimit", "server/relay", "server/seed", "server/signin", "server/usage",
 	}
-	ofHandlers = slices.Concat(ofPipeline, []string{"server/internal/leader", "server/internal/rpc", "server/internal/undo", "server/moment", "server/rows"})
+	ofHandlers = slices.Concat(ofPipeline, []string{
+		"server/internal/leader", "server/internal/listfilter", "server/internal/rpc", "server/internal/undo", "server/moment", "server/rows",
+	})
 )
 
 // service returns the rule for the handlers of one service. They reach those of another only through the table of operations.

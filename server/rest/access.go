@@ -19,6 +19,7 @@ func accessRoutes(conn grpc.ClientConnInterface) []route {
 	return []route{
 		service.at("/batch-check", methods{http.MethodPost: unary(client.BatchCheck)}),
 		service.at("/filter", methods{http.MethodPost: unary(client.Filter)}),
+		service.at("/list-filter", methods{http.MethodPost: unary(client.GetListFilter)}),
 		service.at("/explanation", methods{http.MethodGet: explain, http.MethodPost: explain}),
 		service.at("/holders", methods{http.MethodGet: listHolders, http.MethodPost: listHolders}),
 		service.at("/resources", methods{http.MethodGet: listResources, http.MethodPost: listResources}),

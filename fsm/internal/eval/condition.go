@@ -17,7 +17,10 @@ const maxNumberDigits = 60
 type Condition struct {
 	Name     string // of the value
 	Operator Operator
-	Operands []string // several for In
+	Operands []string // several for In and NotIn
+	// In place of operands, a value can be compared with the one that Other names or, by Equal and NotEqual, with the principal.
+	Other       string
+	IsPrincipal bool
 }
 
 // An Operator says how a condition compares.
@@ -25,10 +28,14 @@ type Operator string
 
 // These are the operators.
 const (
-	Equal   Operator = "="
-	In      Operator = "in"
-	AtMost  Operator = "<="
-	AtLeast Operator = ">="
+	Equal    Operator = "="
+	In       Operator = "in"
+	AtMost   Operator = "<="
+	AtLeast  Operator = ">="
+	NotEqual Operator = "!="
+	NotIn    Operator = "not in"
+	Less     Operator = "<"
+	Greater  Operator = ">"
 )
 
 func (c Condition) String() string {
@@ -36,7 +43,9 @@ func (c Condition) String() string {
 }
 
 // ComparesNumbers reports whether the condition is about a number.
-func (c *Condition) ComparesNumbers() bool { return c.Operator == AtMost || c.Operator == AtLeast }
+func (c *Condition) ComparesNumbers() bool {
+	return c.Operator == AtMost || c.Operator == AtLeast || c.Operator == Less || c.Operator == Greater
+}
 
 // IsMetBy reports whether the values of a request meet the condition. Without the value, or with an odd one, they do not.
 func (c *Condition) IsMetBy(values map[string]string) bool {
@@ -46,12 +55,18 @@ func (c *Condition) IsMetBy(values map[string]string) bool {
 		return false
 	case c.Operator == Equal || c.Operator == In:
 		return slices.Contains(c.Operands, value)
+	case c.Operator == NotEqual || c.Operator == NotIn:
+		return !slices.Contains(c.Operands, value)
 	case !IsNumber(value):
 		return false
 	case c.Operator == AtMost:
 		return compareDecimals(value, c.Operands[0]) <= 0
 	case c.Operator == AtLeast:
 		return compareDecimals(value, c.Operands[0]) >= 0
+	case c.Operator == Less:
+		return compareDecimals(value, c.Operands[0]) < 0
+	case c.Operator == Greater:
+		return compareDecimals(value, c.Operands[0]) > 0
 	}
 	return false
 }

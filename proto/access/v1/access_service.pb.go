@@ -96,6 +96,181 @@ func (DenialReason) EnumDescriptor() ([]byte, []int) {
 	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{0}
 }
 
+// Operator is the operator of an Expression.
+type Operator int32
+
+const (
+	// Never sent.
+	Operator_OPERATOR_UNSPECIFIED Operator = 0
+	// True for every row. Only at the root.
+	Operator_ALWAYS Operator = 1
+	// False for every row. Only at the root.
+	Operator_NEVER Operator = 2
+	// All operands are true.
+	Operator_AND Operator = 3
+	// At least one operand is true.
+	Operator_OR Operator = 4
+	// The column equals one of the values. With n columns, each n consecutive values are a tuple, and
+	// the columns equal one of the tuples.
+	Operator_IN Operator = 5
+	// The column, or the tuple of columns, equals none of them.
+	Operator_NOT_IN Operator = 6
+	// The column is not NULL.
+	Operator_NOT_NULL Operator = 7
+	// The text column can be part of a path segment: it contains no /, * or control character.
+	Operator_SEGMENT Operator = 8
+	// The numeric column is less than the value or, with two columns, less than the second.
+	Operator_LESS Operator = 9
+	// Likewise, less or equal.
+	Operator_AT_MOST Operator = 10
+	// Likewise, greater.
+	Operator_GREATER Operator = 11
+	// Likewise, greater or equal.
+	Operator_AT_LEAST Operator = 12
+	// Two columns of one type are equal.
+	Operator_EQUAL Operator = 13
+	// Two columns of one type differ.
+	Operator_NOT_EQUAL Operator = 14
+	// The path column is one of the values, or below one. A * segment matches any single segment.
+	Operator_UNDER Operator = 15
+	// The path column is neither one of the values nor below one. They have no wildcards.
+	Operator_NOT_UNDER Operator = 16
+)
+
+// Enum value maps for Operator.
+var (
+	Operator_name = map[int32]string{
+		0:  "OPERATOR_UNSPECIFIED",
+		1:  "ALWAYS",
+		2:  "NEVER",
+		3:  "AND",
+		4:  "OR",
+		5:  "IN",
+		6:  "NOT_IN",
+		7:  "NOT_NULL",
+		8:  "SEGMENT",
+		9:  "LESS",
+		10: "AT_MOST",
+		11: "GREATER",
+		12: "AT_LEAST",
+		13: "EQUAL",
+		14: "NOT_EQUAL",
+		15: "UNDER",
+		16: "NOT_UNDER",
+	}
+	Operator_value = map[string]int32{
+		"OPERATOR_UNSPECIFIED": 0,
+		"ALWAYS":               1,
+		"NEVER":                2,
+		"AND":                  3,
+		"OR":                   4,
+		"IN":                   5,
+		"NOT_IN":               6,
+		"NOT_NULL":             7,
+		"SEGMENT":              8,
+		"LESS":                 9,
+		"AT_MOST":              10,
+		"GREATER":              11,
+		"AT_LEAST":             12,
+		"EQUAL":                13,
+		"NOT_EQUAL":            14,
+		"UNDER":                15,
+		"NOT_UNDER":            16,
+	}
+)
+
+func (x Operator) Enum() *Operator {
+	p := new(Operator)
+	*p = x
+	return p
+}
+
+func (x Operator) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Operator) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_access_v1_access_service_proto_enumTypes[1].Descriptor()
+}
+
+func (Operator) Type() protoreflect.EnumType {
+	return &file_proto_access_v1_access_service_proto_enumTypes[1]
+}
+
+func (x Operator) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Operator.Descriptor instead.
+func (Operator) EnumDescriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{1}
+}
+
+// ColumnType says how a column is compared, and how its values are written.
+type ColumnType int32
+
+const (
+	// Never sent.
+	ColumnType_COLUMN_TYPE_UNSPECIFIED ColumnType = 0
+	// Text, compared byte for byte. It is also the type of escaped and path columns.
+	ColumnType_TEXT ColumnType = 1
+	// A signed 64-bit integer, in decimal, without leading zeros.
+	ColumnType_INT ColumnType = 2
+	// A UUID, in lowercase, with hyphens.
+	ColumnType_UUID ColumnType = 3
+	// true or false.
+	ColumnType_BOOL ColumnType = 4
+	// A decimal number of up to 60 digits, such as -12.5.
+	ColumnType_DECIMAL ColumnType = 5
+)
+
+// Enum value maps for ColumnType.
+var (
+	ColumnType_name = map[int32]string{
+		0: "COLUMN_TYPE_UNSPECIFIED",
+		1: "TEXT",
+		2: "INT",
+		3: "UUID",
+		4: "BOOL",
+		5: "DECIMAL",
+	}
+	ColumnType_value = map[string]int32{
+		"COLUMN_TYPE_UNSPECIFIED": 0,
+		"TEXT":                    1,
+		"INT":                     2,
+		"UUID":                    3,
+		"BOOL":                    4,
+		"DECIMAL":                 5,
+	}
+)
+
+func (x ColumnType) Enum() *ColumnType {
+	p := new(ColumnType)
+	*p = x
+	return p
+}
+
+func (x ColumnType) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (ColumnType) Descriptor() protoreflect.EnumDescriptor {
+	return file_proto_access_v1_access_service_proto_enumTypes[2].Descriptor()
+}
+
+func (ColumnType) Type() protoreflect.EnumType {
+	return &file_proto_access_v1_access_service_proto_enumTypes[2]
+}
+
+func (x ColumnType) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use ColumnType.Descriptor instead.
+func (ColumnType) EnumDescriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{2}
+}
+
 // BatchCheckRequest contains a batch of checks.
 type BatchCheckRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -6015,6 +6190,352 @@ func (x *ListLinksResponse) GetToken() string {
 	return ""
 }
 
+// GetListFilterRequest describes a check, with templates in place of what differs from row to row.
+// In a template, {column} or {column:type} stands for the value of a column. The types are text (the
+// default), escaped, int, uuid, bool, decimal and path. Write {{ and }} for literal braces.
+type GetListFilterRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The principal.
+	PrincipalId string `protobuf:"bytes,2,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
+	// The permission name or ID.
+	Permission string `protobuf:"bytes,3,opt,name=permission,proto3" json:"permission,omitempty"`
+	// The resource of a row, such as /ws/{workspace_id:int}/doc/{id:uuid}, or {path:path} for a column
+	// that holds the whole path. A segment can have one column.
+	ResourceTemplate string `protobuf:"bytes,4,opt,name=resource_template,json=resourceTemplate,proto3" json:"resource_template,omitempty"`
+	// Up to 8 links that a check of the row would send as parents, with templates at both ends. An empty
+	// resource_uri is the row's resource. A row with NULL in a column of a link does not have that link.
+	ParentTemplates []*v1.Link `protobuf:"bytes,5,rep,name=parent_templates,json=parentTemplates,proto3" json:"parent_templates,omitempty"`
+	// The values for role conditions that come from the row, by name. Each template has one column, as
+	// in user:{author_id:int}. NULL is a missing value.
+	ValueTemplates map[string]string `protobuf:"bytes,6,rep,name=value_templates,json=valueTemplates,proto3" json:"value_templates,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The values for role conditions that are the same for all rows. A condition on a value that is
+	// neither here nor in value_templates is not met.
+	Values map[string]string `protobuf:"bytes,7,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Select only rows whose resource is on or below this one, such as a tenant.
+	Below string `protobuf:"bytes,8,opt,name=below,proto3" json:"below,omitempty"`
+	// Up to 1,000 additional groups that the principal belongs to, such as those from your identity
+	// provider. Each name starts with "group:".
+	Groups []string `protobuf:"bytes,9,rep,name=groups,proto3" json:"groups,omitempty"`
+	// Evaluate for an anonymous user, who has only the grants to everyone. Cannot be combined with
+	// principal_id.
+	Everyone bool `protobuf:"varint,10,opt,name=everyone,proto3" json:"everyone,omitempty"`
+	// Evaluate for an actor on behalf of a principal. Cannot be combined with principal_id.
+	Acting *v1.Acting `protobuf:"bytes,11,opt,name=acting,proto3,oneof" json:"acting,omitempty"`
+	// The consistency level of the read.
+	Consistency v1.Consistency `protobuf:"varint,12,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
+	// A revision token from an earlier response. The data read is at least as fresh.
+	Token         string `protobuf:"bytes,13,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetListFilterRequest) Reset() {
+	*x = GetListFilterRequest{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetListFilterRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetListFilterRequest) ProtoMessage() {}
+
+func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetListFilterRequest.ProtoReflect.Descriptor instead.
+func (*GetListFilterRequest) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
+}
+
+func (x *GetListFilterRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *GetListFilterRequest) GetPrincipalId() string {
+	if x != nil {
+		return x.PrincipalId
+	}
+	return ""
+}
+
+func (x *GetListFilterRequest) GetPermission() string {
+	if x != nil {
+		return x.Permission
+	}
+	return ""
+}
+
+func (x *GetListFilterRequest) GetResourceTemplate() string {
+	if x != nil {
+		return x.ResourceTemplate
+	}
+	return ""
+}
+
+func (x *GetListFilterRequest) GetParentTemplates() []*v1.Link {
+	if x != nil {
+		return x.ParentTemplates
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetValueTemplates() map[string]string {
+	if x != nil {
+		return x.ValueTemplates
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetValues() map[string]string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetBelow() string {
+	if x != nil {
+		return x.Below
+	}
+	return ""
+}
+
+func (x *GetListFilterRequest) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetEveryone() bool {
+	if x != nil {
+		return x.Everyone
+	}
+	return false
+}
+
+func (x *GetListFilterRequest) GetActing() *v1.Acting {
+	if x != nil {
+		return x.Acting
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetConsistency() v1.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v1.Consistency(0)
+}
+
+func (x *GetListFilterRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// GetListFilterResponse contains the filter.
+type GetListFilterResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The filter. It has at most 250,000 values, of 16 MiB in total, and 900 nodes.
+	Filter *Expression `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
+	// The revision token of the data that was read.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetListFilterResponse) Reset() {
+	*x = GetListFilterResponse{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetListFilterResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetListFilterResponse) ProtoMessage() {}
+
+func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetListFilterResponse.ProtoReflect.Descriptor instead.
+func (*GetListFilterResponse) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
+}
+
+func (x *GetListFilterResponse) GetFilter() *Expression {
+	if x != nil {
+		return x.Filter
+	}
+	return nil
+}
+
+func (x *GetListFilterResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// Expression is a node of a list filter. There is no negation, and every comparison is false if one
+// of its columns is NULL. A client must fail on an operator or a column type that it does not know.
+type Expression struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// What the node tests.
+	Operator Operator `protobuf:"varint,1,opt,name=operator,proto3,enum=access.v1.Operator" json:"operator,omitempty"`
+	// For AND and OR, two or more subexpressions.
+	Operands []*Expression `protobuf:"bytes,2,rep,name=operands,proto3" json:"operands,omitempty"`
+	// The columns that are compared: one, unless the operator says otherwise.
+	Columns []*Column `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
+	// The constants that they are compared with. Each is valid for the type of its column.
+	Values        []string `protobuf:"bytes,4,rep,name=values,proto3" json:"values,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expression) Reset() {
+	*x = Expression{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expression) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expression) ProtoMessage() {}
+
+func (x *Expression) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expression.ProtoReflect.Descriptor instead.
+func (*Expression) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
+}
+
+func (x *Expression) GetOperator() Operator {
+	if x != nil {
+		return x.Operator
+	}
+	return Operator_OPERATOR_UNSPECIFIED
+}
+
+func (x *Expression) GetOperands() []*Expression {
+	if x != nil {
+		return x.Operands
+	}
+	return nil
+}
+
+func (x *Expression) GetColumns() []*Column {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
+func (x *Expression) GetValues() []string {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+// Column is a column of your table.
+type Column struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name in the template: letters, digits and underscores, optionally after a table name and a dot.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// How it is compared.
+	Type          ColumnType `protobuf:"varint,2,opt,name=type,proto3,enum=access.v1.ColumnType" json:"type,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Column) Reset() {
+	*x = Column{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Column) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Column) ProtoMessage() {}
+
+func (x *Column) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Column.ProtoReflect.Descriptor instead.
+func (*Column) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
+}
+
+func (x *Column) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Column) GetType() ColumnType {
+	if x != nil {
+		return x.Type
+	}
+	return ColumnType_COLUMN_TYPE_UNSPECIFIED
+}
+
 var File_proto_access_v1_access_service_proto protoreflect.FileDescriptor
 
 const file_proto_access_v1_access_service_proto_rawDesc = "" +
@@ -6615,7 +7136,43 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination*\x9e\x01\n" +
+	"\v_pagination\"\xea\x05\n" +
+	"\x14GetListFilterRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
+	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
+	"\n" +
+	"permission\x18\x03 \x01(\tR\n" +
+	"permission\x12+\n" +
+	"\x11resource_template\x18\x04 \x01(\tR\x10resourceTemplate\x12?\n" +
+	"\x10parent_templates\x18\x05 \x03(\v2\x14.permissions.v1.LinkR\x0fparentTemplates\x12\\\n" +
+	"\x0fvalue_templates\x18\x06 \x03(\v23.access.v1.GetListFilterRequest.ValueTemplatesEntryR\x0evalueTemplates\x12C\n" +
+	"\x06values\x18\a \x03(\v2+.access.v1.GetListFilterRequest.ValuesEntryR\x06values\x12\x14\n" +
+	"\x05below\x18\b \x01(\tR\x05below\x12\x16\n" +
+	"\x06groups\x18\t \x03(\tR\x06groups\x12\x1a\n" +
+	"\beveryone\x18\n" +
+	" \x01(\bR\beveryone\x123\n" +
+	"\x06acting\x18\v \x01(\v2\x16.permissions.v1.ActingH\x00R\x06acting\x88\x01\x01\x12=\n" +
+	"\vconsistency\x18\f \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18\r \x01(\tR\x05token\x1aA\n" +
+	"\x13ValueTemplatesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
+	"\vValuesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
+	"\a_acting\"\\\n" +
+	"\x15GetListFilterResponse\x12-\n" +
+	"\x06filter\x18\x01 \x01(\v2\x15.access.v1.ExpressionR\x06filter\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\xb5\x01\n" +
+	"\n" +
+	"Expression\x12/\n" +
+	"\boperator\x18\x01 \x01(\x0e2\x13.access.v1.OperatorR\boperator\x121\n" +
+	"\boperands\x18\x02 \x03(\v2\x15.access.v1.ExpressionR\boperands\x12+\n" +
+	"\acolumns\x18\x03 \x03(\v2\x11.access.v1.ColumnR\acolumns\x12\x16\n" +
+	"\x06values\x18\x04 \x03(\tR\x06values\"G\n" +
+	"\x06Column\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12)\n" +
+	"\x04type\x18\x02 \x01(\x0e2\x15.access.v1.ColumnTypeR\x04type*\x9e\x01\n" +
 	"\fDenialReason\x12\x1d\n" +
 	"\x19DENIAL_REASON_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12NO_SUCH_PERMISSION\x10\x01\x12\x11\n" +
@@ -6623,7 +7180,36 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x0eHELD_ELSEWHERE\x10\x03\x12\f\n" +
 	"\bNOT_HELD\x10\x04\x12\v\n" +
 	"\aSTOPPED\x10\x05\x12\x15\n" +
-	"\x11CONDITION_NOT_MET\x10\x062\xce\x12\n" +
+	"\x11CONDITION_NOT_MET\x10\x06*\xe1\x01\n" +
+	"\bOperator\x12\x18\n" +
+	"\x14OPERATOR_UNSPECIFIED\x10\x00\x12\n" +
+	"\n" +
+	"\x06ALWAYS\x10\x01\x12\t\n" +
+	"\x05NEVER\x10\x02\x12\a\n" +
+	"\x03AND\x10\x03\x12\x06\n" +
+	"\x02OR\x10\x04\x12\x06\n" +
+	"\x02IN\x10\x05\x12\n" +
+	"\n" +
+	"\x06NOT_IN\x10\x06\x12\f\n" +
+	"\bNOT_NULL\x10\a\x12\v\n" +
+	"\aSEGMENT\x10\b\x12\b\n" +
+	"\x04LESS\x10\t\x12\v\n" +
+	"\aAT_MOST\x10\n" +
+	"\x12\v\n" +
+	"\aGREATER\x10\v\x12\f\n" +
+	"\bAT_LEAST\x10\f\x12\t\n" +
+	"\x05EQUAL\x10\r\x12\r\n" +
+	"\tNOT_EQUAL\x10\x0e\x12\t\n" +
+	"\x05UNDER\x10\x0f\x12\r\n" +
+	"\tNOT_UNDER\x10\x10*]\n" +
+	"\n" +
+	"ColumnType\x12\x1b\n" +
+	"\x17COLUMN_TYPE_UNSPECIFIED\x10\x00\x12\b\n" +
+	"\x04TEXT\x10\x01\x12\a\n" +
+	"\x03INT\x10\x02\x12\b\n" +
+	"\x04UUID\x10\x03\x12\b\n" +
+	"\x04BOOL\x10\x04\x12\v\n" +
+	"\aDECIMAL\x10\x052\xa2\x13\n" +
 	"\rAccessService\x12I\n" +
 	"\n" +
 	"BatchCheck\x12\x1c.access.v1.BatchCheckRequest\x1a\x1d.access.v1.BatchCheckResponse\x12=\n" +
@@ -6655,7 +7241,8 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x11CreateScopedGroup\x12#.access.v1.CreateScopedGroupRequest\x1a$.access.v1.CreateScopedGroupResponse\x12[\n" +
 	"\x10ListScopedGroups\x12\".access.v1.ListScopedGroupsRequest\x1a#.access.v1.ListScopedGroupsResponse\x12^\n" +
 	"\x11DescribeResources\x12#.access.v1.DescribeResourcesRequest\x1a$.access.v1.DescribeResourcesResponse\x12F\n" +
-	"\tListLinks\x12\x1b.access.v1.ListLinksRequest\x1a\x1c.access.v1.ListLinksResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
+	"\tListLinks\x12\x1b.access.v1.ListLinksRequest\x1a\x1c.access.v1.ListLinksResponse\x12R\n" +
+	"\rGetListFilter\x12\x1f.access.v1.GetListFilterRequest\x1a .access.v1.GetListFilterResponseB4Z2github.com/remit-io/remit/proto/access/v1;accessv1b\x06proto3"
 
 var (
 	file_proto_access_v1_access_service_proto_rawDescOnce sync.Once
@@ -6669,267 +7256,287 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 	return file_proto_access_v1_access_service_proto_rawDescData
 }
 
-var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
-	(*BatchCheckRequest)(nil),             // 1: access.v1.BatchCheckRequest
-	(*Question)(nil),                      // 2: access.v1.Question
-	(*BatchCheckResponse)(nil),            // 3: access.v1.BatchCheckResponse
-	(*Answer)(nil),                        // 4: access.v1.Answer
-	(*Problem)(nil),                       // 5: access.v1.Problem
-	(*FilterRequest)(nil),                 // 6: access.v1.FilterRequest
-	(*FilterResponse)(nil),                // 7: access.v1.FilterResponse
-	(*ExplainRequest)(nil),                // 8: access.v1.ExplainRequest
-	(*ExplainResponse)(nil),               // 9: access.v1.ExplainResponse
-	(*Source)(nil),                        // 10: access.v1.Source
-	(*Denial)(nil),                        // 11: access.v1.Denial
-	(*UnmetCondition)(nil),                // 12: access.v1.UnmetCondition
-	(*ListHoldersRequest)(nil),            // 13: access.v1.ListHoldersRequest
-	(*ListHoldersResponse)(nil),           // 14: access.v1.ListHoldersResponse
-	(*Holder)(nil),                        // 15: access.v1.Holder
-	(*ListResourcesRequest)(nil),          // 16: access.v1.ListResourcesRequest
-	(*ListResourcesResponse)(nil),         // 17: access.v1.ListResourcesResponse
-	(*ListHeldPermissionsRequest)(nil),    // 18: access.v1.ListHeldPermissionsRequest
-	(*ListHeldPermissionsResponse)(nil),   // 19: access.v1.ListHeldPermissionsResponse
-	(*DescribeGrantsRequest)(nil),         // 20: access.v1.DescribeGrantsRequest
-	(*GrantName)(nil),                     // 21: access.v1.GrantName
-	(*DescribeGrantsResponse)(nil),        // 22: access.v1.DescribeGrantsResponse
-	(*GrantDescription)(nil),              // 23: access.v1.GrantDescription
-	(*SearchRequest)(nil),                 // 24: access.v1.SearchRequest
-	(*SearchResponse)(nil),                // 25: access.v1.SearchResponse
-	(*ListChildResourcesRequest)(nil),     // 26: access.v1.ListChildResourcesRequest
-	(*ListChildResourcesResponse)(nil),    // 27: access.v1.ListChildResourcesResponse
-	(*ListEndingsRequest)(nil),            // 28: access.v1.ListEndingsRequest
-	(*ListEndingsResponse)(nil),           // 29: access.v1.ListEndingsResponse
-	(*Ending)(nil),                        // 30: access.v1.Ending
-	(*SignReviewRequest)(nil),             // 31: access.v1.SignReviewRequest
-	(*SignReviewResponse)(nil),            // 32: access.v1.SignReviewResponse
-	(*Group)(nil),                         // 33: access.v1.Group
-	(*CreateGroupRequest)(nil),            // 34: access.v1.CreateGroupRequest
-	(*CreateGroupResponse)(nil),           // 35: access.v1.CreateGroupResponse
-	(*GetGroupRequest)(nil),               // 36: access.v1.GetGroupRequest
-	(*GetGroupResponse)(nil),              // 37: access.v1.GetGroupResponse
-	(*DeleteGroupRequest)(nil),            // 38: access.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),           // 39: access.v1.DeleteGroupResponse
-	(*ListGroupsRequest)(nil),             // 40: access.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),            // 41: access.v1.ListGroupsResponse
-	(*AddGroupMembersRequest)(nil),        // 42: access.v1.AddGroupMembersRequest
-	(*AddGroupMembersResponse)(nil),       // 43: access.v1.AddGroupMembersResponse
-	(*RemoveGroupMembersRequest)(nil),     // 44: access.v1.RemoveGroupMembersRequest
-	(*RemoveGroupMembersResponse)(nil),    // 45: access.v1.RemoveGroupMembersResponse
-	(*ListGroupMembersRequest)(nil),       // 46: access.v1.ListGroupMembersRequest
-	(*ListGroupMembersResponse)(nil),      // 47: access.v1.ListGroupMembersResponse
-	(*Membership)(nil),                    // 48: access.v1.Membership
-	(*SetRoleConditionsRequest)(nil),      // 49: access.v1.SetRoleConditionsRequest
-	(*SetRoleConditionsResponse)(nil),     // 50: access.v1.SetRoleConditionsResponse
-	(*StopPrincipalRequest)(nil),          // 51: access.v1.StopPrincipalRequest
-	(*StopPrincipalResponse)(nil),         // 52: access.v1.StopPrincipalResponse
-	(*StopReceipt)(nil),                   // 53: access.v1.StopReceipt
-	(*StartPrincipalRequest)(nil),         // 54: access.v1.StartPrincipalRequest
-	(*StartPrincipalResponse)(nil),        // 55: access.v1.StartPrincipalResponse
-	(*ListStoppedPrincipalsRequest)(nil),  // 56: access.v1.ListStoppedPrincipalsRequest
-	(*ListStoppedPrincipalsResponse)(nil), // 57: access.v1.ListStoppedPrincipalsResponse
-	(*CreateScopedRoleRequest)(nil),       // 58: access.v1.CreateScopedRoleRequest
-	(*CreateScopedRoleResponse)(nil),      // 59: access.v1.CreateScopedRoleResponse
-	(*ListScopedRolesRequest)(nil),        // 60: access.v1.ListScopedRolesRequest
-	(*ListScopedRolesResponse)(nil),       // 61: access.v1.ListScopedRolesResponse
-	(*CreateScopedGroupRequest)(nil),      // 62: access.v1.CreateScopedGroupRequest
-	(*CreateScopedGroupResponse)(nil),     // 63: access.v1.CreateScopedGroupResponse
-	(*ListScopedGroupsRequest)(nil),       // 64: access.v1.ListScopedGroupsRequest
-	(*ListScopedGroupsResponse)(nil),      // 65: access.v1.ListScopedGroupsResponse
-	(*DescribeResourcesRequest)(nil),      // 66: access.v1.DescribeResourcesRequest
-	(*DescribeResourcesResponse)(nil),     // 67: access.v1.DescribeResourcesResponse
-	(*Resource)(nil),                      // 68: access.v1.Resource
-	(*ListLinksRequest)(nil),              // 69: access.v1.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 70: access.v1.ListLinksResponse
-	nil,                                   // 71: access.v1.Question.ValuesEntry
-	nil,                                   // 72: access.v1.Problem.MetadataEntry
-	nil,                                   // 73: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 74: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 75: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 76: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 77: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	(v1.Consistency)(0),                   // 78: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 79: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 80: permissions.v1.Link
-	(*v11.NamedRecord)(nil),               // 81: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 82: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 83: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 84: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 85: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 86: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 87: permissions.v1.IncludedRoles
+	(Operator)(0),                         // 1: access.v1.Operator
+	(ColumnType)(0),                       // 2: access.v1.ColumnType
+	(*BatchCheckRequest)(nil),             // 3: access.v1.BatchCheckRequest
+	(*Question)(nil),                      // 4: access.v1.Question
+	(*BatchCheckResponse)(nil),            // 5: access.v1.BatchCheckResponse
+	(*Answer)(nil),                        // 6: access.v1.Answer
+	(*Problem)(nil),                       // 7: access.v1.Problem
+	(*FilterRequest)(nil),                 // 8: access.v1.FilterRequest
+	(*FilterResponse)(nil),                // 9: access.v1.FilterResponse
+	(*ExplainRequest)(nil),                // 10: access.v1.ExplainRequest
+	(*ExplainResponse)(nil),               // 11: access.v1.ExplainResponse
+	(*Source)(nil),                        // 12: access.v1.Source
+	(*Denial)(nil),                        // 13: access.v1.Denial
+	(*UnmetCondition)(nil),                // 14: access.v1.UnmetCondition
+	(*ListHoldersRequest)(nil),            // 15: access.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil),           // 16: access.v1.ListHoldersResponse
+	(*Holder)(nil),                        // 17: access.v1.Holder
+	(*ListResourcesRequest)(nil),          // 18: access.v1.ListResourcesRequest
+	(*ListResourcesResponse)(nil),         // 19: access.v1.ListResourcesResponse
+	(*ListHeldPermissionsRequest)(nil),    // 20: access.v1.ListHeldPermissionsRequest
+	(*ListHeldPermissionsResponse)(nil),   // 21: access.v1.ListHeldPermissionsResponse
+	(*DescribeGrantsRequest)(nil),         // 22: access.v1.DescribeGrantsRequest
+	(*GrantName)(nil),                     // 23: access.v1.GrantName
+	(*DescribeGrantsResponse)(nil),        // 24: access.v1.DescribeGrantsResponse
+	(*GrantDescription)(nil),              // 25: access.v1.GrantDescription
+	(*SearchRequest)(nil),                 // 26: access.v1.SearchRequest
+	(*SearchResponse)(nil),                // 27: access.v1.SearchResponse
+	(*ListChildResourcesRequest)(nil),     // 28: access.v1.ListChildResourcesRequest
+	(*ListChildResourcesResponse)(nil),    // 29: access.v1.ListChildResourcesResponse
+	(*ListEndingsRequest)(nil),            // 30: access.v1.ListEndingsRequest
+	(*ListEndingsResponse)(nil),           // 31: access.v1.ListEndingsResponse
+	(*Ending)(nil),                        // 32: access.v1.Ending
+	(*SignReviewRequest)(nil),             // 33: access.v1.SignReviewRequest
+	(*SignReviewResponse)(nil),            // 34: access.v1.SignReviewResponse
+	(*Group)(nil),                         // 35: access.v1.Group
+	(*CreateGroupRequest)(nil),            // 36: access.v1.CreateGroupRequest
+	(*CreateGroupResponse)(nil),           // 37: access.v1.CreateGroupResponse
+	(*GetGroupRequest)(nil),               // 38: access.v1.GetGroupRequest
+	(*GetGroupResponse)(nil),              // 39: access.v1.GetGroupResponse
+	(*DeleteGroupRequest)(nil),            // 40: access.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),           // 41: access.v1.DeleteGroupResponse
+	(*ListGroupsRequest)(nil),             // 42: access.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),            // 43: access.v1.ListGroupsResponse
+	(*AddGroupMembersRequest)(nil),        // 44: access.v1.AddGroupMembersRequest
+	(*AddGroupMembersResponse)(nil),       // 45: access.v1.AddGroupMembersResponse
+	(*RemoveGroupMembersRequest)(nil),     // 46: access.v1.RemoveGroupMembersRequest
+	(*RemoveGroupMembersResponse)(nil),    // 47: access.v1.RemoveGroupMembersResponse
+	(*ListGroupMembersRequest)(nil),       // 48: access.v1.ListGroupMembersRequest
+	(*ListGroupMembersResponse)(nil),      // 49: access.v1.ListGroupMembersResponse
+	(*Membership)(nil),                    // 50: access.v1.Membership
+	(*SetRoleConditionsRequest)(nil),      // 51: access.v1.SetRoleConditionsRequest
+	(*SetRoleConditionsResponse)(nil),     // 52: access.v1.SetRoleConditionsResponse
+	(*StopPrincipalRequest)(nil),          // 53: access.v1.StopPrincipalRequest
+	(*StopPrincipalResponse)(nil),         // 54: access.v1.StopPrincipalResponse
+	(*StopReceipt)(nil),                   // 55: access.v1.StopReceipt
+	(*StartPrincipalRequest)(nil),         // 56: access.v1.StartPrincipalRequest
+	(*StartPrincipalResponse)(nil),        // 57: access.v1.StartPrincipalResponse
+	(*ListStoppedPrincipalsRequest)(nil),  // 58: access.v1.ListStoppedPrincipalsRequest
+	(*ListStoppedPrincipalsResponse)(nil), // 59: access.v1.ListStoppedPrincipalsResponse
+	(*CreateScopedRoleRequest)(nil),       // 60: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 61: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 62: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 63: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 64: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 65: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 66: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 67: access.v1.ListScopedGroupsResponse
+	(*DescribeResourcesRequest)(nil),      // 68: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 69: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 70: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 71: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 72: access.v1.ListLinksResponse
+	(*GetListFilterRequest)(nil),          // 73: access.v1.GetListFilterRequest
+	(*GetListFilterResponse)(nil),         // 74: access.v1.GetListFilterResponse
+	(*Expression)(nil),                    // 75: access.v1.Expression
+	(*Column)(nil),                        // 76: access.v1.Column
+	nil,                                   // 77: access.v1.Question.ValuesEntry
+	nil,                                   // 78: access.v1.Problem.MetadataEntry
+	nil,                                   // 79: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 80: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 81: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 82: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 83: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 84: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 85: access.v1.GetListFilterRequest.ValuesEntry
+	(v1.Consistency)(0),                   // 86: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 87: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 88: permissions.v1.Link
+	(*v11.NamedRecord)(nil),               // 89: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 90: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 91: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 92: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 93: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 94: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 95: permissions.v1.IncludedRoles
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
-	2,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	78,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	71,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	80,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
-	4,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
-	5,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	72,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	78,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	73,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	80,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	78,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	74,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	80,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
-	10,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
-	11,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
-	9,   // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	81,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	81,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	82,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
-	81,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	83,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	80,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
+	4,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
+	86,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	77,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	88,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	6,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
+	7,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
+	78,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	86,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	79,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	88,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	86,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	80,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	88,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	12,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
+	13,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
+	11,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
+	89,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	89,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	90,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
+	89,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	91,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	88,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 25: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	81,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	82,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
-	10,  // 28: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	12,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	81,  // 30: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	84,  // 31: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 32: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	75,  // 33: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	80,  // 34: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
-	15,  // 35: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	85,  // 36: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	10,  // 37: access.v1.Holder.sources:type_name -> access.v1.Source
-	84,  // 38: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 39: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 40: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	76,  // 41: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	80,  // 42: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	85,  // 43: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	15,  // 44: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	84,  // 45: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 46: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 47: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	77,  // 48: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	80,  // 49: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	85,  // 50: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	21,  // 51: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	78,  // 52: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	23,  // 53: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	83,  // 54: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	82,  // 55: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	83,  // 56: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	78,  // 57: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	68,  // 58: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	84,  // 59: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 60: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 61: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	84,  // 62: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 63: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	30,  // 64: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	85,  // 65: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 66: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	81,  // 67: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	81,  // 68: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	83,  // 69: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	33,  // 70: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	78,  // 71: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 72: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	84,  // 73: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 74: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 75: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	85,  // 76: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 77: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	83,  // 78: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	84,  // 79: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 80: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	48,  // 81: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	85,  // 82: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 83: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	86,  // 84: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	53,  // 85: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	83,  // 86: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	84,  // 87: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 88: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 89: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	87,  // 90: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	86,  // 91: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	84,  // 92: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 93: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	86,  // 94: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	85,  // 95: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	33,  // 96: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	84,  // 97: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 98: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 99: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	85,  // 100: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	78,  // 101: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	68,  // 102: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	84,  // 103: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 104: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	80,  // 105: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	85,  // 106: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,   // 107: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	6,   // 108: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	8,   // 109: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	13,  // 110: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	16,  // 111: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	18,  // 112: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	20,  // 113: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	24,  // 114: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	26,  // 115: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	28,  // 116: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	31,  // 117: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	34,  // 118: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	36,  // 119: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	38,  // 120: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	40,  // 121: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	42,  // 122: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	44,  // 123: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	46,  // 124: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	49,  // 125: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	51,  // 126: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	54,  // 127: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	56,  // 128: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	58,  // 129: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	60,  // 130: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	62,  // 131: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	64,  // 132: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	66,  // 133: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	69,  // 134: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	3,   // 135: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	7,   // 136: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	9,   // 137: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	14,  // 138: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	17,  // 139: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	19,  // 140: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	22,  // 141: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	25,  // 142: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	27,  // 143: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	29,  // 144: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	32,  // 145: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	35,  // 146: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	37,  // 147: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	39,  // 148: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	41,  // 149: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	43,  // 150: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	45,  // 151: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	47,  // 152: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	50,  // 153: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	52,  // 154: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	55,  // 155: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	57,  // 156: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	59,  // 157: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	61,  // 158: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	63,  // 159: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	65,  // 160: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	67,  // 161: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	70,  // 162: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	135, // [135:163] is the sub-list for method output_type
-	107, // [107:135] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	89,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	90,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
+	12,  // 28: access.v1.Denial.closed_off:type_name -> access.v1.Source
+	14,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	89,  // 30: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	92,  // 31: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 32: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	81,  // 33: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	88,  // 34: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	17,  // 35: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	93,  // 36: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	12,  // 37: access.v1.Holder.sources:type_name -> access.v1.Source
+	92,  // 38: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 39: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 40: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	82,  // 41: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	88,  // 42: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	93,  // 43: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	17,  // 44: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	92,  // 45: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 46: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 47: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	83,  // 48: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	88,  // 49: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	93,  // 50: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	23,  // 51: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	86,  // 52: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	25,  // 53: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	91,  // 54: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	90,  // 55: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	91,  // 56: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	86,  // 57: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	70,  // 58: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	92,  // 59: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 60: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	93,  // 61: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	92,  // 62: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 63: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	32,  // 64: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	93,  // 65: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	91,  // 66: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	89,  // 67: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	89,  // 68: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	91,  // 69: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	35,  // 70: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	86,  // 71: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	35,  // 72: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	92,  // 73: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 74: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	35,  // 75: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	93,  // 76: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	91,  // 77: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	91,  // 78: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	92,  // 79: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 80: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	50,  // 81: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	93,  // 82: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	91,  // 83: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	94,  // 84: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	55,  // 85: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	91,  // 86: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	92,  // 87: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 88: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	93,  // 89: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	95,  // 90: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	94,  // 91: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	92,  // 92: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 93: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	94,  // 94: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	93,  // 95: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	35,  // 96: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	92,  // 97: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 98: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	35,  // 99: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	93,  // 100: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	86,  // 101: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	70,  // 102: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	92,  // 103: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	86,  // 104: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 105: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	93,  // 106: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	88,  // 107: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	84,  // 108: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	85,  // 109: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	87,  // 110: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	86,  // 111: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	75,  // 112: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	1,   // 113: access.v1.Expression.operator:type_name -> access.v1.Operator
+	75,  // 114: access.v1.Expression.operands:type_name -> access.v1.Expression
+	76,  // 115: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 116: access.v1.Column.type:type_name -> access.v1.ColumnType
+	3,   // 117: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	8,   // 118: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	10,  // 119: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	15,  // 120: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	18,  // 121: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	20,  // 122: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	22,  // 123: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	26,  // 124: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	28,  // 125: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	30,  // 126: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	33,  // 127: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	36,  // 128: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	38,  // 129: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	40,  // 130: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	42,  // 131: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	44,  // 132: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	46,  // 133: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	48,  // 134: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	51,  // 135: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	53,  // 136: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	56,  // 137: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	58,  // 138: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	60,  // 139: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	62,  // 140: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	64,  // 141: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	66,  // 142: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	68,  // 143: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	71,  // 144: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	73,  // 145: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	5,   // 146: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	9,   // 147: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	11,  // 148: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	16,  // 149: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	19,  // 150: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	21,  // 151: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	24,  // 152: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	27,  // 153: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	29,  // 154: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	31,  // 155: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	34,  // 156: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	37,  // 157: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	39,  // 158: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	41,  // 159: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	43,  // 160: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	45,  // 161: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	47,  // 162: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	49,  // 163: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	52,  // 164: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	54,  // 165: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	57,  // 166: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	59,  // 167: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	61,  // 168: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	63,  // 169: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	65,  // 170: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	67,  // 171: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	69,  // 172: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	72,  // 173: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	74,  // 174: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	146, // [146:175] is the sub-list for method output_type
+	117, // [117:146] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -6977,13 +7584,14 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[68].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
-			NumEnums:      1,
-			NumMessages:   77,
+			NumEnums:      3,
+			NumMessages:   83,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

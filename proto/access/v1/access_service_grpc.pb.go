@@ -49,6 +49,7 @@ const (
 	AccessService_ListScopedGroups_FullMethodName      = "/access.v1.AccessService/ListScopedGroups"
 	AccessService_DescribeResources_FullMethodName     = "/access.v1.AccessService/DescribeResources"
 	AccessService_ListLinks_FullMethodName             = "/access.v1.AccessService/ListLinks"
+	AccessService_GetListFilter_FullMethodName         = "/access.v1.AccessService/GetListFilter"
 )
 
 // AccessServiceClient is the client API for AccessService service.
@@ -140,6 +141,10 @@ type AccessServiceClient interface {
 	// it. A short or empty page is not necessarily the last. All pages are read at the revision of the
 	// first page.
 	ListLinks(ctx context.Context, in *ListLinksRequest, opts ...grpc.CallOption) (*ListLinksResponse, error)
+	// GetListFilter returns a filter that selects the rows of your table on which a principal has a
+	// permission. It is an expression tree in terms of your columns, computed at one revision. The
+	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
+	GetListFilter(ctx context.Context, in *GetListFilterRequest, opts ...grpc.CallOption) (*GetListFilterResponse, error)
 }
 
 type accessServiceClient struct {
@@ -430,6 +435,16 @@ func (c *accessServiceClient) ListLinks(ctx context.Context, in *ListLinksReques
 	return out, nil
 }
 
+func (c *accessServiceClient) GetListFilter(ctx context.Context, in *GetListFilterRequest, opts ...grpc.CallOption) (*GetListFilterResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetListFilterResponse)
+	err := c.cc.Invoke(ctx, AccessService_GetListFilter_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // AccessServiceServer is the server API for AccessService service.
 // All implementations should embed UnimplementedAccessServiceServer
 // for forward compatibility.
@@ -519,6 +534,10 @@ type AccessServiceServer interface {
 	// it. A short or empty page is not necessarily the last. All pages are read at the revision of the
 	// first page.
 	ListLinks(context.Context, *ListLinksRequest) (*ListLinksResponse, error)
+	// GetListFilter returns a filter that selects the rows of your table on which a principal has a
+	// permission. It is an expression tree in terms of your columns, computed at one revision. The
+	// response can take about 20 MiB, so raise a gRPC client's limit on received messages.
+	GetListFilter(context.Context, *GetListFilterRequest) (*GetListFilterResponse, error)
 }
 
 // UnimplementedAccessServiceServer should be embedded to have
@@ -611,6 +630,9 @@ func (UnimplementedAccessServiceServer) DescribeResources(context.Context, *Desc
 }
 func (UnimplementedAccessServiceServer) ListLinks(context.Context, *ListLinksRequest) (*ListLinksResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListLinks not implemented")
+}
+func (UnimplementedAccessServiceServer) GetListFilter(context.Context, *GetListFilterRequest) (*GetListFilterResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetListFilter not implemented")
 }
 func (UnimplementedAccessServiceServer) testEmbeddedByValue() {}
 
@@ -1136,6 +1158,24 @@ func _AccessService_ListLinks_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _AccessService_GetListFilter_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetListFilterRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(AccessServiceServer).GetListFilter(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: AccessService_GetListFilter_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(AccessServiceServer).GetListFilter(ctx, req.(*GetListFilterRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // AccessService_ServiceDesc is the grpc.ServiceDesc for AccessService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -1254,6 +1294,10 @@ var AccessService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "ListLinks",
 			Handler:    _AccessService_ListLinks_Handler,
+		},
+		{
+			MethodName: "GetListFilter",
+			Handler:    _AccessService_GetListFilter_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -160,6 +160,8 @@ var Rules = map[string]Rule{
 		{"principal.assignment.get", resource}, {"principal.assignment.list", allMembers.or(askedResource)},
 	}},
 	"AccessService/ListResources": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}}},
+	"AccessService/GetListFilter": {Reach: InProject, Question: true, Rights: []Right{{"permission.get", permissionAsked}, {"principal.assignment.list", principalAndGroups}},
+		Note: "with parents, also `principal.assignment.get` on all that the templates can match"},
 	"AccessService/ListHeldPermissions": {Reach: InProject, Question: true, Rights: []Right{
 		{"permission.list", allOrAsked}, {"principal.assignment.get", resource}, {"principal.assignment.list", principalAndGroups},
 	}},

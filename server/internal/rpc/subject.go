@@ -17,7 +17,6 @@ type CheckRequest interface {
 	GetPrincipalId() string
 	GetActing() *permissionsv1.Acting
 	GetValues() map[string]string
-	GetParents() []*permissionsv1.Link
 }
 
 // Subject returns who a request is about. The request stays as it is: a node of an earlier release, to which it may be forwarded, would
@@ -45,8 +44,9 @@ func (c *Call) Subject(q CheckRequest, groups []string) (fsm.Subject, error) {
 		who.Groups = append(slices.Clip(person.Groups), groups...)
 	}
 	var err error
-	if who.Actor, err = c.Actor(who.Actor); err == nil && len(q.GetParents()) > 0 {
-		who.Parents, err = convert.RequestLinks(q.GetParents(), resourcesOf(q)...)
+	who.Actor, err = c.Actor(who.Actor)
+	if r, ok := q.(interface{ GetParents() []*permissionsv1.Link }); ok && err == nil && len(r.GetParents()) > 0 {
+		who.Parents, err = convert.RequestLinks(r.GetParents(), resourcesOf(q)...)
 	}
 	return who, err
 }

@@ -27,6 +27,7 @@ func (s *Service) Operations() rpc.Operations {
 		"BatchCheck":            {Prepare: prepareBatch, Class: rpc.AsChecks(func(r *accessv1.BatchCheckRequest) int { return len(r.Checks) })},
 		"Filter":                {Class: rpc.AsChecks(func(r *accessv1.FilterRequest) int { return len(r.ResourceUris) })},
 		"Explain":               {Needs: rpc.ProjectWork},
+		"GetListFilter":         {Needs: rpc.ProjectWork},
 		"ListHolders":           {Needs: rpc.Project},
 		"ListResources":         {Needs: rpc.Project},
 		"ListHeldPermissions":   {Needs: rpc.Project},

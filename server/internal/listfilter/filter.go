@@ -1,0 +1,212 @@
+package listfilter
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/problem"
+)
+
+// The limits of a filter. SQLite accepts expressions that are 1,000 deep, and each operand of an OR adds a level.
+const (
+	MaxValues     = 250_000
+	MaxValueBytes = 16 << 20
+	MaxNodes      = 900
+)
+
+// The cost of matching a pattern with a template, and of simplifying one node.
+const matchSteps, nodeSteps = 3, 20
+
+// A translation builds one filter. After an error, its results mean nothing.
+type translation struct {
+	*Table
+	project *fsm.Project
+	budget  *fsm.Budget
+	who     fsm.Subject
+	shared  int // how many segments all templates begin with
+	err     error
+}
+
+// Filter selects the rows on which a subject, and its actor if it has one, has a permission. The project must have the budget. Once that
+// is used up, the result is wrong.
+func (t *Table) Filter(p *fsm.Project, budget *fsm.Budget, who fsm.Subject, wanted *fsm.Permission) (*accessv1.Expression, error) {
+	x := &translation{Table: t, project: p, budget: budget, who: who, shared: len(t.resource.segments)}
+	for _, other := range t.templates {
+		for x.shared > len(other.segments) || !slices.Equal(other.segments[:x.shared], t.resource.segments[:x.shared]) {
+			x.shared--
+		}
+	}
+	principal, actor := who.Apart()
+	e := x.allowed(principal, wanted)
+	if who.Actor != "" && e != never {
+		e = and(e, x.allowed(actor, wanted))
+	}
+	e = x.limited(t.resource.guard(and(t.narrowed, e), nil))
+	return e, x.err
+}
+
+// allowed selects the rows for one principal. It treats the grants whose conditions select the same rows together.
+func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expression {
+	type class struct {
+		met *expression
+		err error // which counts only if the class reaches a row
+	}
+	var classes []class
+	reach, err := x.project.Reach(holder, commonAncestor(x.Subtrees()), wanted, func(alternatives [][]fsm.Condition) int {
+		var c class
+		var all []*expression
+		for _, conditions := range alternatives {
+			if met, err := x.conditions(conditions, &x.who); err != nil {
+				c.err = err
+			} else if all = append(all, x.limited(met)); x.err != nil {
+				return -1
+			}
+		}
+		if c.met = or(all...); c.met == always {
+			c.err = nil
+		}
+		if c.met == never && c.err == nil || !x.budget.Spend(len(classes)) {
+			return -1
+		}
+		i := slices.IndexFunc(classes, func(other class) bool { return c.err == nil && other.err == nil && equal(other.met, c.met) })
+		if i < 0 {
+			i, classes = len(classes), append(classes, c)
+		}
+		return i
+	})
+	x.err = cmp.Or(x.err, err)
+	var all []*expression
+	for i, patterns := range reach {
+		if e := x.reachedBy(patterns); e != never {
+			all, x.err = append(all, and(e, classes[i].met)), cmp.Or(x.err, classes[i].err)
+		}
+	}
+	return x.limited(or(all...))
+}
+
+func commonAncestor(uris []string) string {
+	common := uris[0]
+	for _, uri := range uris {
+		for !index.Covers(common, uri) {
+			common = parentOf(common)
+		}
+	}
+	return common
+}
+
+func parentOf(uri string) string { return cmp.Or(uri[:strings.LastIndexByte(uri, '/')], "/") }
+
+// firstSegments returns the resource that up to so many segments of a pattern name before any wildcard.
+func firstSegments(pattern string, n int) string {
+	end := 0
+	for ; n > 0 && end < len(pattern)-1 && pattern[end+1] != '*'; n-- {
+		segment, _, _ := strings.Cut(pattern[end+1:], "/")
+		end += 1 + len(segment)
+	}
+	return cmp.Or(pattern[:end], "/")
+}
+
+// applying selects the rows to whose resource a grant on one of the patterns applies by its path. It notes where such rows are in regions,
+// unless that is nil.
+//
+// A grant applies if the row has no more closed resources above it than the pattern has. So the patterns with the same number form a layer
+// with one list of exceptions, and the size of the expression is linear.
+func (x *translation) applying(t *template, patterns []string, regions map[string]bool) *expression {
+	type layer struct{ granted, closed cover }
+	var open cover
+	var m, ofClosed match
+	layers, excluded, region := map[int]*layer{}, map[string]bool{}, ""
+	for _, pattern := range patterns {
+		if !x.budget.Spend(matchSteps) {
+			return never
+		}
+		pattern, ok := x.matching(t, pattern, &m)
+		if !ok {
+			continue
+		}
+		if regions != nil && (region == "" || !index.Covers(region, pattern)) {
+			region = firstSegments(pattern, x.shared)
+			regions[region] = true
+		}
+		if t.path == nil && m.depth == len(t.segments) && !m.isWild { // nothing is between the grant and the row
+			open.add(t, pattern, &m)
+			continue
+		}
+		var own *layer
+		for closed := range x.project.LeftOut(pattern) {
+			if t.path == nil && !t.match(closed, &ofClosed) {
+				continue
+			}
+			if own == nil {
+				n := x.closedAbove(pattern)
+				own = cmp.Or(layers[n], &layer{})
+				layers[n] = own
+			}
+			if !excluded[closed] {
+				excluded[closed] = true
+				own.closed.add(t, closed, &ofClosed)
+			}
+		}
+		if own == nil {
+			open.add(t, pattern, &m)
+		} else {
+			own.granted.add(t, pattern, &m)
+		}
+	}
+	all := []*expression{open.expression(t)}
+	for _, n := range slices.Sorted(maps.Keys(layers)) {
+		all = append(all, and(x.limited(layers[n].granted.expression(t)), not(x.limited(layers[n].closed.expression(t)))))
+	}
+	return x.limited(or(all...))
+}
+
+// matching fills in the match of a pattern, and narrows the pattern to the template, so that the closed resources beside that are not read.
+// It is not ok if a grant there applies to no row.
+func (x *translation) matching(t *template, pattern string, m *match) (narrowed string, ok bool) {
+	if t.path != nil {
+		return x.project.Narrow(pattern, t.within)
+	}
+	if ok = t.match(pattern, m); !ok || m.depth == len(t.segments) && !m.isWild {
+		return pattern, ok
+	}
+	return x.project.Narrow(pattern, t.subtree(firstSegments(pattern, m.depth)))
+}
+
+// closedAbove counts the closed resources on and above a pattern.
+func (x *translation) closedAbove(pattern string) (n int) {
+	for closed := x.project.ClosedAbove(pattern); closed != ""; closed = x.project.ClosedAbove(parentOf(closed)) {
+		n++
+	}
+	return n
+}
+
+// limited returns an expression unless it is too large, or the translation has failed.
+func (x *translation) limited(e *expression) *expression {
+	var nodes, values, bytes int
+	for stack := []*expression{e}; len(stack) > 0 && nodes <= MaxNodes && values <= MaxValues; nodes++ {
+		last := stack[len(stack)-1]
+		stack, values = append(stack[:len(stack)-1], last.Operands...), values+len(last.Values)
+		for _, value := range last.Values {
+			bytes += len(value)
+		}
+	}
+	switch {
+	case x.err != nil:
+	case !x.budget.Spend(nodeSteps*nodes + values/32):
+		x.err = x.budget.Err()
+	case nodes > MaxNodes:
+		x.err = problem.FilterTooLarge.With(MaxNodes, "nodes")
+	case values > MaxValues:
+		x.err = problem.FilterTooLarge.With(MaxValues, "values")
+	case bytes > MaxValueBytes:
+		x.err = problem.FilterTooLarge.With(MaxValueBytes, "bytes")
+	default:
+		return e
+	}
+	return never
+}

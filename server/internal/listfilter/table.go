@@ -1,0 +1,254 @@
+// Package listfilter translates where a principal has a permission into a filter on the columns of an application's table. The filter
+// selects exactly the rows that checks would allow. Whatever cannot be translated exactly is an error.
+package listfilter
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/problem"
+)
+
+// MaxEdges limits the parent templates of a table, and maxPathColumns the columns in one path.
+const MaxEdges, maxPathColumns = 8, 8
+
+// A Table says how a row becomes a check: its resource, parents and condition values.
+type Table struct {
+	resource  *template
+	edges     []edge
+	templates []*template // all of those
+	values    map[string]part
+	columns   map[string]*column
+	narrowed  *expression // selects the rows below the request's resource
+}
+
+// An edge is a link that each row has.
+type edge struct {
+	child, parent *template
+	// isNear says that the child is the row's resource, or a parent of exactly that. Then only a closed resource can keep the row from
+	// reaching the child, and that blocks every other route too.
+	isNear bool
+}
+
+// ParseTable validates the templates of a request.
+func ParseTable(req *accessv1.GetListFilterRequest) (*Table, error) {
+	t := &Table{columns: map[string]*column{}, values: map[string]part{}}
+	for _, step := range []func(*accessv1.GetListFilterRequest) error{t.parseResources, t.parseValues, t.finishColumns, t.connectEdges, t.narrow} {
+		if err := step(req); err != nil {
+			return nil, err
+		}
+	}
+	return t, nil
+}
+
+// Subtrees returns, for each template, the lowest resource that has all that it can match.
+func (t *Table) Subtrees() (all []string) {
+	for _, template := range t.templates {
+		all = append(all, template.subtree("/"))
+	}
+	return all
+}
+
+func invalid(template, format string, values ...any) error {
+	return problem.TemplateWrong.With(template, fmt.Sprintf(format, values...))
+}
+
+func (t *Table) parseResources(req *accessv1.GetListFilterRequest) (err error) {
+	if t.resource, err = t.parsePath(req.ResourceTemplate); err != nil {
+		return err
+	}
+	for i, link := range req.ParentTemplates {
+		if i == MaxEdges {
+			return invalid(link.GetParentUri(), "a table can have at most %d parents", MaxEdges)
+		}
+		var e edge
+		if e.child, err = t.parsePath(cmp.Or(link.GetResourceUri(), req.ResourceTemplate)); err == nil {
+			e.parent, err = t.parsePath(link.GetParentUri())
+		}
+		if err != nil {
+			return err
+		}
+		t.edges = append(t.edges, e)
+	}
+	return nil
+}
+
+// parsePath returns the same pointer for equal templates.
+func (t *Table) parsePath(text string) (*template, error) {
+	if len(text) > index.MaxURIBytes {
+		return nil, invalid(text, "%d bytes exceeds the limit of %d", len(text), index.MaxURIBytes)
+	}
+	parsed, err := t.parseSegments(text)
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(t.templates, parsed.equal); i >= 0 {
+		return t.templates[i], nil
+	}
+	t.templates = append(t.templates, parsed)
+	return parsed, nil
+}
+
+func (t *Table) parseSegments(text string) (*template, error) {
+	parsed := &template{text: text, within: "/"}
+	if !strings.HasPrefix(text, "/") {
+		whole, err := t.parsePart(text)
+		if parsed.path = whole.column; err != nil || whole.column == nil || whole.prefix+whole.suffix != "" || cmp.Or(whole.column.kind, kindPath) != kindPath {
+			return nil, invalid(text, "expected a path such as /doc/{id}, or {name:path} for a column with the whole path")
+		}
+		whole.column.kind = kindPath
+		return parsed, nil
+	}
+	columns := 0
+	for segment := range strings.SplitSeq(strings.TrimSuffix(text[1:], "/"), "/") {
+		s, err := t.parsePart(segment)
+		if err != nil {
+			return nil, invalid(text, "%v", err)
+		}
+		if parsed.segments = append(parsed.segments, s); s.column != nil {
+			columns++
+		}
+		if !isSegment(segment) {
+			return nil, invalid(text, "the segment %q is not allowed in a resource: write a name or a {column}", segment)
+		}
+	}
+	if len(parsed.segments) > index.MaxURISegments || columns > maxPathColumns {
+		return nil, invalid(text, "a path can have at most %d segments, of which %d have columns", index.MaxURISegments, maxPathColumns)
+	}
+	return parsed, nil
+}
+
+var (
+	partForm   = regexp.MustCompile(`^((?:[^{}]|\{\{|\}\})*)(?:\{([^{}]*)\}((?:[^{}]|\{\{|\}\})*))?$`)
+	columnForm = regexp.MustCompile(`^([A-Za-z_]\w*\.)?[A-Za-z_]\w*$`)
+	braces     = strings.NewReplacer("{{", "{", "}}", "}")
+)
+
+func (t *Table) parsePart(text string) (part, error) {
+	found := partForm.FindStringSubmatch(text)
+	if found == nil {
+		return part{}, fmt.Errorf("%q must have at most one {column}; write {{ and }} for literal braces", text)
+	}
+	p := part{prefix: braces.Replace(found[1]), suffix: braces.Replace(found[3])}
+	if found[1] == text {
+		return p, nil
+	}
+	name, kind, hasKind := strings.Cut(found[2], ":")
+	if !columnForm.MatchString(name) {
+		return p, fmt.Errorf("invalid column name %q: use letters, digits and underscores, as in id or docs.id", name)
+	}
+	if t.columns[name] == nil {
+		t.columns[name] = &column{Column: &accessv1.Column{Name: name}}
+	}
+	switch p.column = t.columns[name]; {
+	case !hasKind:
+	case columnTypes[columnKind(kind)] == 0:
+		return p, fmt.Errorf("unknown type %q: expected text, escaped, int, uuid, bool, decimal or path", kind)
+	case cmp.Or(p.column.kind, columnKind(kind)) != columnKind(kind):
+		return p, fmt.Errorf("the column %s already has the type %s: give it one type", name, p.column.kind)
+	default:
+		p.column.kind = columnKind(kind)
+	}
+	return p, nil
+}
+
+func (t *Table) parseValues(req *accessv1.GetListFilterRequest) (err error) {
+	for i, name := range slices.Sorted(maps.Keys(req.ValueTemplates)) {
+		text := req.ValueTemplates[name]
+		switch _, isSupplied := req.Values[name]; {
+		case i == fsm.MaxValues || len(text) > fsm.MaxValueBytes:
+			err = fmt.Errorf("a table can have at most %d values, of %d bytes each", fsm.MaxValues, fsm.MaxValueBytes)
+		case !fsm.IsValueName(name):
+			err = errors.New("a value's name starts with a letter or _, and has letters, digits, _, . and -")
+		case isSupplied:
+			err = errors.New("the request also has a constant value with this name: send only one")
+		default:
+			if t.values[name], err = t.parsePart(text); err == nil && t.values[name].column == nil {
+				err = errors.New("it has no {column}: send a constant in values instead")
+			}
+		}
+		if err != nil {
+			return invalid(name+"="+text, "%v", err)
+		}
+	}
+	return nil
+}
+
+// finishColumns gives each column the type that any of its mentions declares.
+func (t *Table) finishColumns(*accessv1.GetListFilterRequest) error {
+	for _, c := range t.columns {
+		c.kind = cmp.Or(c.kind, kindText)
+		c.Type = columnTypes[c.kind]
+	}
+	for _, template := range t.templates {
+		for _, s := range template.segments {
+			if s.column != nil && (s.column.kind == kindPath || s.column.kind == kindDecimal) {
+				return invalid(template.text, "the %s column %s cannot be in a segment: use text, escaped, int or uuid", s.column.kind, s.column.Name)
+			}
+		}
+	}
+	return nil
+}
+
+// connectEdges fails for an edge that no row reaches, or that some would reach only because two of their columns happen to be equal.
+func (t *Table) connectEdges(*accessv1.GetListFilterRequest) error {
+	reached := []*template{t.resource}
+	for i := 0; i < len(reached); i++ {
+		for _, e := range t.edges {
+			if e.child.covers(reached[i]) && !slices.Contains(reached, e.parent) {
+				reached = append(reached, e.parent)
+			}
+		}
+	}
+	for i := range t.edges {
+		e := &t.edges[i]
+		if !slices.ContainsFunc(reached, e.child.covers) {
+			return invalid(e.child.text, "a link must start on or above the row's resource or one of its parents: write it as in that template")
+		}
+		e.isNear = e.child == t.resource || slices.ContainsFunc(t.edges, func(first edge) bool { return first.child == t.resource && first.parent == e.child })
+		for _, other := range reached {
+			if !e.isNear && other != e.parent && (e.child.path != nil || !e.child.covers(other) && e.child.mayCover(other)) {
+				return invalid(e.child.text, "it can match the same resources as %q, so its link cannot be translated exactly: store that link in remit", other.text)
+			}
+		}
+	}
+	return nil
+}
+
+// narrow replaces the columns that the request's subtree fixes with their values, in all templates.
+func (t *Table) narrow(req *accessv1.GetListFilterRequest) error {
+	below, err := index.ParseURI(cmp.Or(req.Below, "/"))
+	if err != nil {
+		return problem.InvalidResource(err)
+	}
+	if t.narrowed = always; t.resource.path != nil {
+		if t.resource.within = below; below != "/" {
+			t.narrowed = leaf(accessv1.Operator_UNDER, t.resource.path, below)
+		}
+		return nil
+	}
+	var m match
+	if !t.resource.match(below, &m) {
+		return invalid(t.resource.text, "it matches nothing on or below %q: narrow the filter to a resource that the template begins with", below)
+	}
+	columns := t.resource.columns(m.bound)
+	t.narrowed = in(columns, m.values)
+	for _, template := range t.templates {
+		for i, s := range template.segments {
+			if at := slices.IndexFunc(columns, func(c *accessv1.Column) bool { return s.column != nil && c == s.column.Column }); at >= 0 {
+				if template.segments[i] = (part{prefix: s.segmentFor(m.values[at])}); !isSegment(template.segments[i].prefix) {
+					return invalid(template.text, "it is not a valid resource for the rows below %q", below)
+				}
+			}
+		}
+	}
+	return nil
+}

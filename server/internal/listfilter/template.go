@@ -1,0 +1,162 @@
+package listfilter
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// A template says how a row's columns form a resource.
+type template struct {
+	text     string
+	segments []part
+	path     *column // in place of segments, a column with the whole path
+	within   string  // which is on or below this resource
+}
+
+func (t *template) equal(other *template) bool {
+	return t.path == other.path && slices.Equal(t.segments, other.segments)
+}
+
+// covers reports whether, in every row, another template's resource is on or below this one's.
+func (t *template) covers(other *template) bool {
+	return t.path == other.path && len(t.segments) <= len(other.segments) && slices.Equal(t.segments, other.segments[:len(t.segments)])
+}
+
+// mayCover reports whether that can be so in some row.
+func (t *template) mayCover(other *template) bool {
+	return t.path != nil || other.path != nil ||
+		len(t.segments) <= len(other.segments) && slices.EqualFunc(t.segments, other.segments[:len(t.segments)], func(a, b part) bool { return a.mayEqual(&b) })
+}
+
+// subtree returns the lowest resource that has all of the template's resources, given that they are in a region.
+func (t *template) subtree(region string) string {
+	if t.path != nil {
+		return t.within
+	}
+	uri := strings.TrimSuffix(region, "/")
+	for _, s := range t.segments[strings.Count(uri, "/"):] {
+		if s.column != nil {
+			break
+		}
+		uri += "/" + s.prefix
+	}
+	return cmp.Or(uri, "/")
+}
+
+// A match says what a row's columns have to be for a pattern to cover its resource.
+type match struct {
+	bound  uint64   // a bit for the first segment that fixes each column
+	values []string // of those columns, in order
+	depth  int      // of the pattern
+	isWild bool     // whether the pattern has a wildcard
+}
+
+// match fills in a match, and reports whether the pattern covers the resource of any row.
+func (t *template) match(pattern string, m *match) bool {
+	*m = match{values: m.values[:0]}
+	var space [8]*column
+	columns := space[:0]
+	for rest, more := pattern[1:], pattern != "/"; more; m.depth++ {
+		var segment string
+		if segment, rest, more = strings.Cut(rest, "/"); m.depth == len(t.segments) {
+			return false
+		}
+		switch s := &t.segments[m.depth]; {
+		case segment == index.Wildcard:
+			m.isWild = true
+		case s.column == nil:
+			if segment != s.prefix {
+				return false
+			}
+		default:
+			value, ok := s.valueInPath(segment)
+			earlier := slices.Index(columns, s.column)
+			if !ok || earlier >= 0 && m.values[earlier] != value {
+				return false
+			}
+			if earlier < 0 {
+				m.bound, m.values, columns = m.bound|1<<m.depth, append(m.values, value), append(columns, s.column)
+			}
+		}
+	}
+	return true
+}
+
+// columns returns those that a match fixes.
+func (t *template) columns(bound uint64) (all []*accessv1.Column) {
+	for i, s := range t.segments {
+		if bound&(1<<i) != 0 {
+			all = append(all, s.column.Column)
+		}
+	}
+	return all
+}
+
+// guard restricts an expression to the rows whose columns form a valid resource. It skips the segments of an outer template, which may be nil.
+func (t *template) guard(e *expression, outer *template) *expression {
+	all := []*expression{e}
+	if t.path != nil && !restricts(e, t.path.Column, nil) {
+		all = append(all, leaf(accessv1.Operator_NOT_NULL, t.path))
+	}
+	for _, s := range t.segments {
+		switch {
+		case s.column == nil || outer != nil && slices.Contains(outer.segments, s):
+		case s.column.Type != accessv1.ColumnType_TEXT:
+			if !restricts(e, s.column.Column, nil) {
+				all = append(all, leaf(accessv1.Operator_NOT_NULL, s.column))
+			}
+		case !restricts(e, s.column.Column, func(value string) bool { return isSegment(s.segmentFor(value)) }):
+			if all = append(all, s.compare(accessv1.Operator_NOT_IN, "", ".", "..")); s.column.kind == kindText {
+				all = append(all, leaf(accessv1.Operator_SEGMENT, s.column))
+			}
+		}
+	}
+	return and(all...)
+}
+
+func isSegment(text string) bool {
+	return text != "" && text != "." && text != ".." && !strings.ContainsFunc(text, func(r rune) bool { return r == '/' || r == '*' || index.IsControl(r) })
+}
+
+// A cover collects patterns, and selects the rows whose resource one of them covers.
+type cover struct {
+	shapes []shape
+	paths  []string // for a path column
+}
+
+// A shape has the tuples of the patterns that fix the same columns.
+type shape struct {
+	bound  uint64
+	values []string
+}
+
+func (c *cover) add(t *template, pattern string, m *match) {
+	if t.path != nil {
+		c.paths = append(c.paths, pattern)
+		return
+	}
+	i := slices.IndexFunc(c.shapes, func(s shape) bool { return s.bound == m.bound })
+	if i < 0 {
+		i, c.shapes = len(c.shapes), append(c.shapes, shape{bound: m.bound})
+	}
+	values := c.shapes[i].values
+	if len(values)+len(m.values) > cap(values) { // append would grow a long list by only a quarter
+		values = slices.Grow(values, len(values))
+	}
+	c.shapes[i].values = append(values, m.values...)
+}
+
+func (c *cover) expression(t *template) *expression {
+	if len(c.paths) > 0 {
+		return leaf(accessv1.Operator_UNDER, t.path, c.paths...)
+	}
+	var all []*expression
+	for _, s := range c.shapes {
+		all = append(all, in(t.columns(s.bound), s.values))
+	}
+	return or(all...)
+}

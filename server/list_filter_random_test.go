@@ -1,0 +1,115 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"strings"
+	"testing"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
+)
+
+// TestRandomListFilters_Long compares the rows that filters select with the naive model, for random projects and random tables, however
+// odd. scripts/databases does the same with real databases.
+func TestRandomListFilters_Long(t *testing.T) {
+	projects, seen := uint64(200), map[string]int{}
+	if os.Getenv("REMIT_NIGHTLY") != "" {
+		projects = 10_000
+	}
+	for seed := uint64(0); seed < projects && !t.Failed(); seed++ {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			h := newLinkHistory(t, rand.New(rand.NewPCG(seed, 57)), seen)
+			for _, who := range []string{"anna", "anna", "ben", "ben", "agent:x", "group:a"} {
+				uri := drawLink(h.r)[0]
+				h.grant(who, uri, []string{"read"}, nil)
+				h.m.grants[[3]string{who, uri, "read"}] = true
+			}
+			for range 12 {
+				h.compareFilter()
+			}
+		})
+	}
+	if t.Log(seen); seen["true"] < seen["false"]/10 || seen["3 edges"] == 0 {
+		t.Errorf("the projects say little: %v", seen)
+	}
+}
+
+func (h *linkHistory) drawTemplate() (text string) {
+	if h.r.IntN(10) == 0 {
+		return h.pick("{p:path}", "{q:path}")
+	}
+	text = "/" + h.pick("a", "b", "c", "d", "{x}", "{x}", "a-{y}")
+	for range h.r.IntN(3) {
+		text += "/" + h.pick("a", "b", "{x}", "{y}", "{z}")
+	}
+	return text
+}
+
+func (h *linkHistory) drawRow() tableRow {
+	row := tableRow{"p": h.pick(linkable...), "q": h.pick(linkable...), "amount": h.pick("1", "5.00", "7"), "region": h.pick("eu", "EU")}
+	for _, name := range []string{"x", "y", "z"} {
+		row[name] = h.pick("a", "a", "a", "a", "b", "b", "b", "b", "c", "d", "*")
+	}
+	if h.r.IntN(2) == 0 {
+		delete(row, h.pick("x", "y", "z", "p", "q", "amount", "region"))
+	}
+	return row
+}
+
+func (h *linkHistory) compareFilter() {
+	q := h.question()
+	req := &accessv1.GetListFilterRequest{ProjectName: project, Permission: "read", ResourceTemplate: h.drawTemplate(), Values: q.values, ValueTemplates: map[string]string{}}
+	req.PrincipalId, req.Everyone, req.Acting = q.principal()
+	for _, value := range [][2]string{{"amount", "{amount:decimal}"}, {"region", "{region}"}} {
+		if h.r.IntN(2) == 0 {
+			req.ValueTemplates[value[0]] = value[1]
+			delete(req.Values, value[0])
+		}
+	}
+	for templates, n := []string{req.ResourceTemplate}, h.r.IntN(4); len(templates) <= n; {
+		link := &permissionsv1.Link{ResourceUri: h.pick(templates[len(templates)-1], h.pick(templates...)), ParentUri: h.drawTemplate()}
+		if end := strings.LastIndexByte(link.ResourceUri, '/'); end > 0 && h.r.IntN(4) == 0 {
+			link.ResourceUri = link.ResourceUri[:end]
+		}
+		req.ParentTemplates, templates = append(req.ParentTemplates, link), append(templates, link.ParentUri)
+	}
+	req.Below = h.pick("", "", "", "", "", "/a", "/b", "/a/b")
+	resp, err := h.access.GetListFilter(h.ctx, req)
+	if why := reason.Metadata(err)["problem"]; strings.Contains(why, "cannot be translated") || strings.Contains(why, "matches nothing") {
+		h.seen["rejected"]++
+		return
+	} else if err != nil {
+		h.fail("%v: %v", req, err)
+	}
+	h.seen[fmt.Sprint(len(req.ParentTemplates), " edges")]++
+	for range 20 {
+		row := h.drawRow()
+		want := h.allowsRow(q, req, row)
+		if h.seen[fmt.Sprint(want)]++; row.selects(resp.Filter) != want {
+			h.fail("%v: for the row %v, want %t from %s", req, row, want, filterText(resp.Filter))
+		}
+	}
+}
+
+func (h *linkHistory) allowsRow(q randomQuestion, req *accessv1.GetListFilterRequest, row tableRow) bool {
+	resource := func(template string) (string, bool) {
+		uri, ok := row.fill(template)
+		return uri, ok && !strings.Contains(uri, "*")
+	}
+	q.parents, q.values = nil, map[string]string{"amount": req.Values["amount"], "region": req.Values["region"]}
+	for name := range req.ValueTemplates {
+		q.values[name] = row[name]
+	}
+	for _, link := range req.ParentTemplates {
+		child, hasChild := resource(link.ResourceUri)
+		if parent, ok := resource(link.ParentUri); ok && hasChild {
+			q.parents = append(q.parents, modelLink{child, parent})
+		}
+	}
+	uri, ok := resource(req.ResourceTemplate)
+	return ok && reaches(cmp.Or(req.Below, "/"), uri) && h.m.may(q, uri)
+}
