@@ -197,6 +197,11 @@ var tenantCalls = map[string][]tenantCall{
 	"ChangesService/MoveResource": {
 		own(`"resourceUri": "{ws}/docs", "newResourceUri": "/ws/1/moved"`, ""), own(`"resourceUri": "/ws/1/closed", "newResourceUri": "{ws}/moved"`, ""),
 	},
+	"AccessService/GetListFilter": {
+		own(`"principalId": "anna", "permission": "write", "below": "{ws}", "resourceTemplate": "/ws/{tenant}/{id}"`, "docs"),
+		probe(`"principalId": "anna", "permission": "write", "below": "/ws/1", "resourceTemplate": "/ws/1/{id}", "parentTemplates": [{"parentUri": "{ws}/{f}"}]`),
+		{forbidden, `"principalId": "anna", "permission": "write", "resourceTemplate": "{path}"`, ""},
+	},
 	"AccessService/ListLinks":         {own(`"resourceUri": "{ws}/f/2"`, "/ws/1/f/1"), own(`"resourceUri": "{ws}", "children": true, "includeBelow": true`, "/ws/1/f/2")},
 	"AccessService/DescribeResources": {own(`"resourceUris": ["{ws}/f/2"]`, "Plans")},
 	"ChangesService/LinkResource": {

@@ -46,6 +46,11 @@ func ParseTable(req *accessv1.GetListFilterRequest) (*Table, error) {
 			return nil, err
 		}
 	}
+	for i, uri := range t.Subtrees() {
+		if _, err := index.ParseURI(uri); err != nil {
+			return nil, invalid(t.templates[i].text, "%v", err)
+		}
+	}
 	return t, nil
 }
 
@@ -240,7 +245,7 @@ func (t *Table) narrow(req *accessv1.GetListFilterRequest) error {
 		return invalid(t.resource.text, "it matches nothing on or below %q: narrow the filter to a resource that the template begins with", below)
 	}
 	columns := t.resource.columns(m.bound)
-	t.narrowed = in(columns, m.values)
+	t.narrowed = in(columns, slices.Clone(m.values))
 	for _, template := range t.templates {
 		for i, s := range template.segments {
 			if at := slices.IndexFunc(columns, func(c *accessv1.Column) bool { return s.column != nil && c == s.column.Column }); at >= 0 {
