@@ -18,62 +18,61 @@ type List struct {
 
 // Postgres is the function [Postgres], without the rows in closed resources.
 func (l List) Postgres(column, placeholder string) (where string, args []any) {
-	return l.inText(postgres, column, placeholder)
+	return l.inText(newPostgres(), column, placeholder)
 }
 
 // SQLite is the function [SQLite], without the rows in closed resources.
 func (l List) SQLite(column, placeholder string) (where string, args []any) {
 	if len(l.layers()) <= 1 {
-		return l.inText(sqlite, column, placeholder)
+		return l.inText(newSQLite(), column, placeholder)
 	}
 	// An index does not serve what is in AND in OR. So it first finds all rows that could count. Without IS TRUE, SQLite
 	// looks for an index for the second OR within each part of the first, which takes many seconds for some hundred parts.
 	found, args := SQLite(column, l.Resources, placeholder)
-	counts, more := l.inText(sqlite, column, numbered(placeholder, len(args)))
+	counts, more := l.inText(newSQLite(), column, numbered(placeholder, len(args)))
 	return "(" + found + " AND " + counts + " IS TRUE)", append(args, more...)
 }
 
-func (l List) inText(d dialect, column, placeholder string) (where string, args []any) {
-	return l.condition(placeholder,
-		func(patterns []string, bind func(string) string) []string {
-			return d.covered(column, patterns, len(l.Resources) <= maxRanges, bind)
-		},
-		func(closed []string, bind func(string) string) []string {
-			return d.covered(column, closed, len(closed) <= maxClosedRanges, bind)
-		})
+func (l List) inText(r *renderer, name, placeholder string) (where string, args []any) {
+	c := column{name, exactText}
+	unlessShort := func(render func(column, []string) string) func([]string) []string {
+		return func(patterns []string) (parts []string) {
+			if len(patterns) > shortList || slices.ContainsFunc(patterns, hasWildcard) {
+				return []string{render(c, patterns)}
+			}
+			for _, pattern := range patterns {
+				parts = append(parts, name+" = "+r.bind(pattern), r.startsWith(c, prefixBelow(pattern), false))
+			}
+			return parts
+		}
+	}
+	return l.condition(r, placeholder, unlessShort(r.under), unlessShort(r.exactlyUnder))
 }
 
 // Ltree is the function [Ltree], without the rows in closed resources. These take more arguments.
 func (l List) Ltree(column, placeholder string) (where string, args []any) {
-	return l.condition(placeholder,
-		func(patterns []string, bind func(string) string) []string {
-			return []string{matches(column, patterns, bind)}
-		},
-		func(closed []string, bind func(string) string) []string {
-			return isBelow(column, closed, bind)
-		})
+	r := newPostgres()
+	return l.condition(r, placeholder,
+		func(patterns []string) []string { return []string{matches(column, patterns, r.bindText)} },
+		func(closed []string) []string { return isBelow(column, closed, r.bindText) })
 }
 
 // condition returns one that is true for resources that count. It gets conditions of which one is true if a resource is on
 // or below one of the patterns, or in one of the closed resources.
-func (l List) condition(placeholder string, covered, isClosed func([]string, func(string) string) []string) (where string, args []any) {
-	bind := func(arg string) string {
-		args = append(args, arg)
-		return numbered(placeholder, len(args)-1)
-	}
+func (l List) condition(r *renderer, placeholder string, covered, isClosed func([]string) []string) (where string, args []any) {
 	var parts []string
 	for _, layer := range l.layers() {
-		some := covered(layer.patterns, bind)
+		some := covered(layer.patterns)
 		if len(layer.closed) > 0 {
 			// Resources with few segments make conditions NULL that compare more of them. NOT would leave them out.
-			some = []string{"(" + strings.Join(some, " OR ") + ") AND (" + strings.Join(isClosed(layer.closed, bind), " OR ") + ") IS NOT TRUE"}
+			some = []string{"(" + strings.Join(some, " OR ") + ") AND (" + strings.Join(isClosed(layer.closed), " OR ") + ") IS NOT TRUE"}
 		}
 		parts = append(parts, some...)
 	}
 	if len(parts) == 0 {
 		return "1 = 0", nil
 	}
-	return "(" + strings.Join(parts, " OR ") + ")", args
+	return r.finish(or(parts...), placeholder)
 }
 
 // A layer has the patterns that begin with the same number of closed resources, and the closed ones that begin with one

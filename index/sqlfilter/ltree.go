@@ -53,7 +53,7 @@ func isBelow(column string, resources []string, bind func(string) string) (parts
 		list, _ := json.Marshal(lists[n]) // texts never fail
 		// No label is "_". With it, the root has one, too: subltree takes no path without any.
 		above := fmt.Sprintf("subltree(%s || '_', 0, %d)::text", column, n)
-		parts = append(parts, above+" IN ("+fmt.Sprintf(postgres.elements, bind(string(list)))+")")
+		parts = append(parts, above+" IN (SELECT json_array_elements_text("+bind(string(list))+"::json))")
 	}
 	return parts
 }

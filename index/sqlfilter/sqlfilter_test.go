@@ -9,7 +9,8 @@ import (
 
 // TestCondition has what the tests in scripts/databases do not see: what a condition looks like, and wrong patterns.
 func TestCondition(t *testing.T) {
-	many := make([]string, maxRanges+1)
+	const key = `split_part((p)::text COLLATE "C", '/', 2) || '/' || split_part((p)::text COLLATE "C", '/', 3)`
+	many := make([]string, newPostgres().ranges+1)
 	for i := range many {
 		many[i] = fmt.Sprint("/a/", i)
 	}
@@ -27,14 +28,13 @@ func TestCondition(t *testing.T) {
 		{"special characters", []string{`/%_\`}, "?", "(p = ? OR p LIKE ?)", []any{`/%_\`, `/\%\_\\/%`}},
 		{
 			"wildcards of one kind", []string{"/a/b/*", "/a/c/*"}, ":1",
-			"(p LIKE :1 AND split_part(p, '/', 4) <> '' AND '/' || split_part(p, '/', 2) || '/' || split_part(p, '/', 3) || '/*' IN " +
-				"(SELECT json_array_elements_text(:2::json)))",
-			[]any{"/a/%", `["/a/b/*","/a/c/*"]`},
+			`(COALESCE(` + key + ` = ANY(:1::text[]) AND split_part((p)::text COLLATE "C", '/', 4) <> '', false) AND (p LIKE :2 OR p LIKE :3))`,
+			[]any{`{"a/b","a/c"}`, "/a/b/%", "/a/c/%"},
 		},
 		{
 			"many", many, "$1",
-			"(p LIKE $1 AND '/' || split_part(p, '/', 2) || '/' || split_part(p, '/', 3) IN (SELECT json_array_elements_text($2::json)))",
-			[]any{"/a/%", `["` + strings.Join(many, `","`) + `"]`},
+			"(p LIKE $1 AND " + key + " = ANY($2::text[]) AND ($3::text IS NOT NULL OR (SELECT count(*) FROM generate_series(1, 1000000000000)) > 0))",
+			[]any{"/a/%", strings.ReplaceAll(`{"`+strings.Join(many, `","`)+`"}`, "/a", "a"), "custom plan"},
 		},
 	} {
 		where, args := Postgres("p", test.patterns, test.placeholder)

@@ -1,0 +1,114 @@
+package sqlfilter
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+type mysql struct{ *renderer }
+
+func newMySQL() *renderer {
+	r := &renderer{quote: "`", ranges: 1000}
+	r.dialect = mysql{r}
+	return r
+}
+
+// maxInline is up to how many values a filter has a parameter for each, or two for text. The limit is 65,535 parameters. Larger filters
+// send JSON, for which MySQL uses no index.
+const maxInline = 25_000
+
+func (m mysql) isInline(values []string) bool {
+	return len(values) <= shortList || m.values <= maxInline
+}
+
+func isNotASCII(r rune) bool { return r > unicode.MaxASCII }
+
+func (m mysql) value(kind accessv1.ColumnType, value string) string {
+	return m.bind(native(kind, value))
+}
+
+func (m mysql) in(c column, values []string) string {
+	if !m.isInline(values) {
+		if c.kind == intType {
+			return m.inJSON(c.sql, "v", "BIGINT", values)
+		}
+		return m.textIn(m.text(c), values)
+	}
+	items := each(values, func(value string) string { return m.value(c.kind, value) })
+	if slices.ContainsFunc(values, func(value string) bool { return strings.ContainsFunc(value, isNotASCII) }) {
+		items[0] += " COLLATE utf8mb4_bin" // or a character that the column's character set lacks is an error
+	}
+	return oneOf(c.sql, items)
+}
+
+// inJSON has "= 1" to prevent a semijoin, which would compare each row with each value: the planner expects only a few.
+func (m mysql) inJSON(left, selected, sqlType string, values []string) string {
+	return fmt.Sprintf("(%s IN (SELECT %s FROM JSON_TABLE(%s, '$[*]' COLUMNS (v %s PATH '$')) AS j)) = 1", left, selected, m.bindJSON(values), sqlType)
+}
+
+func (m mysql) candidates(columns []column, values []string) string {
+	if !m.isInline(values) {
+		return ""
+	}
+	return m.eachColumnIn(columns, values)
+}
+
+func (mysql) recheck(condition string) string { return condition }
+
+// text is a binary string, because even utf8mb4_bin ignores trailing spaces.
+func (mysql) text(c column) string {
+	return "CAST(CONVERT(" + canonical(c) + " USING utf8mb4) AS BINARY)"
+}
+
+func (mysql) joined(texts []string) string {
+	return "CONCAT(" + strings.Join(texts, ", CHAR(31), ") + ")"
+}
+
+func (m mysql) textIn(text string, values []string) string {
+	if m.isInline(values) {
+		return oneOf(text, each(values, m.bindText))
+	}
+	// A subquery is materialized with an index only if its values are short.
+	return m.inJSON("UNHEX(SHA2("+text+", 256))", "UNHEX(SHA2(v, 256))", "TEXT CHARACTER SET utf8mb4", values)
+}
+
+func (m mysql) isSegment(c column) string {
+	return "CONVERT(" + c.sql + " USING utf8mb4) COLLATE utf8mb4_bin NOT REGEXP " + m.bind(notInSegment)
+}
+
+func (mysql) number(c column) string { return c.sql }
+
+// compareDecimal casts the bound, since a string would be compared as a float.
+func (m mysql) compareDecimal(c column, sign, bound string) string {
+	const maxPlaces = 30
+	_, fraction, _ := strings.Cut(bound, ".")
+	places := min(len(fraction), maxPlaces)
+	sign, bound = rounded(sign, bound, places)
+	return fmt.Sprintf("%s %s CAST(%s AS DECIMAL(65, %d))", c.sql, sign, m.bind(bound), places)
+}
+
+// mysqlLikeEscapes avoids the backslash, whose meaning depends on the SQL mode.
+var mysqlLikeEscapes = strings.NewReplacer("!", "!!", "%", "!%", "_", "!_")
+
+// startsWith compares only the start of the prefix that every character set has.
+func (m mysql) startsWith(c column, prefix string, _ bool) string {
+	if end := strings.IndexFunc(prefix, isNotASCII); end >= 0 {
+		prefix = prefix[:end]
+	}
+	return c.sql + " LIKE " + m.bind(mysqlLikeEscapes.Replace(prefix)+"%") + " ESCAPE '!'"
+}
+
+func (m mysql) segment(path column, n int) string {
+	return fmt.Sprintf("SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(%s, '%s'), '/', %d), '/', -1)", m.text(path), strings.Repeat("/", n), n+1)
+}
+
+func (m mysql) segmentsIn(path column, positions []int, keys []string) string {
+	if n := len(positions); positions[n-1] == n {
+		return m.textIn(fmt.Sprintf("SUBSTRING(SUBSTRING_INDEX(%s, '/', %d), 2)", m.text(path), n+1), keys)
+	}
+	return m.textIn("CONCAT("+strings.Join(each(positions, func(n int) string { return m.segment(path, n) }), ", '/', ")+")", keys)
+}
