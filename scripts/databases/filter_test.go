@@ -73,6 +73,7 @@ func TestFilter(t *testing.T) {
 		{Resources: []string{"/a/b"}},
 		{Resources: []string{"/a/b", "/a_b", "/ä"}},
 		{Resources: []string{"/a/*/b", "/b"}},
+		{Resources: many[:200]},
 		{Resources: many[:400]},
 		{Resources: many},
 		{Resources: []string{"/a/b"}, Closed: []string{"/a/b/c"}},
@@ -95,8 +96,9 @@ func TestFilter(t *testing.T) {
 // newColumns returns columns of new databases that have these resources, the first three of PostgreSQL.
 func newColumns(t *testing.T, resources []string) []column {
 	t.Helper()
-	postgres, sqlite := startPostgres(t), open(t, "sqlite3", ":memory:")
+	postgres, sqlite := startPostgres(t).DB, open(t, "sqlite3", ":memory:")
 	for _, statement := range []string{
+		"SET jit = off", // which enable_seqscan = off would trigger
 		"CREATE EXTENSION ltree",
 		`CREATE TABLE documents (path text COLLATE "C", sorted text COLLATE "en-x-icu", tree ltree)`,
 		"CREATE INDEX ON documents (path)",

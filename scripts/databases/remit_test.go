@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
@@ -18,16 +16,12 @@ type remit struct {
 	node *harness.Node
 }
 
-// startRemit builds remit and starts a node, which ends with the test.
+// startRemit starts a node from bin/remit, which ends with the test.
 func startRemit(t *testing.T) remit {
 	t.Helper()
-	program := filepath.Join(t.TempDir(), "remit")
-	build := exec.Command("go", "-C", "../..", "build", "-o", program, "./cmd/remit")
-	build.Env = append(os.Environ(), "CGO_ENABLED=0") // as releases are built: only the driver of SQLite needs C
-	if output, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, output)
-	}
-	node := &harness.Node{Binary: program, Data: t.TempDir(), Client: harness.NewClient(harness.NewKey())}
+	program, err := filepath.Abs("../../bin/remit")
+	must(t, err)
+	node := &harness.Node{Binary: program, Data: filepath.Join(memoryDir(t), "data"), Client: harness.NewClient(harness.NewKey())}
 	t.Cleanup(node.Kill)
 	if err := node.StartReady(context.Background(), "--dev"); err != nil {
 		t.Fatal(err)

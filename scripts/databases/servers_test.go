@@ -10,41 +10,127 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/go-sql-driver/mysql"
+	_ "github.com/jackc/pgx/v5/stdlib"
 	_ "github.com/lib/pq"
+
+	"github.com/remit-io/remit/index/sqlfilter"
+	"github.com/remit-io/remit/scripts/harness"
 )
 
-// startPostgres starts a server, which ends with the test, and opens its empty database.
-func startPostgres(t *testing.T) *sql.DB {
+// A database is a connection to a server that ends with the test.
+type database struct {
+	*sql.DB
+	name    string
+	dialect string // postgres, mysql or sqlite
+	address object // for the SDKs' runners
+}
+
+// startDatabases starts all three, empty. The first two results are PostgreSQL, through different drivers.
+func startDatabases(t *testing.T) []database {
 	t.Helper()
-	dir, err := os.MkdirTemp("", "postgres") // t.TempDir is closed to other users
+	pq, file := startPostgres(t), filepath.Join(memoryDir(t), "sqlite.db")
+	return []database{
+		{open(t, "pgx", postgresSource(pq.address["host"].(string))), "PostgreSQL (pgx)", "postgres", pq.address},
+		pq,
+		startMariaDB(t),
+		{open(t, "sqlite3", file+"?_sync=off&_cache_size=-500000"), "SQLite", "sqlite", object{"file": file}},
+	}
+}
+
+func (d database) render(f sqlfilter.Filter) (where string, args []any, err error) {
+	switch d.dialect {
+	case "postgres":
+		return f.Postgres("$1")
+	case "mysql":
+		return f.MySQL()
+	}
+	return f.SQLite("?")
+}
+
+// keys runs a query for one integer column.
+func (d database) keys(query string, args []any) (keys []int, err error) {
+	rows, err := d.Query(query, args...)
+	if err != nil {
+		return nil, err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		var key int
+		if err := rows.Scan(&key); err != nil {
+			return nil, err
+		}
+		keys = append(keys, key)
+	}
+	return keys, rows.Err()
+}
+
+// memoryDir returns a temporary directory, on tmpfs if that has room. Unlike t.TempDir, it is open to the user postgres.
+func memoryDir(t *testing.T) string {
+	t.Helper()
+	parent := "/dev/shm"
+	var fs syscall.Statfs_t
+	if err := syscall.Statfs(parent, &fs); err != nil || fs.Bavail*uint64(fs.Bsize) < 4<<30 {
+		parent = ""
+	}
+	dir, err := os.MkdirTemp(parent, "remit-databases")
+	must(t, err)
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	must(t, os.Chmod(dir, 0o777))
+	return dir
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o777); err != nil {
-		t.Fatal(err)
+}
+
+// serve starts a server, and waits until it accepts a connection.
+func serve(t *testing.T, command *exec.Cmd, stop syscall.Signal, driver, source string) *sql.DB {
+	t.Helper()
+	server, err := harness.Start(command)
+	must(t, err)
+	t.Cleanup(func() { server.End(stop, harness.Timeout) })
+	db := open(t, driver, source)
+	if err := harness.Retry(t.Context(), harness.Timeout, 20*time.Millisecond, "the server does not respond", db.Ping); err != nil {
+		t.Fatalf("%s: %v\n%s", driver, err, &server.Stderr)
 	}
-	data := filepath.Join(dir, "data")
-	if output, err := postgres(t, "initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "--locale=C", "--auth=trust", "--no-sync").CombinedOutput(); err != nil {
-		t.Fatalf("initdb: %v\n%s", err, output)
-	}
-	server := postgres(t, "postgres", "-D", data, "-k", dir, "-c", "listen_addresses=", "-c", "fsync=off", "-c", "jit=off")
-	server.Stdout, server.Stderr = t.Output(), t.Output()
-	if err := server.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		_ = server.Process.Signal(syscall.SIGINT)
-		_ = server.Wait()
-	})
-	db := open(t, "postgres", "host="+dir+" user=postgres sslmode=disable")
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(10 * time.Millisecond) {
-		if err := db.Ping(); err == nil {
-			return db
-		} else if time.Now().After(deadline) {
-			t.Fatal("PostgreSQL does not answer: ", err)
+	return db
+}
+
+func startMariaDB(t *testing.T) database {
+	t.Helper()
+	program, err := exec.LookPath("mariadbd")
+	if err != nil {
+		if program, err = exec.LookPath("/usr/sbin/mariadbd"); err != nil {
+			t.Fatal("mariadbd is missing: install mariadb-server")
 		}
 	}
+	dir := memoryDir(t)
+	must(t, os.Chmod(dir, 0o700)) // the server has no accounts
+	must(t, os.Mkdir(filepath.Join(dir, "test"), 0o700))
+	socket := filepath.Join(dir, "socket")
+	command := exec.Command(program, "--no-defaults", "--user=root", "--datadir="+dir, "--tmpdir="+dir, "--socket="+socket, "--skip-networking",
+		"--skip-grant-tables", "--use-stat-tables=never", "--character-set-server=utf8mb4", "--innodb-buffer-pool-size=1G", "--innodb-flush-log-at-trx-commit=0")
+	db := serve(t, command, syscall.SIGKILL, "mysql", "root@unix("+socket+")/test")
+	return database{db, "MariaDB", "mysql", object{"socket": socket, "user": "root", "database": "test"}}
+}
+
+func startPostgres(t *testing.T) database {
+	t.Helper()
+	dir := memoryDir(t)
+	data := filepath.Join(dir, "data")
+	_, err := harness.Run(postgres(t, "initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "--locale=C", "--auth=trust", "--no-sync"))
+	must(t, err)
+	command := postgres(t, "postgres", "-D", data, "-k", dir, "-p", "5432", "-c", "listen_addresses=", "-c", "fsync=off", "-c", "shared_buffers=512MB")
+	db := serve(t, command, syscall.SIGQUIT, "postgres", postgresSource(dir))
+	return database{db, "PostgreSQL (lib/pq)", "postgres", object{"host": dir, "port": 5432, "user": "postgres", "database": "postgres"}}
+}
+
+func postgresSource(dir string) string {
+	return "host=" + dir + " port=5432 user=postgres sslmode=disable"
 }
 
 // postgres returns a command of PostgreSQL, which ends with the test at the latest. It refuses to run as root.
