@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -119,7 +120,9 @@ func filterProject(t testing.TB, grants, folders int) (call func(principal strin
 	}
 	load.apply()
 	return func(principal string) (*accessv1.GetListFilterResponse, error) {
-		return accessv1.NewAccessServiceClient(api.conn).GetListFilter(api.ctx, &accessv1.GetListFilterRequest{
+		ctx, cancel := context.WithCancel(api.ctx)
+		defer cancel() // which releases the memory of the response
+		return accessv1.NewAccessServiceClient(api.conn).GetListFilter(ctx, &accessv1.GetListFilterRequest{
 			ProjectName: project, PrincipalId: principal, Permission: "read", ResourceTemplate: "/ws/{ws:uuid}/doc/{id:uuid}",
 			ParentTemplates: []*permissionsv1.Link{{ParentUri: "/ws/{ws}/folder/{folder:uuid}"}},
 		})

@@ -2,6 +2,7 @@ package listfilter
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 	"strings"
 
@@ -47,43 +48,59 @@ func (t *template) subtree(region string) string {
 	return cmp.Or(uri, "/")
 }
 
-// A match says what a row's columns have to be for a pattern to cover its resource.
+// A match says what a row's columns have to be for a pattern to cover its resource. Use it for one template only.
 type match struct {
+	progress
+	// Most patterns have the same parent as the one before, so how far that got is kept.
+	parent   string // with a slash at the end
+	atParent progress
+}
+
+type progress struct {
 	bound  uint64   // a bit for the first segment that fixes each column
 	values []string // of those columns, in order
 	depth  int      // of the pattern
 	isWild bool     // whether the pattern has a wildcard
+	failed bool
 }
 
 // match fills in a match, and reports whether the pattern covers the resource of any row.
 func (t *template) match(pattern string, m *match) bool {
-	*m = match{values: m.values[:0]}
-	var space [8]*column
-	columns := space[:0]
-	for rest, more := pattern[1:], pattern != "/"; more; m.depth++ {
-		var segment string
-		if segment, rest, more = strings.Cut(rest, "/"); m.depth == len(t.segments) {
-			return false
-		}
-		switch s := &t.segments[m.depth]; {
-		case segment == index.Wildcard:
-			m.isWild = true
-		case s.column == nil:
-			if segment != s.prefix {
-				return false
-			}
-		default:
-			value, ok := s.valueInPath(segment)
-			earlier := slices.Index(columns, s.column)
-			if !ok || earlier >= 0 && m.values[earlier] != value {
-				return false
-			}
-			if earlier < 0 {
-				m.bound, m.values, columns = m.bound|1<<m.depth, append(m.values, value), append(columns, s.column)
-			}
+	last, ok := strings.CutPrefix(pattern, m.parent)
+	if !ok || strings.IndexByte(last, '/') >= 0 {
+		end := strings.LastIndexByte(pattern, '/') + 1
+		m.parent, last, m.atParent = pattern[:end], pattern[end:], progress{values: slices.Grow(m.values[:0], maxPathColumns)}
+		for segment, rest := "", m.parent[1:]; rest != ""; t.advance(&m.atParent, segment) {
+			segment, rest, _ = strings.Cut(rest, "/")
 		}
 	}
-	return true
+	if m.progress = m.atParent; last != "" {
+		t.advance(&m.progress, last)
+	}
+	return !m.failed
+}
+
+// advance matches the next segment of a pattern.
+func (t *template) advance(p *progress, segment string) {
+	if p.failed = p.failed || p.depth == len(t.segments); p.failed {
+		return
+	}
+	s := &t.segments[p.depth]
+	switch p.depth++; {
+	case segment == index.Wildcard:
+		p.isWild = true
+	case s.column == nil:
+		p.failed = segment != s.prefix
+	default:
+		value, ok := s.valueInPath(segment)
+		for i, rest := 0, p.bound; rest != 0; i, rest = i+1, rest&(rest-1) {
+			if t.segments[bits.TrailingZeros64(rest)].column == s.column {
+				p.failed = !ok || p.values[i] != value
+				return
+			}
+		}
+		p.bound, p.values, p.failed = p.bound|1<<(p.depth-1), append(p.values, value), !ok
+	}
 }
 
 // columns returns those that a match fixes.
