@@ -188,6 +188,7 @@ Keys:           1
 Permissions:    %d
 Roles:          4
 Grants:         2
+Links:          0
 Digest:         %x
 Cluster keys:   root (06000000-0000-0000-0000-000000000006) of organisation default
 `), path, cli.ByteSize(uint64(len(content))), len(content), sha256.Sum256(content), state.Level, 30+len(collect(fsm.ManagementPermissions())), digest), "snapshot", "inspect", path)
