@@ -55,7 +55,9 @@ export interface Change {
     | 'CLOSED'
     | 'OPENED'
     | 'STOPPED'
-    | 'STARTED';
+    | 'STARTED'
+    | 'LINKED'
+    | 'UNLINKED';
   type:
     | 'CLUSTER'
     | 'ORGANISATION'
@@ -73,7 +75,9 @@ export interface Change {
     | 'PROVIDER'
     | 'PROVIDER_USER'
     | 'PROVIDER_GROUP'
-    | 'PROVIDER_MEMBERSHIP';
+    | 'PROVIDER_MEMBERSHIP'
+    | 'LINK'
+    | 'DISPLAY_NAME';
   project_name: string;
   id: string;
   record: HistoryRecord | null;
@@ -95,6 +99,7 @@ export interface HistoryRecord extends End {
   name: string;
   description: string;
   review: Review | null;
+  parent_uri?: string | null;
 }
 
 export interface Review {
@@ -113,11 +118,28 @@ export interface Source extends End {
   included_roles: Named[];
   /** Whether somebody has it since everyone does. */
   everyone?: boolean;
+  /** The chain from the resource to the grant, if that does not apply by its path. */
+  links?: ResourceLink[];
+  more_links?: boolean | null;
+}
+
+/** A ResourceLink makes a resource inherit from a parent. In a chain, a redacted one is empty. */
+export interface ResourceLink {
+  resource_uri: string;
+  parent_uri: string;
+}
+
+export interface ResourceDescription {
+  resource_uri: string;
+  display_name: string;
+  parent_uris: string[];
+  closed: boolean;
 }
 
 export interface Holder {
   principal_id: string;
   resource_uri: string;
+  /** Empty if all are redacted. */
   sources: Source[];
   more_sources: boolean;
   /** In a list of stored grants: whether the principal is stopped or deactivated. */
@@ -132,6 +154,8 @@ export interface Explanation {
   closed_resource?: string;
   /** The same for who acts. Then all of the above is about the principal alone, but for allowed. */
   actor?: Explanation | null;
+  /** Whether it omits grants on linked resources that the caller cannot read. */
+  redacted?: boolean | null;
   denial: null | {
     reason: 'NO_SUCH_PERMISSION' | 'HOLDS_NOTHING' | 'HELD_ELSEWHERE' | 'NOT_HELD' | 'STOPPED' | 'CONDITION_NOT_MET';
     similar_permissions: string[];
@@ -163,6 +187,8 @@ export interface Effect {
   expiring_later?: string;
   /** Whether the preview ran out of time, and so is incomplete. */
   timed_out?: boolean;
+  /** Whether it omits grants on linked resources that the caller cannot read. */
+  redacted?: boolean | null;
 }
 
 /** A Difference is a permission that a principal would gain or lose on a resource and below it. */
@@ -228,6 +254,8 @@ export interface Found {
   look_alikes?: string[];
   /** The text without what nobody sees in it, if there is any. */
   plain?: string;
+  /** The resources whose display name matches. */
+  named_resources?: ResourceDescription[];
 }
 
 export interface Permission extends Named {

@@ -54,7 +54,8 @@ export const unlessDenied =
   (cursor, signal) =>
     read(cursor, signal).catch((problem) => noneIf(problem instanceof Problem && problem.status === 403, problem));
 
-function noneIf(isExpected: boolean, problem: unknown) {
+/** noneIf turns an expected error into an empty page. */
+export function noneIf(isExpected: boolean, problem: unknown) {
   if (!isExpected) throw problem;
   return { items: [], next: '' };
 }

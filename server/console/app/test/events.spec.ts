@@ -40,6 +40,13 @@ const words: Record<string, string> = {
   'remove a member': 'Removed anna from group:eng',
   'set the expiry of a membership': 'Set the expiry of the membership of anna in group:eng to 1 Jan 2100, 12:00',
   'expire a membership': 'Expired: the membership of anna in group:eng',
+  'link a resource': 'Linked /docs/1 to /folders/1',
+  'unlink a resource': 'Unlinked /docs/1 from /folders/1',
+  'move a resource to another parent': 'Unlinked /docs/1 from /folders/1', // an example has only one change
+  'remove a parent': 'Removed /folders/1 with its grants: Unlinked /docs/1 from /folders/1',
+  'set a display name': 'Set the display name of /docs/1 to Salaries',
+  'change a display name': 'Changed the display name of /docs/1 from Salaries to Payroll',
+  'remove a display name': 'Removed the display name Salaries from /docs/1',
   'create an organisation': 'Created organisation globex',
   'rename an organisation': 'Renamed organisation default to initech',
   'set quotas': 'Updated organisation default',

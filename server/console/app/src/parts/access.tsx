@@ -1,4 +1,5 @@
 // Access: who has what where, through what, since when, by whom, and whether anybody needs it.
+import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { segment, type Api, type Motive, type Values } from '../api';
 import type { GrantDescriptions, GrantName, Holder, Named, Source } from '../messages';
@@ -10,11 +11,13 @@ import { day, inText } from '../words';
 import { ChangeDialog } from './dialog';
 import { EffectOf } from './effect';
 import { Who, Why } from './events';
+import { Chain, isLinked } from './links';
 import {
   Expires,
   If,
   Listed,
   Name,
+  NamedResource,
   PermissionName,
   Principal,
   PrincipalEntry,
@@ -145,11 +148,11 @@ function Ends({ source }: { source: Source }) {
 }
 
 function Through({ principal, source, uri }: { principal: string; source: Source; uri: string }) {
-  const isHere = source.resource_uri === uri;
+  const isHere = source.resource_uri === uri && !isLinked(source);
   const through = throughOf(principal, source);
   if (through.length === 0 && isHere) return <span class="muted">Direct grant</span>;
-  // A path that is not above the resource of the page is a grant on one of its descendants.
-  const isInherited = !!uri && source.resource_uri.split('/').length <= uri.split('/').length;
+  // Without links, a path that is not above the resource of the page is a grant on one of its descendants.
+  const isInherited = isLinked(source) || (!!uri && source.resource_uri.split('/').length <= uri.split('/').length);
   return (
     <>
       {through.map((group, i) => (
@@ -162,9 +165,10 @@ function Through({ principal, source, uri }: { principal: string; source: Source
       {!isHere && (
         <small>
           {' '}
-          {isInherited && through.length === 0 ? 'from' : 'on'} <Resource uri={source.resource_uri} />
+          {isInherited && through.length === 0 ? 'from' : 'on'} <NamedResource uri={source.resource_uri} />
         </small>
       )}
+      <Chain source={source} />
     </>
   );
 }
@@ -218,11 +222,14 @@ export function SourceCells({
   source,
   uri,
   described,
+  children,
 }: {
   principal: string;
   source: Source;
   uri: string;
   described: Described;
+  /** More about the source. */
+  children?: ComponentChildren;
 }) {
   const path = pathOf(principal, source);
   return (
@@ -233,6 +240,7 @@ export function SourceCells({
       </td>
       <td data-label="Source">
         <Through principal={principal} source={source} uri={uri} />
+        {children}
       </td>
       <td data-label="Granted">
         <Since path={path} described={described} />
@@ -278,12 +286,13 @@ interface TableProps {
 }
 
 /** merged makes one holder of those with the same principal and resource: a list of stored grants has one for each grant. */
-function merged(holders: Holder[]): Holder[] {
-  const all = new Map<string, Holder>();
+function merged(holders: Holder[]) {
+  // A row without a source stands for the redacted ones.
+  const all = new Map<string, Holder & { rows: Set<Source | undefined> }>();
   for (const holder of holders) {
     const key = `${holder.principal_id}\n${holder.resource_uri}`;
-    const known = all.get(key);
-    all.set(key, known ? { ...known, sources: [...known.sources, ...holder.sources] } : holder);
+    if (!all.has(key)) all.set(key, { ...holder, rows: new Set() });
+    for (const source of holder.sources.length > 0 ? holder.sources : [undefined]) all.get(key)!.rows.add(source);
   }
   return [...all.values()];
 }
@@ -317,10 +326,10 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
         </thead>
         {merged(holders).map((holder) => (
           <tbody key={`${holder.principal_id}\n${holder.resource_uri}`}>
-            {holder.sources.map((source, i) => (
-              <tr key={pathOf(holder.principal_id, source).map(keyOf).join('\n')}>
+            {[...holder.rows].map((source, i) => (
+              <tr key={source ? pathOf(holder.principal_id, source).map(keyOf).join('\n') : 'redacted'}>
                 {i === 0 && (
-                  <th scope="rowgroup" rowSpan={holder.sources.length}>
+                  <th scope="rowgroup" rowSpan={holder.rows.size}>
                     {of === 'principals' ? (
                       <PrincipalEntry id={holder.principal_id} />
                     ) : (
@@ -333,15 +342,21 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
                     {holder.more_sources && <small>More sources are not shown.</small>}
                   </th>
                 )}
-                <SourceCells
-                  principal={holder.principal_id}
-                  source={source}
-                  uri={uri ?? holder.resource_uri}
-                  described={described}
-                />
+                {source ? (
+                  <SourceCells
+                    principal={holder.principal_id}
+                    source={source}
+                    uri={uri ?? holder.resource_uri}
+                    described={described}
+                  />
+                ) : (
+                  <td colSpan={sourceHeads.length} class="muted">
+                    Inherited through a link. The grant is redacted.
+                  </td>
+                )}
                 {mayRevoke && (
                   <td class="actions">
-                    {throughOf(holder.principal_id, source).length === 0 && (
+                    {source && throughOf(holder.principal_id, source).length === 0 && (
                       <button
                         type="button"
                         class="quiet"
@@ -387,7 +402,7 @@ export async function readGrant(api: Api, project: string, principal: string, ur
 
 interface RevokeProps {
   principal: string;
-  source: Granted;
+  source: Granted & Pick<Source, 'links'>;
   onClose: () => void;
 }
 
@@ -418,9 +433,15 @@ export function RevokeDialog({ principal, source, onClose }: RevokeProps) {
       }}
     >
       <p>
-        <Principal id={principal} /> loses <Given source={source} /> on <Resource uri={source.resource_uri} /> and
+        <Principal id={principal} /> loses <Given source={source} /> on <NamedResource uri={source.resource_uri} /> and
         everything below it.
       </p>
+      {isLinked(source) && (
+        <p class="warning">
+          This grant is on another resource. Revoking it also removes the access to{' '}
+          <Resource uri={source.resource_uri} /> and to everything else that is linked there.
+        </p>
+      )}
       {rest && rest.roles.length + rest.permissions.length > 0 && (
         <p class="warning">
           The principal keeps <Given source={rest} /> on the same resource.

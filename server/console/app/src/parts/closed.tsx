@@ -17,6 +17,8 @@ export interface HolderPage {
   more_closed_resources?: boolean;
   /** Whether it has stored grants. */
   stored?: boolean | null;
+  /** Whether it omits grants on linked resources that the caller cannot read. */
+  redacted?: boolean | null;
 }
 
 const shownClosed = 10;
@@ -51,6 +53,7 @@ export const storedGrants =
 export function useHolders(key: string, path: string, values: object) {
   const { api } = useSession();
   const [closed, setClosed] = useState({ above: '', below: [] as string[], hasMore: false });
+  const [isRedacted, setRedacted] = useState(false);
   const pages = usePages<Holder>(key, async (cursor, signal) => {
     const asked = {
       limit: 50,
@@ -59,6 +62,7 @@ export function useHolders(key: string, path: string, values: object) {
       cursor,
     };
     const page = await readPage(api, path, asked, signal);
+    if (!signal?.aborted) setRedacted((before) => (!!cursor && before) || !!page.redacted);
     setClosed((before) => ({
       above: page.closed_resource ?? '',
       below: [...new Set([...(cursor ? before.below : []), ...(page.closed_resources ?? [])])].sort(),
@@ -66,7 +70,7 @@ export function useHolders(key: string, path: string, values: object) {
     }));
     return { items: page.holders, next: page.pagination?.next_cursor ?? '' };
   });
-  return { pages, closed };
+  return { pages, closed, isRedacted };
 }
 
 /** LeftOut says in which resources a list does not hold. */

@@ -3,6 +3,7 @@ import { X } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { newOperation, type Motive } from '../api';
+import { messageOf } from '../problems';
 import { TextField } from './fields';
 import { Icon } from './icon';
 
@@ -85,7 +86,7 @@ export function ChangeDialog({ title, action, isDangerous, needsReason, children
       await run(motive, abort.current.signal);
       if (!abort.current.signal.aborted) onClose();
     } catch (problem) {
-      setError((problem as Error).message);
+      setError(messageOf(problem as Error));
       setRunning(false);
     }
   };

@@ -2,10 +2,12 @@
 import { useState } from 'preact/hooks';
 import { Problem, Unreachable, isTooOld } from '../api';
 import type { Difference, Effect } from '../messages';
+import { messageOf } from '../problems';
 import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
 import { count, inText } from '../words';
-import { Among, If, Listed, Name, PermissionName, Principal, Resource, Unlinking, Until } from './names';
+import { Redacted } from './links';
+import { Among, If, Listed, Name, NamedResource, PermissionName, Principal, Resource, Unlinking, Until } from './names';
 
 /**
  * groupsAmong names the groups that gain, or lose, in some differences. The counts leave groups out, but callers can name
@@ -90,6 +92,7 @@ export function Tried({ about, read }: { about: string; read: Try }) {
           <span class="muted">Previewing who gains and loses access…</span>
         )}
       </p>
+      {pages.data && effect?.redacted && <Redacted>Other principals may gain or lose access.</Redacted>}
       <Differences pages={pages} />
     </section>
   );
@@ -100,7 +103,7 @@ function Failed({ error }: { error: Error }) {
   if (error instanceof Problem && error.status === 504)
     return <>The preview timed out. The change itself may still succeed.</>;
   if (error instanceof Unreachable) return <>The node is not responding.</>;
-  return <span class="warning">This change would fail: {error.message}</span>;
+  return <span class="warning">This change would fail: {messageOf(error)}</span>;
 }
 
 /** A Line is the differences that differ only in their permission. */
@@ -123,7 +126,7 @@ function Different({ one }: { one: Line }) {
           <PermissionName name={name} />
         ))}
       </Listed>{' '}
-      on <Resource uri={one.resource_uri} />
+      on <NamedResource uri={one.resource_uri} project={one.project_name} />
       <If all={one.conditions} />
     </>
   );

@@ -7,7 +7,19 @@ import { useSession } from '../session';
 import { count, number } from '../words';
 import { Icon } from './icon';
 import { KeyName } from './keys';
-import { If, Listed, Moment, Name, PermissionName, Principal, Resource, RoleName, Time, Until } from './names';
+import {
+  If,
+  Listed,
+  Moment,
+  Name,
+  NamedResource,
+  PermissionName,
+  Principal,
+  Resource,
+  RoleName,
+  Time,
+  Until,
+} from './names';
 
 /** Rights names what was given. The roles of the administration have no pages. */
 const Rights = ({ permissions, roles, isPlain }: { permissions: Named[]; roles: Named[]; isPlain: boolean }) => (
@@ -50,6 +62,8 @@ const kinds: Record<Change['type'], string> = {
   PROVIDER_USER: 'user',
   PROVIDER_GROUP: 'group',
   PROVIDER_MEMBERSHIP: 'membership',
+  LINK: 'link',
+  DISPLAY_NAME: 'display name',
 };
 
 const capitalized = (word: string) => word[0]!.toUpperCase() + word.slice(1).toLowerCase();
@@ -219,8 +233,66 @@ function Settings({ change }: { change: Change }) {
   return <>{change.action !== 'DELETED' && [only('−', from, to), only('+', to, from)]}</>;
 }
 
+/** withMoves merges the two changes of each move, an unlink and then a link of one resource, into one update. */
+function withMoves(event: Event): Event {
+  const changes: Change[] = [];
+  for (const change of event.changes) {
+    const last = changes.at(-1);
+    const isSame = last?.resource_uri === change.resource_uri && last.project_name === change.project_name;
+    if (isSame && last.action === 'UNLINKED' && !last.cause && change.action === 'LINKED')
+      changes[changes.length - 1] = { ...change, action: 'UPDATED', before: last.record };
+    else changes.push(change);
+  }
+  return { ...event, changes };
+}
+
+function linked({ action, resource_uri: uri, project_name: project, record, before }: Change): ComponentChildren {
+  const [child, parent, previous] = [uri, record?.parent_uri, before?.parent_uri].map((one) =>
+    one ? <NamedResource uri={one} project={project} /> : 'a resource',
+  );
+  if (action === 'UPDATED')
+    return (
+      <>
+        Moved {child} from {previous} to {parent}
+      </>
+    );
+  return (
+    <>
+      {capitalized(action)} {child} {action === 'LINKED' ? 'to' : 'from'} {parent}
+    </>
+  );
+}
+
+function named({ action, resource_uri: uri, record, before }: Change): ComponentChildren {
+  const [name, previous] = [record, before].map((one) => (
+    <b>
+      <Name>{one?.name ?? ''}</Name>
+    </b>
+  ));
+  const resource = <Resource uri={uri} />;
+  if (action === 'DELETED')
+    return (
+      <>
+        Removed the display name {name} from {resource}
+      </>
+    );
+  if (action === 'UPDATED')
+    return (
+      <>
+        Changed the display name of {resource} from {previous} to {name}
+      </>
+    );
+  return (
+    <>
+      Set the display name of {resource} to {name}
+    </>
+  );
+}
+
 function deed(change: Change, hasEnded: boolean): ComponentChildren {
   const { record, before } = change;
+  if (change.type === 'LINK') return linked(change);
+  if (change.type === 'DISPLAY_NAME') return named(change);
   if (change.type.startsWith('PROVIDER_')) return pushed(change);
   if (change.type === 'PROVIDER')
     return (
@@ -232,7 +304,11 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
     );
   const isAdministration = change.project_name === 'remit';
   const who = isAdministration ? <KeyName principal={change.principal_id} /> : <Principal id={change.principal_id} />;
-  const where = isAdministration ? <b>{administered(change.resource_uri)}</b> : <Resource uri={change.resource_uri} />;
+  const where = isAdministration ? (
+    <b>{administered(change.resource_uri)}</b>
+  ) : (
+    <NamedResource uri={change.resource_uri} project={change.project_name} />
+  );
   if (change.type === 'MEMBERSHIP') {
     const group = <Principal id={record?.name ?? ''} />;
     const membership = (
@@ -433,13 +509,15 @@ const causeKey = ({ cause }: Change) => (cause ? [cause.type, cause.from, cause.
 
 const shownRevisions = 5;
 
+const linkVerbs: Partial<Record<Change['action'], string>> = { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'moved' };
+
 /** summaryOf counts changes by kind: "100 grants revoked, 1 member removed". */
 function summaryOf(changes: Change[]): string {
   const counts = new Map<string, number>();
   for (const { type, action } of changes) {
     const isMember = type.endsWith('MEMBERSHIP');
     const verb = action === 'GRANTED' ? 'added' : action === 'REVOKED' && isMember ? 'removed' : action.toLowerCase();
-    const key = `${isMember ? 'member' : kinds[type]}\n${verb}`;
+    const key = `${isMember ? 'member' : kinds[type]}\n${(type === 'LINK' && linkVerbs[action]) || verb}`;
     counts.set(key, (counts.get(key) ?? 0) + 1);
   }
   return [...counts]
@@ -515,8 +593,8 @@ function markOf(event: Event): { of: IconNode; class?: string } {
   if (undoes?.length) return { of: Undo2 };
   if (changes.some(({ type }) => type === 'REVIEW')) return { of: ClipboardCheck };
   if (changes.every((change) => hasEndedByItself(event, change))) return { of: Clock };
-  if (areAll('GRANTED', 'CREATED')) return { of: Plus, class: 'good' };
-  if (areAll('REVOKED', 'DELETED', 'INVALIDATED', 'STOPPED')) return { of: Minus, class: 'bad' };
+  if (areAll('GRANTED', 'CREATED', 'LINKED')) return { of: Plus, class: 'good' };
+  if (areAll('REVOKED', 'DELETED', 'INVALIDATED', 'STOPPED', 'UNLINKED')) return { of: Minus, class: 'bad' };
   return { of: changes.length > 1 ? Layers : Pencil };
 }
 
@@ -549,7 +627,7 @@ export function Events({ events, note, action }: EventsProps) {
   const list = useId();
   return (
     <ol class="events">
-      {joined(events).map((event) => (
+      {joined(events.map(withMoves)).map((event) => (
         <li key={`${event.revision} ${event.time}`}>
           <Icon {...markOf(event)} />
           <Time at={event.time} />

@@ -144,13 +144,13 @@ interface Suggesting {
 /** NameField takes one name. Any name is allowed: principals and resources begin to exist when somebody uses them. */
 export function NameField({ kinds, usableOn, ...props }: TextProps & Suggesting) {
   const id = useId();
-  const names = useNames(props.value, kinds, usableOn);
+  const { names, labels } = useNames(props.value, kinds, usableOn);
   return (
     <div class={`names ${props.class ?? ''}`}>
       <TextField {...props} class="" list={id} />
       <datalist id={id}>
         {names.map((name) => (
-          <option key={name} value={name} />
+          <option key={name} value={name} label={labels.get(name)} />
         ))}
       </datalist>
     </div>
@@ -175,7 +175,7 @@ export function NamesField({
   hint?: string;
 }) {
   const [text, setText] = useState('');
-  const names = useNames(text, kinds, usableOn);
+  const { names, labels } = useNames(text, kinds, usableOn);
   const id = useId();
   const add = (...more: string[]) => {
     const all = [...new Set([...values, ...more.filter(Boolean)])];
@@ -218,7 +218,7 @@ export function NamesField({
         {names
           .filter((name) => !values.includes(name))
           .map((name) => (
-            <option key={name} value={name} />
+            <option key={name} value={name} label={labels.get(name)} />
           ))}
       </datalist>
       {values.length > 0 && (

@@ -5,6 +5,7 @@ import { useContext, useMemo } from 'preact/hooks';
 import { address, useSession } from '../session';
 import type { Values } from '../api';
 import { everyone } from '../everyone';
+import { useDisplayName } from '../resources';
 import { age, fullTime, isOneWord, localTime, partsOf, twinsIn, zonedTime } from '../words';
 import { Entity, Icon } from './icon';
 
@@ -97,8 +98,11 @@ export const PrincipalEntry = ({ id }: { id: string }) => (
 /** ResourceEntry is the same for a resource. The label replaces its full path. */
 export const ResourceEntry = ({ uri, label = uri }: { uri: string; label?: string }) => (
   <Entity icon={Folder}>
-    <Link to="resource" with={{ uri }} class="name path">
-      <Name>{label}</Name>
+    <Link to="resource" with={{ uri }} class="name">
+      <span class="path">
+        <Name>{label}</Name>
+      </span>
+      <DisplayName uri={uri} />
     </Link>
   </Entity>
 );
@@ -107,6 +111,24 @@ export const Resource = ({ uri }: { uri: string }) => (
   <Link to="resource" with={{ uri }} class="name path">
     <Name>{uri}</Name>
   </Link>
+);
+
+function DisplayName({ uri, project }: { uri: string; project?: string }) {
+  const name = useDisplayName(uri, project);
+  return name ? (
+    <span class="display-name">
+      {' '}
+      (<Name>{name}</Name>)
+    </span>
+  ) : null;
+}
+
+/** NamedResource adds the current display name. The path stays, because display names are not unique. */
+export const NamedResource = ({ uri, project }: { uri: string; project?: string }) => (
+  <>
+    <Resource uri={uri} />
+    <DisplayName uri={uri} project={project} />
+  </>
 );
 
 /** RoleName links by the id, if that is known: then the link also works when the role has another name now. */

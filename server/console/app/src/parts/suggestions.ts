@@ -21,14 +21,19 @@ export const ofKinds = (kinds: Kind[], found?: Found) => kinds.flatMap((kind) =>
 
 /**
  * useNames searches for names of some kinds. With a resource or scope in usableOn, which can be empty, it offers only the roles
- * and groups that can be used there: the unscoped ones, and those whose scope covers it.
+ * and groups that can be used there: the unscoped ones, and those whose scope covers it. Resources are also found by display name,
+ * and then have a label.
  */
-export function useNames(text: string, kinds: Kind[], usableOn?: string): string[] {
+export function useNames(text: string, kinds: Kind[], usableOn?: string) {
   const kind = usableOn === undefined ? undefined : kinds.find((one) => one === 'roles' || one === 'groups');
   const found = useFound(text);
   const unscoped = useUnscoped(kind, kind && found?.[kind]);
   const scoped = useScoped(kind, text, usableOn ?? '');
-  return kinds.flatMap((one) => (one === kind ? [...scoped, ...unscoped] : (found?.[one] ?? [])));
+  const names = kinds.flatMap((one) => (one === kind ? [...scoped, ...unscoped] : (found?.[one] ?? [])));
+  const named = (kinds.includes('resource_uris') && found?.named_resources) || [];
+  // Firefox shows only the label, so that has the path too.
+  const labels = new Map(named.map((one) => [one.resource_uri, `${one.display_name} (${one.resource_uri})`]));
+  return { names: [...new Set([...labels.keys(), ...names])], labels };
 }
 
 /** useUnscoped drops the scoped names from what a search found. Their form counts only if the project uses scopes. */

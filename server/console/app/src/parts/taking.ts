@@ -72,17 +72,25 @@ interface Applied {
   token: string;
   results: Record<
     string,
-    { removed?: number; moved?: number; more: boolean; deleted_roles?: number; deleted_groups?: number }
+    {
+      removed?: number;
+      moved?: number;
+      more: boolean;
+      deleted_roles?: number;
+      deleted_groups?: number;
+      removed_links?: number;
+      removed_display_names?: number;
+    }
   >[];
 }
 
 /**
  * makeWhole makes a change that ends or moves many grants: again while there are more, until the signal stops it. To begin
- * anew goes on where it stopped. It returns how many grants and memberships that were, how many scoped roles and groups it
- * deleted, and whether it is done.
+ * anew goes on where it stopped. It returns how many grants and memberships that were, how many scoped roles, groups,
+ * links and display names it deleted, and whether it is done.
  */
 export async function makeWhole(api: Api, change: object, motive: Motive, signal: AbortSignal) {
-  let [total, roles, groups] = [0, 0, 0];
+  let [total, roles, groups, links, names] = [0, 0, 0, 0, 0];
   let isDone = false;
   while (!isDone && !signal.aborted) {
     const { results } = await apply<Applied>(api, [change], motive);
@@ -91,7 +99,9 @@ export async function makeWhole(api: Api, change: object, motive: Motive, signal
     total += made ?? 0;
     roles += part!.deleted_roles ?? 0;
     groups += part!.deleted_groups ?? 0;
+    links += part!.removed_links ?? 0;
+    names += part!.removed_display_names ?? 0;
     isDone = !part!.more && made !== undefined;
   }
-  return { total, roles, groups, isDone };
+  return { total, roles, groups, links, names, isDone };
 }

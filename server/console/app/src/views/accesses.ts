@@ -1,8 +1,9 @@
 // The accesses that a review decides about, and how its report words them.
 import type { Holder, Named, Source } from '../messages';
 import { endsOf, lastUseOf, newestOf, pathOf, type Described } from '../parts/access';
+import { isLinked } from '../parts/links';
 import type { Cell } from '../sheet';
-import { fileNameOf, fullTime, hex, spelledOut } from '../words';
+import { fileNameOf, fullTime, hex, inText, spelledOut } from '../words';
 
 export interface Access {
   id: string;
@@ -10,8 +11,18 @@ export interface Access {
   end: string;
   principal: string;
   source: Source;
+  /** The grant once for each link that lets it in. */
+  linked: Map<string, Source>;
   isStopped: boolean;
 }
+
+/** linksIn words the chain of a source, one line for each link. */
+const linksIn = ({ links = [], more_links: isCut }: Source) => [
+  ...links.map((link) =>
+    link.resource_uri ? `${inText(link.resource_uri)} → ${inText(link.parent_uri)}` : '(redacted)',
+  ),
+  ...(isCut ? ['(more links)'] : []),
+];
 
 /** accessesOf returns each way in which somebody has access once, however many resources below it reaches. */
 export function accessesOf(holders: Holder[]): Access[] {
@@ -19,11 +30,14 @@ export function accessesOf(holders: Holder[]): Access[] {
   for (const { principal_id: principal, sources, stopped } of holders) {
     for (const source of sources) {
       const id = [principal, ...source.groups, source.resource_uri].join('\n');
+      const linked = all.get(id)?.linked ?? new Map<string, Source>();
+      if (isLinked(source)) linked.set(linksIn(source)[0]!, source);
       all.set(id, {
         id,
         end: [principal, source.groups[0] ?? source.resource_uri].join('\n'),
         principal,
         source,
+        linked,
         isStopped: !!stopped,
       });
     }
@@ -31,21 +45,22 @@ export function accessesOf(holders: Holder[]): Access[] {
   return [...all.values()];
 }
 
-/** contentsOf names each role and permission of an access. */
-export const contentsOf = ({ id, source }: Access) =>
-  [...source.roles, ...source.permissions].map((one) => `${id}\n${one.id}`);
+/** contentsOf names each role and permission of an access, and each link that lets it in. */
+export const contentsOf = ({ id, source, linked }: Access) =>
+  [...[...source.roles, ...source.permissions].map((one) => one.id), ...linked.keys()].map((part) => `${id}\n${part}`);
 
 /** roleText names a role for a report, with the conditions that restrict it. */
 export const roleText = ({ name, conditions }: Named) =>
   conditions?.length ? `${name} if ${conditions.join(' and ')}` : name;
 
-/** What the report says of each access. */
-export const columns = [
+/** What the report says of each access. Only a report with links has a column for them. */
+export const columnsOf = (hasLinks: boolean) => [
   'Principal',
   'Roles',
   'Permissions',
   'Granted on',
   'Via groups',
+  ...(hasLinks ? ['Via links'] : []),
   'Expires',
   'Granted at',
   'Granted by',
@@ -71,10 +86,11 @@ const unseen = Array<string>(3).fill('requires audit.get');
 
 /** lineOf is an access as the report has it. */
 export function lineOf(
-  { principal, source }: Access,
+  { principal, source, linked }: Access,
   isRemoved: boolean,
   described: Described,
   twins: Set<string>,
+  hasLinks: boolean,
 ): Cell[] {
   const path = pathOf(principal, source);
   const newest = newestOf(path, described);
@@ -85,12 +101,19 @@ export function lineOf(
     source.permissions.map((one) => one.name),
     source.resource_uri,
     source.groups,
+    ...(hasLinks ? [[...new Set([...linked.values()].flatMap(linksIn))]] : []),
     endOf(source),
     newest ? fullTime(newest.time) : '',
     ...(newest && !newest.call ? unseen : [newest?.key_name ?? '', newest?.on_behalf_of ?? '', newest?.reason ?? '']),
     [date, note].filter(Boolean).join(' '),
     written([principal, ...source.roles.map((role) => role.name), source.resource_uri, ...source.groups], twins),
-    !isRemoved ? 'kept' : source.groups[0] ? `removed from ${source.groups[0]}` : 'removed',
+    !isRemoved
+      ? 'kept'
+      : source.groups[0]
+        ? `removed from ${source.groups[0]}`
+        : linked.size > 0
+          ? `revoked on ${source.resource_uri}`
+          : 'removed',
   ];
 }
 

@@ -10,7 +10,20 @@ import { Who, Why, hasEndedByItself } from '../parts/events';
 import { Checkbox, LookAlikes, NameField, TextField } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
-import { If, Link, Listed, Name, PermissionName, Principal, Resource, RoleName, Time, Until } from '../parts/names';
+import { Redacted } from '../parts/links';
+import {
+  If,
+  Link,
+  Listed,
+  Name,
+  NamedResource,
+  PermissionName,
+  Principal,
+  Resource,
+  RoleName,
+  Time,
+  Until,
+} from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useAddress, useSession } from '../session';
@@ -27,6 +40,7 @@ export function CheckView() {
   const [uri, setUri] = useState(query.uri ?? '');
   const [actor, setActor] = useState(query.actor ?? '');
   const [values, setValues] = useState(query.values ?? '');
+  const [parents, setParents] = useState(query.parents ?? '');
   useEffect(() => {
     setPrincipal(query.principal ?? '');
     setVisitor(!!query.everyone);
@@ -34,9 +48,10 @@ export function CheckView() {
     setUri(query.uri ?? '');
     setActor(query.actor ?? '');
     setValues(query.values ?? '');
-  }, [query.principal, query.everyone, query.permission, query.uri, query.actor, query.values]);
+    setParents(query.parents ?? '');
+  }, [query.principal, query.everyone, query.permission, query.uri, query.actor, query.values, query.parents]);
   const who = query.everyone ? everyone : query.principal;
-  const hasOptions = !!(query.everyone || query.actor || query.values);
+  const hasOptions = !!(query.everyone || query.actor || query.values || query.parents);
   const isAsked = !!who && !!query.permission && !!query.uri;
   return (
     <>
@@ -50,7 +65,7 @@ export function CheckView() {
         class="question card"
         onSubmit={(event) => {
           event.preventDefault();
-          set({ ...askedAs(isVisitor ? everyone : principal), permission, uri, actor, values });
+          set({ ...askedAs(isVisitor ? everyone : principal), permission, uri, actor, values, parents });
         }}
       >
         <NameField
@@ -101,6 +116,14 @@ export function CheckView() {
               placeholder="amount=300, region=eu"
               hint="Attributes for roles with conditions."
             />
+            <TextField
+              label="Parents"
+              rows={2}
+              value={parents}
+              onInput={setParents}
+              placeholder="/ws/1/folder/3"
+              hint="Links for this check only. One PARENT or CHILD=PARENT per line."
+            />
             <Checkbox
               label="Check as an anonymous user"
               checked={isVisitor}
@@ -124,6 +147,7 @@ export function CheckView() {
           uri={query.uri!}
           actor={query.actor}
           values={query.values}
+          parents={query.parents}
         />
       )}
     </>
@@ -142,26 +166,33 @@ const valuesOf = (text = '') =>
     text
       .split(',')
       .filter((one) => one.trim())
-      .map((one) => [`values.${one.split('=')[0]!.trim()}`, one.split('=').slice(1).join('=').trim()]),
+      .map((one) => [one.split('=')[0]!.trim(), one.split('=').slice(1).join('=').trim()]),
   );
 
-function Answer({ actor, values, ...asked }: Asked & { actor?: string; values?: string }) {
+/** parentsOf reads one link from each line. A path can contain "=", so only one before a slash separates two paths. */
+const parentsOf = (text: string) =>
+  text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter(Boolean)
+    .map((line) => {
+      const [, child, parent = line] = /^(.*?) *= *(\/.*)$/.exec(line) ?? [];
+      return { resource_uri: child, parent_uri: parent };
+    });
+
+function Answer({ actor, values, parents, ...asked }: Asked & { actor?: string; values?: string; parents?: string }) {
   const { api, me, project } = useSession();
   const { principal, permission, uri } = asked;
-  const answer = useRead(`explain ${JSON.stringify([asked, actor, values])}`, (signal) =>
-    api.get<Explanation>(
+  const answer = useRead(`explain ${JSON.stringify([asked, actor, values, parents])}`, (signal) =>
+    api.ask<Explanation>(
       '/access-service/v1/explanation',
       {
         project_name: project,
         permission,
         resource_uri: uri,
-        ...valuesOf(values),
-        ...(!actor
-          ? { principal_id: principal }
-          : {
-              'acting.actor_id': actor,
-              ...(principal === everyone ? { 'acting.everyone': true } : { 'acting.principal_id': principal }),
-            }),
+        values: valuesOf(values),
+        parents: parents ? parentsOf(parents) : undefined,
+        ...(actor ? { acting: { actor_id: actor, principal_id: principal } } : { principal_id: principal }),
       },
       signal,
     ),
@@ -174,6 +205,9 @@ function Answer({ actor, values, ...asked }: Asked & { actor?: string; values?: 
             <Icon of={explained.allowed ? CircleCheck : CircleX} />
             {explained.allowed ? 'Allowed' : 'Denied'}
           </h2>
+          {(explained.redacted || explained.actor?.redacted) && (
+            <Redacted>The decision takes them into account.</Redacted>
+          )}
           {[explained, explained.actor].map((one, i) => {
             if (!one) return null;
             const who = i ? actor || me.api_key.actor_id! : principal;
@@ -238,6 +272,19 @@ function Reasons({ principal, permission, uri, explained }: Asked & { explained:
 /** Where a grant does not help, or would go around a condition. */
 const cannotHelp = ['STOPPED', 'CONDITION_NOT_MET'];
 
+/** stepsOf lists the resources through which a grant reaches the requested one, by paths and links. */
+function stepsOf({ resource_uri: granted, links = [], more_links: isCut }: Source, uri: string) {
+  const steps: [label: string, uri?: string][] = [['Granted on', granted]];
+  const descend = (to: string) => steps.at(-1)![1] !== to && steps.push(['Applies to', to]);
+  if (isCut) steps.push(['More links']);
+  for (const link of [...links].reverse()) {
+    if (link.parent_uri) descend(link.parent_uri);
+    steps.push([link.resource_uri ? 'Linked child' : 'Redacted link', link.resource_uri]);
+  }
+  descend(uri);
+  return steps;
+}
+
 /** Path draws how a grant leads from the principal to the resource. */
 function Path({
   principal,
@@ -288,16 +335,12 @@ function Path({
           <small>Permission</small>
           <PermissionName name={permission} />
         </li>
-        <li>
-          <small>Granted on</small>
-          <Resource uri={source.resource_uri} />
-        </li>
-        {source.resource_uri !== uri && (
+        {stepsOf(source, uri).map(([label, on]) => (
           <li>
-            <small>Applies to</small>
-            <Resource uri={uri} />
+            <small>{label}</small>
+            {on ? <NamedResource uri={on} /> : '…'}
           </li>
-        )}
+        ))}
       </ol>
       {source.granted && (
         <p class="muted">
@@ -325,6 +368,7 @@ function Denial({
   permission: string;
   uri: string;
 }) {
+  const { parents } = useAddress().query;
   const reasons = {
     NO_SUCH_PERMISSION: (
       <>
@@ -366,7 +410,7 @@ function Denial({
     CONDITION_NOT_MET: null, // which the next lines say
   };
   const again = (question: Values, name: string) => (
-    <Link to="check" with={question}>
+    <Link to="check" with={{ ...question, parents }}>
       <Name>{name}</Name>
     </Link>
   );
@@ -409,7 +453,7 @@ function Denial({
             <dd>
               <Listed>
                 {denial.held_on.map((other) => (
-                  <Resource uri={other} />
+                  <NamedResource uri={other} />
                 ))}
               </Listed>
             </dd>

@@ -9,7 +9,8 @@ import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Checkbox } from '../parts/fields';
 import { Sensitive, useSensitive } from '../parts/grant';
-import { Name, Principal, Resource, Unlinking } from '../parts/names';
+import { Redacted, isLinked } from '../parts/links';
+import { Name, NamedResource, Principal, Resource, Unlinking } from '../parts/names';
 import { Failure, Paged } from '../parts/states';
 import { apply } from '../parts/taking';
 import { readAll, usePages, useRead } from '../reading';
@@ -22,20 +23,26 @@ interface Props {
   onClose: () => void;
 }
 
-/** outside returns what does not count once a resource is closed: wildcards do not stand for it, either. */
-const outside = (holder: Holder, uri: string) => holder.sources.filter((source) => !isWithin(source.resource_uri, uri));
+/**
+ * outside returns what does not count once a resource is closed: wildcards do not stand for it, either. The links of the resources
+ * below it keep their effect.
+ */
+const outside = (holder: Holder, uri: string) =>
+  holder.sources.filter((source) =>
+    isLinked(source) ? isWithin(uri, holder.resource_uri) : !isWithin(source.resource_uri, uri),
+  );
 
-/** placeOf returns where a grant held: on the closed resource or, if it has more segments than that, below it. */
-const placeOf = (grant: string, closed: string) =>
-  [closed, ...grant.split('/').slice(closed.split('/').length)].join('/');
+/** placeOf returns where a grant held: on the closed resource or, if it applied by a path with more segments, below it. */
+const placeOf = (source: Source, closed: string) =>
+  isLinked(source) ? closed : [closed, ...source.resource_uri.split('/').slice(closed.split('/').length)].join('/');
 
 /** kept grants there what a source gives, each part until the end that it has. */
-const kept = (principal: string, { resource_uri: from, roles, permissions }: Source, uri: string) =>
+const kept = (principal: string, { roles, permissions }: Source, place: string) =>
   [...new Set([...roles, ...permissions].map((one) => one.until ?? ''))].map((until) => {
     const ids = (all: typeof roles) => all.filter((one) => (one.until ?? '') === until).map((one) => one.id);
     const grant = {
       user_id: principal,
-      resource_uri: placeOf(from, uri),
+      resource_uri: place,
       roles: ids(roles),
       permissions: ids(permissions),
     };
@@ -58,21 +65,25 @@ async function readKept(api: Api, project: string, principals: string[], uri: st
     const { all } = await readAll(storedGrants(api, 'resources', asked));
     const isOwn = (source: Source) => source.groups.length === 0 && !!source.everyone === (principal === everyone);
     const sources = all.flatMap((holder) => outside(holder, uri)).filter(isOwn);
-    grants.push(...sources.flatMap((source) => kept(principal, source, uri)));
+    grants.push(...sources.flatMap((source) => kept(principal, source, placeOf(source, uri))));
   }
-  return grants;
+  // Several parents can give the same role. The copy that lasts longest comes last, so that its expiry wins.
+  const expiry = ({ until }: Grant) => (until ? Date.parse(until) : Number.MAX_SAFE_INTEGER);
+  return grants.sort((a, b) => expiry(a) - expiry(b));
 }
 
 export function CloseResource({ uri, onClose }: Props) {
   const { api, project, can, announce } = useSession();
   const [chosen, setChosen] = useState<string[]>([]);
   const [token, setToken] = useState('');
+  const [isRedacted, setRedacted] = useState(false);
   const values = { project_name: project, resource_uri: uri, include_below: true, limit: 50 };
   const holders = usePages(
     `before closing ${uri}`,
     async (cursor, signal) => {
       const page = await readStored(api, 'holders', { ...values, cursor }, signal);
       setToken(page.token);
+      if (page.redacted) setRedacted(true);
       return {
         items: page.holders.filter((holder) => outside(holder, uri).length > 0),
         next: page.pagination?.next_cursor ?? '',
@@ -116,11 +127,12 @@ export function CloseResource({ uri, onClose }: Props) {
       }}
     >
       <p>
-        This closes <Resource uri={uri} />: grants on its parent resources no longer apply to it or to anything below
-        it. Select the principals that keep their access, and their grants are copied here.
+        This closes <Resource uri={uri} />: it no longer inherits grants from its parents, by path or by link. The links
+        of resources below it still apply. Select the principals that keep their access, and their grants are copied
+        here.
       </p>
-
-      <Paged pages={holders} empty={<p class="muted">No grants are inherited here.</p>}>
+      {isRedacted && <Redacted>They cannot be copied, so their principals may lose access.</Redacted>}
+      <Paged pages={holders} empty={!isRedacted && <p class="muted">No grants are inherited here.</p>}>
         {() => (
           <section class="preview" aria-label="Inherited grants" tabIndex={0}>
             <Unlinking>
@@ -141,7 +153,8 @@ export function CloseResource({ uri, onClose }: Props) {
                     {stopped.has(name) && <Stopped />}{' '}
                     {[...sources.values()].map((source) => (
                       <small key={source.resource_uri}>
-                        <Given source={source} /> on <Resource uri={source.resource_uri} />{' '}
+                        <Given source={source} /> on <NamedResource uri={source.resource_uri} />
+                        {isLinked(source) && ', through a link'}{' '}
                       </small>
                     ))}
                   </li>
@@ -177,7 +190,7 @@ export function OpenResource({ uri, onClose }: Props) {
       }}
     >
       <p>
-        This opens <Resource uri={uri} />: grants on its parent resources apply to it again.
+        This opens <Resource uri={uri} />: grants on its parent resources apply to it again, including linked ones.
       </p>
       <EffectOf changes={changes} />
     </ChangeDialog>

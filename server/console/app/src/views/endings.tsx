@@ -10,10 +10,10 @@ import {
   Link,
   Moment,
   Name,
+  NamedResource,
   PermissionName,
   Principal,
   PrincipalEntry,
-  Resource,
   RoleName,
   Until,
 } from '../parts/names';
@@ -158,7 +158,7 @@ function Has({ one }: { one: Found }) {
   return (
     <>
       {one.role ? <RoleName name={one.role.name} /> : <PermissionName name={one.permission!.name} />} on{' '}
-      <Resource uri={one.resource_uri} />
+      <NamedResource uri={one.resource_uri} />
     </>
   );
 }

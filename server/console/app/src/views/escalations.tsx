@@ -8,6 +8,7 @@ import { KeyName } from '../parts/keys';
 import { Link } from '../parts/names';
 import { Empty, Paged, Shown } from '../parts/states';
 import { readAll, readGroups, useRead } from '../reading';
+import { describe } from '../resources';
 import { scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { useEvents } from './history';
@@ -45,7 +46,13 @@ export function EscalationsView() {
                   ...event,
                   changes: event.changes.filter((change) => change.escalation),
                 }))}
-                note={(change) => ['GRANT', 'MEMBERSHIP'].includes(change.type) && <Still change={change} />}
+                note={(change) =>
+                  change.type === 'LINK' ? (
+                    <StillLinked change={change} />
+                  ) : (
+                    ['GRANT', 'MEMBERSHIP'].includes(change.type) && <Still change={change} />
+                  )
+                }
               />
             )}
           </Paged>
@@ -72,6 +79,18 @@ function Still({ change }: { change: Change }) {
   });
   if (has.data === undefined) return null;
   return has.data ? <span class="tag warn">still granted</span> : <span class="tag">no longer granted</span>;
+}
+
+function StillLinked({ change: { project_name: project, resource_uri: uri, record } }: { change: Change }) {
+  const { api } = useSession();
+  const resource = useRead(`still linked ${project} ${uri}`, (signal) => describe(api, project, [uri], signal))
+    .data?.[0];
+  if (!resource) return null;
+  return resource.parent_uris.includes(record?.parent_uri ?? '') ? (
+    <span class="tag warn">still linked</span>
+  ) : (
+    <span class="tag">no longer linked</span>
+  );
 }
 
 /** What a key can do that gives somebody more. */

@@ -6,6 +6,7 @@ import { AccessTable } from '../parts/access';
 import { LeftOut, useHolders } from '../parts/closed';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
+import { Redacted } from '../parts/links';
 import { Link } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { useSession } from '../session';
@@ -20,7 +21,7 @@ export function EveryoneView() {
     include_sources: true,
     stored: true,
   };
-  const { pages, closed } = useHolders('access of everyone', 'resources', asked);
+  const { pages, closed, isRedacted } = useHolders('access of everyone', 'resources', asked);
   return (
     <>
       <header class="head">
@@ -40,6 +41,7 @@ export function EveryoneView() {
           </div>
         )}
       </header>
+      {isRedacted && <Redacted>The resources that inherit them are still listed.</Redacted>}
       <Paged pages={pages} empty={<Empty title="No public grants" icon={Globe} />}>
         {(items) => (
           <>

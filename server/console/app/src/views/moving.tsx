@@ -3,10 +3,13 @@ import { useState } from 'preact/hooks';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { LookAlikes, NameField } from '../parts/fields';
+import { Edge } from '../parts/links';
 import { Name, Resource, Unlinking } from '../parts/names';
 import { ScopedNames, countOfScoped, useScopedIn } from '../parts/scoped';
 import { Failure } from '../parts/states';
 import { makeWhole } from '../parts/taking';
+import { useRead } from '../reading';
+import { linksOf } from '../resources';
 import { useAddress, useSession } from '../session';
 import { count } from '../words';
 
@@ -26,11 +29,14 @@ export function RemoveGrants({ uri, onClose }: Props) {
       isDangerous
       onClose={onClose}
       run={async (motive, signal) => {
-        const { total, roles, groups, isDone } = await api.all(() => makeWhole(api, change, motive, signal));
+        const { total, roles, groups, links, names, isDone } = await api.all(() =>
+          makeWhole(api, change, motive, signal),
+        );
         announce(
           <>
             Removed {count(total, 'grant')} on <Name>{uri}</Name> and below it.
             {roles + groups > 0 && ` Deleted ${count(roles, 'role')} and ${count(groups, 'group')}.`}
+            {links + names > 0 && ` Removed ${count(links, 'link')} and ${count(names, 'display name')}.`}
             {!isDone && ' Stopped before the end: repeat it to resume.'}
           </>,
         );
@@ -38,7 +44,8 @@ export function RemoveGrants({ uri, onClose }: Props) {
     >
       <p>
         This revokes every grant on <Resource uri={uri} /> and below it, and deletes the roles and groups whose scope is
-        there. Grants on parent resources are not affected.
+        there. It also removes the display names there, and the links in both directions. Grants on parent resources are
+        not affected.
       </p>
       {!!scoped.data?.length && <p class="warning">This also deletes {countOfScoped(scoped.data)}:</p>}
       {!!scoped.data?.length && (
@@ -49,8 +56,46 @@ export function RemoveGrants({ uri, onClose }: Props) {
         </section>
       )}
       {scoped.error && <Failure error={scoped.error} reload={scoped.reload} />}
+      <RemovedLinks uri={uri} />
       <EffectOf changes={[change]} />
     </ChangeDialog>
+  );
+}
+
+/** RemovedLinks previews the first links that start or end on or below a resource. */
+function RemovedLinks({ uri }: { uri: string }) {
+  const { api, project } = useSession();
+  const {
+    data: pages = [],
+    error,
+    reload,
+  } = useRead(`links within ${uri}`, (signal) =>
+    Promise.all(
+      [true, false].map((children) => linksOf(api, project, uri, { children, include_below: true })('', signal)),
+    ),
+  );
+  if (error) return <Failure error={error} reload={reload} />;
+  const links = new Map(pages.flatMap((page) => page.items).map((link) => [JSON.stringify(link), link]));
+  if (links.size === 0) return null;
+  return (
+    <>
+      <p class="warning">
+        This removes {pages.some((page) => page.next) && 'at least '}
+        {count(links.size, 'link')}. Linked children elsewhere lose the access that they inherit from here, and keep
+        their own grants.
+      </p>
+      <section class="preview" aria-label="Links to remove" tabIndex={0}>
+        <Unlinking>
+          <ul class="plain">
+            {[...links].map(([key, link]) => (
+              <li key={key}>
+                <Edge link={link} />
+              </li>
+            ))}
+          </ul>
+        </Unlinking>
+      </section>
+    </>
   );
 }
 

@@ -8,6 +8,7 @@ import { LeftOut, useHolders } from '../parts/closed';
 import { ChangeDialog } from '../parts/dialog';
 import { Checkbox, Filter, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Entity, Icon } from '../parts/icon';
+import { Redacted } from '../parts/links';
 import { Link, Name, PermissionName } from '../parts/names';
 import { DeleteRecord, GrantCount } from '../parts/records';
 import { Empty, Paged, Shown } from '../parts/states';
@@ -238,10 +239,11 @@ function Holders({ permission }: { permission: string }) {
     include_below: true,
     stored: true,
   };
-  const { pages, closed } = useHolders(`with permission ${permission}`, 'holders', asked);
+  const { pages, closed, isRedacted } = useHolders(`with permission ${permission}`, 'holders', asked);
   return (
     <section aria-labelledby="holders">
       <h2 id="holders">Principals with this permission</h2>
+      {isRedacted && <Redacted />}
       <Paged pages={pages} empty={<Empty title="This permission is not granted to anyone" />}>
         {(items) => (
           <>

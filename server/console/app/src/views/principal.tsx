@@ -3,9 +3,10 @@ import { History, Plus } from 'lucide';
 import { useState } from 'preact/hooks';
 import { AccessTable } from '../parts/access';
 import { LeftOut, storedGrants, useHolders } from '../parts/closed';
-import { Choice, Resembles } from '../parts/fields';
+import { Checkbox, Choice, Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
+import { Redacted } from '../parts/links';
 import { Expires, Link, Listed, Name, Principal, Resource } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { providerOf, readGroups, some, useRead } from '../reading';
@@ -27,8 +28,10 @@ export function PrincipalView() {
   const tenant = tenants.find((uri) => isWithin(query.tenant ?? scope ?? '', uri)) ?? tenants[0];
   const [dialog, setDialog] = useState<'grant' | 'remove' | 'leave'>();
   const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
-  const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored: true };
-  const { pages: access, closed } = useHolders(`access ${id}\n${tenant}`, 'resources', asked);
+  // Stored grants are listed where they are stored. Effective access also has each resource that inherits them through links.
+  const stored = !query.effective;
+  const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored };
+  const { pages: access, closed, isRedacted } = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
   const groups = useRead(`groups of ${id}\n${tenant}`, () => readGroups(api, project, id, { scope: tenant }));
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
   const mayRemove = !tenant && (can('principal.assignment.delete') || can('group.update'));
@@ -108,16 +111,22 @@ export function PrincipalView() {
         <h2 id="has">
           Access {tenant ? 'on' : 'in project'} <Name>{tenant ?? project}</Name>
         </h2>
-        {tenants.length > 1 && (
-          <div class="filters">
+        <div class="filters">
+          {tenants.length > 1 && (
             <Choice
               label="Tenant"
               value={tenant!}
               options={tenants.map((uri) => [uri, uri])}
               onChange={(uri) => set({ tenant: uri })}
             />
-          </div>
-        )}
+          )}
+          <Checkbox
+            label="Show effective access, including linked resources"
+            checked={!stored}
+            onChange={(effective) => set({ effective })}
+          />
+        </div>
+        {isRedacted && <Redacted>The resources that inherit them are still listed.</Redacted>}
         <Paged
           pages={access}
           empty={

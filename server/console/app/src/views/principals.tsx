@@ -24,7 +24,7 @@ export function PrincipalsView() {
     }),
   );
   // Who has access only through a group was granted nothing: the search finds them, too.
-  const members = useNames(query.search ?? '', ['principals']).filter((name) => !principals.data?.includes(name));
+  const members = useNames(query.search ?? '', ['principals']).names.filter((name) => !principals.data?.includes(name));
   const grant = can('principal.assignment.create') && (
     <button type="button" class="primary" onClick={() => setGranting(true)}>
       <Icon of={Plus} />

@@ -1,5 +1,5 @@
 // Who can reach a resource, and what is below it.
-import { ClipboardCheck, FolderInput, Lock, LockOpen, Plus, Trash2, UserMinus, Users } from 'lucide';
+import { ClipboardCheck, FolderInput, Link2, Lock, LockOpen, Pencil, Plus, Trash2, UserMinus, Users } from 'lucide';
 import { useRef, useState } from 'preact/hooks';
 import { AccessTable, Unresolved, unresolvedOf } from '../parts/access';
 import { Closed, LeftOut, useHolders } from '../parts/closed';
@@ -8,17 +8,21 @@ import { GrantDialog } from '../parts/grant';
 import { Checkbox, Filter, LookAlikes, NameField } from '../parts/fields';
 import { Who, Why } from '../parts/events';
 import { Icon } from '../parts/icon';
+import { Redacted } from '../parts/links';
 import { Among, Link, Name, Resource, ResourceEntry, Time, Trail } from '../parts/names';
 import { ScopedNames, useScopedIn } from '../parts/scoped';
-import { Empty, Paged } from '../parts/states';
+import { Empty, Failure, Paged } from '../parts/states';
 import type { Event } from '../messages';
 import { listOf, some, useDebounced, usePages, useRead } from '../reading';
+import { useResource } from '../resources';
 import { isInReach } from '../scopes';
 import { useAddress, useSession } from '../session';
 import { inText, lastSegment } from '../words';
 import { CloseResource, OpenResource } from './closing';
 import { RemoveFromResource } from './leaving';
+import { LinkResource, Links } from './links';
 import { MoveGrants, RemoveGrants } from './moving';
+import { SetDisplayName } from './naming';
 
 export function ResourceView() {
   const { tenants } = useSession();
@@ -53,7 +57,7 @@ function OneResource({ uri }: { uri: string }) {
   const { project, can } = useSession();
   const { query, set } = useAddress();
   const isRoot = uri === '/';
-  const [dialog, setDialog] = useState<'grant' | 'move' | 'remove' | 'leave' | 'close' | 'open'>();
+  const [dialog, setDialog] = useState<'grant' | 'move' | 'remove' | 'leave' | 'close' | 'open' | 'link' | 'name'>();
   const close = () => setDialog(undefined);
   const permission = useDebounced(query.permission ?? '');
   const below = query.below === 'true';
@@ -65,11 +69,15 @@ function OneResource({ uri }: { uri: string }) {
     include_below: below,
     expand_groups: !asGranted,
   };
-  const { pages: holders, closed } = useHolders(JSON.stringify(asked), 'holders', asked);
+  const { pages: holders, closed, isRedacted } = useHolders(JSON.stringify(asked), 'holders', asked);
+  const described = useResource(uri);
+  const name = described.data?.display_name ?? '';
   const isClosed = closed.above === uri;
   const mayGrant = can('principal.assignment.create');
   const mayRevoke = can('principal.assignment.delete');
-  const nobody = isRoot ? (
+  const nobody = isRedacted ? (
+    'No grants that you can read'
+  ) : isRoot ? (
     'No grants on the root resource'
   ) : permission ? (
     <>
@@ -86,6 +94,13 @@ function OneResource({ uri }: { uri: string }) {
           <h1>
             {isRoot ? (
               'Resources'
+            ) : name ? (
+              <>
+                <Name>{name}</Name>{' '}
+                <span class="path muted">
+                  <Name>{uri}</Name>
+                </span>
+              </>
             ) : (
               <span class="path">
                 <Name>{uri}</Name>
@@ -101,6 +116,10 @@ function OneResource({ uri }: { uri: string }) {
                 isClosed
                   ? mayGrant && { label: 'Restore inheritance', icon: LockOpen, run: () => setDialog('open') }
                   : mayRevoke && { label: 'Block inheritance', icon: Lock, run: () => setDialog('close') },
+                mayGrant &&
+                  !!described.data && { label: 'Set display name', icon: Pencil, run: () => setDialog('name') },
+                mayGrant &&
+                  !!described.data && { label: 'Link to a parent', icon: Link2, run: () => setDialog('link') },
                 mayGrant && mayRevoke && { label: 'Move grants', icon: FolderInput, run: () => setDialog('move') },
                 mayRevoke && {
                   label: 'Remove a member',
@@ -133,6 +152,8 @@ function OneResource({ uri }: { uri: string }) {
       </header>
       {!isRoot && <LookAlikes uri={uri} link={(other) => <Resource uri={other} />} />}
       <Children uri={uri} />
+      {described.error && !holders.error && <Failure error={described.error} reload={described.reload} />}
+      {described.data && <Links uri={uri} parents={described.data.parent_uris} isClosed={described.data.closed} />}
       <section aria-labelledby="holders">
         <h2 id="holders">{isRoot ? 'Who has access to all resources' : 'Who has access'}</h2>
         <div class="filters">
@@ -159,6 +180,7 @@ function OneResource({ uri }: { uri: string }) {
             <Closed uri={closed.above} />: grants on its parent resources do not apply here.
           </p>
         )}
+        {isRedacted && <Redacted />}
         <Paged
           pages={holders}
           empty={
@@ -183,6 +205,8 @@ function OneResource({ uri }: { uri: string }) {
       {!isRoot && <ScopedHere uri={uri} />}
 
       {dialog === 'grant' && <GrantDialog resource={isRoot ? '' : uri} onClose={close} />}
+      {dialog === 'name' && <SetDisplayName uri={uri} current={name} onClose={close} />}
+      {dialog === 'link' && <LinkResource uri={uri} onClose={close} />}
       {dialog === 'close' && <CloseResource uri={uri} onClose={close} />}
       {dialog === 'open' && <OpenResource uri={uri} onClose={close} />}
       {dialog === 'move' && <MoveGrants uri={uri} onClose={close} />}

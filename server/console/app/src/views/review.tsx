@@ -6,6 +6,7 @@ import { SourceCells, Stopped, Unresolved, sourceHeads, unresolvedOf, useDescrip
 import { LeftOut, readStored } from '../parts/closed';
 import { EffectOf } from '../parts/effect';
 import { Checkbox, LookAlikes, NameField, TextField } from '../parts/fields';
+import { Chain, Redacted, isLinked } from '../parts/links';
 import { Among, Name, Names, Principal, PrincipalEntry, Resource, Trail } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { changesOf, take } from '../parts/taking';
@@ -13,7 +14,7 @@ import { providerOf, useDebounced, useRead } from '../reading';
 import { useAddress, useKept, useSession } from '../session';
 import { sheet, sheetType } from '../sheet';
 import { count, cut, download, fullTime, inText, twinsIn } from '../words';
-import { accessesOf, columns, contentsOf, fileOf, fingerprintOf, lineOf, type Access } from './accesses';
+import { accessesOf, columnsOf, contentsOf, fileOf, fingerprintOf, lineOf, type Access } from './accesses';
 
 type Decision = 'keep' | 'remove';
 
@@ -22,6 +23,8 @@ interface Review {
   holders: Holder[];
   /** The closed resources in which some of it does not count. */
   closed: string[];
+  /** Whether the list lacks grants on linked resources that the reviewer cannot read. */
+  isRedacted: boolean;
   token: string;
   /** The decisions by what they are about: a grant, or that somebody is in a group. */
   decisions: Record<string, Decision>;
@@ -30,6 +33,9 @@ interface Review {
 
 /** A longer list needs more than one review. */
 const mostHolders = 5000;
+
+/** What the report and the history say about a review with redacted grants. */
+const incomplete = 'Incomplete: redacted grants on linked resources were not reviewed.';
 
 export function ReviewView() {
   const { api, me, project, can } = useSession();
@@ -52,15 +58,24 @@ export function ReviewView() {
     };
     const holders: Holder[] = [];
     const closed = new Set<string>();
+    let isRedacted = false;
     for (let cursor = ''; ;) {
       const page = await readStored(api, 'holders', { ...asked, cursor }, signal);
       holders.push(...page.holders);
+      isRedacted ||= !!page.redacted;
       page.closed_resources?.forEach((one) => closed.add(one));
       cursor = page.pagination?.next_cursor ?? '';
       // The report names every closed resource.
       const isCut = !!page.more_closed_resources;
       if (!cursor || isCut || holders.length > mostHolders) {
-        return { holders, closed: [...closed].sort(), token: page.token, decisions: {}, isWhole: !cursor && !isCut };
+        return {
+          holders,
+          closed: [...closed].sort(),
+          isRedacted,
+          token: page.token,
+          decisions: {},
+          isWhole: !cursor && !isCut,
+        };
       }
     }
   };
@@ -113,7 +128,8 @@ export function ReviewView() {
               </Empty>
             );
           }
-          if (review.holders.length === 0) return <Empty title="No one has access to this resource" />;
+          if (review.holders.length === 0 && !review.isRedacted)
+            return <Empty title="No one has access to this resource" />;
           const begin = () => {
             setBegun(undefined);
             list.reload();
@@ -150,17 +166,18 @@ interface DecisionsProps {
   /** begin begins a new review. */
   begin: () => void;
   /** read reads the list as it is now. */
-  read: () => Promise<{ holders: Holder[] }>;
+  read: () => Promise<Review>;
 }
 
 function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const { api, me, project, can, announce } = useSession();
   const { uri, below, permission } = scope;
-  const { holders, closed, token, decisions, signed } = review;
+  const { holders, closed, isRedacted, token, decisions, signed } = review;
   const accesses = useMemo(() => accessesOf(holders), [holders]);
   const described = useDescriptions(holders);
   const [reviewer, setReviewer] = useState('');
   const [note, setNote] = useState('');
+  const [isAcknowledged, setAcknowledged] = useState(false);
   const [error, setError] = useState('');
   const [isSigning, setSigning] = useState(false);
   const operation = useMemo(newOperation, [token]); // who signs again after an error goes on with the same
@@ -192,7 +209,11 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
     try {
       await fingerprintOf(new Uint8Array()); // before anything changes
       const known = new Set(accesses.flatMap(contentsOf));
-      const now = (await read()).holders;
+      const { holders: now, isRedacted: isRedactedNow } = await read();
+      if (isRedactedNow && !isRedacted) {
+        onChange({ ...review, isRedacted: true });
+        throw new Error('a link now leads to grants that you cannot read. Confirm that the review is incomplete.');
+      }
       // A group that this review has emptied stands for itself now.
       const emptied = new Set(holders.flatMap((holder) => holder.sources.flatMap((source) => source.groups)));
       const given = accessesOf(now).filter(
@@ -217,10 +238,13 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         operation,
       };
       const twins = twinsIn(holders);
-      const lines = accesses.map((access) => lineOf(access, isRemoved(access), described, twins)); // as they are before it
+      const hasLinks = accesses.some((access) => access.linked.size > 0);
+      // The report describes the grants as they are before the removals.
+      const lines = accesses.map((access) => lineOf(access, isRemoved(access), described, twins, hasLinks));
       const time = new Date().toISOString();
       const report = sheet([
         ['Access review of', uri],
+        ...(isRedacted ? [['Result', incomplete]] : []),
         ['Scope', below ? 'the resource and its child resources' : 'the resource only'],
         ['Permission', permission || 'any'],
         ['Project', project],
@@ -237,7 +261,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
           [...new Set(accesses.filter((one) => one.isStopped).map((one) => one.principal))],
         ],
         [],
-        columns,
+        columnsOf(hasLinks),
         ...lines,
       ]);
       let isRecorded = false;
@@ -250,7 +274,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
             'POST',
             '/access-service/v1/reviews',
             { project_name: project, resource_uri: uri, ...signature, removed: removed.length },
-            { reason: note, onBehalfOf: reviewer },
+            { reason: isRedacted ? cut(`${incomplete} ${note}`.trim(), 256) : note, onBehalfOf: reviewer },
           )
           .then(
             () => true,
@@ -262,7 +286,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
           );
       });
       onChange({ ...review, signed: { by: reviewer, time, report, isRecorded } });
-      announce('Signed the review.');
+      announce(isRedacted ? 'Signed the review as incomplete.' : 'Signed the review.');
     } catch (problem) {
       setError(`Not signed yet: ${(problem as Error).message}`);
     }
@@ -270,6 +294,11 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   };
   return (
     <>
+      {isRedacted && (
+        <Redacted>
+          Other principals may have access. For a complete review, ask someone who can read those resources.
+        </Redacted>
+      )}
       <Unresolved groups={unresolvedOf(holders)} />
       {pushed.length > 0 && (
         <p class="muted">
@@ -292,14 +321,16 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         <Among list={holders}>
           <tbody>
             {accesses.map((access) => {
-              const { id, end, principal, source, isStopped } = access;
+              const { id, end, principal, source, linked, isStopped } = access;
               return (
                 <tr key={id} class={decisions[end] ?? ''}>
                   <th scope="row">
                     <PrincipalEntry id={principal} />
                     {isStopped && <Stopped />}
                   </th>
-                  <SourceCells principal={principal} source={source} uri={uri} described={described} />
+                  <SourceCells principal={principal} source={source} uri={uri} described={described}>
+                    <OtherLinks sources={[...linked.values()].filter((other) => other !== source)} />
+                  </SourceCells>
                   <td>
                     <fieldset class="decision" disabled={!!signed || isSigning}>
                       <legend class="hidden">
@@ -344,6 +375,11 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
               ? 'The history records the signature, each removal and the SHA-256 of the report.'
               : 'The history records each removal. Recording the signature requires every node to be upgraded.'}
           </p>
+          {isRedacted && (
+            <p>
+              <strong>{incomplete}</strong>
+            </p>
+          )}
           <div class="buttons">
             <button
               type="button"
@@ -359,6 +395,14 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
         </section>
       ) : (
         <form class="sign" onSubmit={sign}>
+          {isRedacted && (
+            <Checkbox
+              label="Sign as incomplete, without the redacted grants"
+              required
+              checked={isAcknowledged}
+              onChange={setAcknowledged}
+            />
+          )}
           <p role="status">
             <strong>{open === 0 ? 'All decided.' : `${open} of ${accesses.length} undecided.`}</strong>{' '}
             {removed.length > 0 && `${removed.length} to remove.`}
@@ -388,6 +432,18 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   );
 }
 
+const shownLinks = 3;
+
+/** OtherLinks names the further links that let the same grant in. */
+const OtherLinks = ({ sources }: { sources: Source[] }) => (
+  <>
+    {sources.slice(0, shownLinks).map((source) => (
+      <Chain source={source} />
+    ))}
+    {sources.length > shownLinks && <small>The report lists {count(sources.length - shownLinks, 'other link')}.</small>}
+  </>
+);
+
 /** Removal says what else somebody loses, if that is more than the access to this resource. */
 function Removal({ source, uri }: { source: Source; uri: string }) {
   if (source.groups[0]) {
@@ -397,6 +453,13 @@ function Removal({ source, uri }: { source: Source; uri: string }) {
       </>
     );
   }
+  if (isLinked(source))
+    return (
+      <span class="warning">
+        Revokes the grant on another resource, <Resource uri={source.resource_uri} />, and for everything that inherits
+        from it. The link stays.
+      </span>
+    );
   if (source.resource_uri === uri) return null;
   return (
     <>

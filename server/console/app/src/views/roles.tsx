@@ -10,6 +10,7 @@ import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
 import { Entity, Icon } from '../parts/icon';
+import { Redacted } from '../parts/links';
 import { If, Link, Listed, Name, Names, PermissionName, Resource, RoleName } from '../parts/names';
 import { DeleteRecord, GrantCount } from '../parts/records';
 import { ScopeCell, ScopeField, ScopeFilter, useScopeField, useScopeFilter } from '../parts/scoped';
@@ -314,7 +315,7 @@ export function RoleView() {
 
 function Holders({ role }: { role: Role }) {
   const { project, tenants } = useSession();
-  const { pages, closed } = useHolders(`with role ${role.id}`, 'holders', {
+  const { pages, closed, isRedacted } = useHolders(`with role ${role.id}`, 'holders', {
     project_name: project,
     role: role.id,
     resource_uri: startOf(tenants, role.scope),
@@ -324,6 +325,7 @@ function Holders({ role }: { role: Role }) {
   return (
     <section aria-labelledby="holders">
       <h2 id="holders">Principals with this role</h2>
+      {isRedacted && <Redacted />}
       <Paged pages={pages} empty={<Empty title="This role is not granted to anyone" />}>
         {(items) => (
           <>

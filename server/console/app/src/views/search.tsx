@@ -35,7 +35,8 @@ async function search(api: Api, project: string, text: string, signal: AbortSign
   };
   let found = await find(subjectIn(text) ?? text);
   const fields = ['principals', 'groups', 'roles', 'permissions', 'resource_uris'] as const;
-  if (unquoted(text) !== text && fields.every((kind) => found[kind].length === 0)) found = await find(unquoted(text));
+  if (unquoted(text) !== text && !found.named_resources?.length && fields.every((kind) => found[kind].length === 0))
+    found = await find(unquoted(text));
   const named = async (name: string, ...of: (typeof fields)[number][]) => {
     const known = await find(name);
     const names = of.flatMap((kind) => known[kind]);
@@ -127,7 +128,9 @@ const kinds: [field: keyof Found, kind: string, icon: IconNode, view: string, va
 function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
   // Any path is a resource, whether or not it has grants of its own.
   const isPath = text.startsWith('/') && found.questions.length === 0 && !found.resource_uris.includes(text);
-  const names = { ...found, resource_uris: [...found.resource_uris.slice(0, 5), ...(isPath ? [text] : [])] };
+  const named = found.named_resources ?? [];
+  const paths = found.resource_uris.filter((uri) => !named.some((one) => one.resource_uri === uri));
+  const names = { ...found, resource_uris: [...paths.slice(0, 5), ...(isPath ? [text] : [])] };
   return [
     ...found.questions.map(hitOf),
     ...kinds.flatMap(([field, kind, icon, view, value]) =>
@@ -135,6 +138,20 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
         .slice(0, 6)
         .map((name) => ({ kind, icon, label: <Name>{name}</Name>, view, values: { [value]: name } })),
     ),
+    ...named.map(({ resource_uri: uri, display_name: name }) => ({
+      kind: 'resource',
+      icon: Folder,
+      label: (
+        <>
+          <Name>{name}</Name>{' '}
+          <span class="path">
+            <Name>{uri}</Name>
+          </span>
+        </>
+      ),
+      view: 'resource',
+      values: { uri },
+    })),
     ...pages
       .filter(({ title }) => ` ${title.toLowerCase()}`.includes(` ${text.toLowerCase()}`))
       .map(({ title, icon, view }) => ({ kind: 'page', icon, label: title, view, values: {} })),

@@ -19,6 +19,10 @@ function rightsToUndo({ type, action, comes_back: comesBack }: Change): string[]
     case 'RESOURCE':
     case 'PRINCIPAL':
       return ['principal.assignment.create', 'principal.assignment.delete'];
+    case 'LINK':
+      return [action === 'LINKED' ? 'principal.assignment.delete' : 'principal.assignment.create'];
+    case 'DISPLAY_NAME':
+      return ['principal.assignment.create'];
     case 'MEMBERSHIP':
       return ['group.update'];
     case 'GROUP':

@@ -1,7 +1,7 @@
 // What the organisation uses its permissions for.
 import type { Counted, Day, Usage } from '../messages';
 import { Bars, Lines } from '../parts/chart';
-import { Link, PermissionName, Principal, Resource } from '../parts/names';
+import { Link, NamedResource, PermissionName, Principal } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
@@ -113,7 +113,7 @@ function Figures({ usage }: { usage: Usage }) {
           {(name) => <PermissionName name={name} />}
         </Ranked>
         <Ranked title="Resources" all={usage.resources}>
-          {(name) => <Resource uri={name} />}
+          {(name) => <NamedResource uri={name} />}
         </Ranked>
       </div>
       {usage.missing_nodes.length > 0 && (

@@ -1,0 +1,15 @@
+// Errors whose remedy in the console differs from the one that the API suggests.
+import { Problem } from './api';
+import { inText } from './words';
+
+export function messageOf(error: Error): string {
+  if (!(error instanceof Problem)) return error.message;
+  const { resource = '', parent = '' } = error.metadata;
+  switch (error.reason) {
+    case 'LINK_NOT_FOUND':
+      return `${inText(resource)} is no longer linked to ${inText(parent)}. Cancel, review its current parents, and try again.`;
+    case 'RESOURCE_LINKED':
+      return `There are links on or below ${inText(resource)}, so grants cannot be moved by path. Choose Move beside a linked parent instead, or unlink first.`;
+  }
+  return error.message;
+}
