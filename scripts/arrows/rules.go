@@ -165,7 +165,7 @@ var rooms = []room{
 	{folder: "proto", modules: []string{grpc, protobuf, rpcTypes}},
 	{folder: "cmd", everything: true},
 	{folder: "cmd/remit/table", rooms: []string{"cluster/textfile"}, modules: []string{"golang.org/x/text", "github.com/xuri/excelize/v2"}},
-	{folder: "cmd/remit/zanzibar", rooms: []string{"fsm", "index", "cluster/textfile"}, modules: []string{"go.yaml.in/yaml/v4"}},
+	{folder: "cmd/remit/zanzibar", rooms: []string{"fsm", "index", "cluster/textfile", "cmd/remit/internal/linkgraph"}, modules: []string{"go.yaml.in/yaml/v4"}},
 	{folder: "scripts", everything: true},
 	{folder: "scripts/freeport"},                                                                       // for the tests in cmd too
 	{folder: "scripts/mutant", rooms: []string{"scripts/harness"}},                                     // the same

@@ -1,6 +1,7 @@
 package definitions
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -39,7 +40,7 @@ the project already matches, nothing changes.
 
 Everything that the file declares is set to exactly what the file says. Anything else is kept,
 unless the file owns it and you use --prune. Scoped roles and groups are pruned only if the file has
-a scopes section and owns their scope.
+a scopes section and owns their scope. Links and display names likewise need their sections.
 
 PLAN is a plan saved by remit diff --out. The command then applies exactly that plan. It applies
 nothing if anything in the plan, or the plan's effect on access, has changed since it was saved.
@@ -90,7 +91,7 @@ In a terminal, the command asks for confirmation if anyone would lose access.`,
 	c.AddFlags(cmd)
 	addFileFlag(cmd, &path)
 	cmd.Flags().BoolVar(&prune, "prune", false, pruneUsage)
-	cmd.Flags().UintVar(&most, "max-deletions", 0, "apply nothing if more than this `number` of grants, memberships and definitions would be deleted (default: no limit)")
+	cmd.Flags().UintVar(&most, "max-deletions", 0, "apply nothing if more than this `number` of grants, memberships, links and definitions would be deleted (default: no limit)")
 	c.AddReasonFlags(cmd)
 	preview.AddFlag(cmd)
 	confirm.AddFlag(cmd)
@@ -155,7 +156,7 @@ func (m *maker) apply() error {
 	parts, operation := m.parts(), ""
 	if len(parts) > 1 {
 		operation = seed.NewID().String()
-		if err := m.requireScopes(); err != nil {
+		if err := cmp.Or(m.requireScopes(), m.requireLinks()); err != nil {
 			return err
 		}
 	}
@@ -200,6 +201,18 @@ func (m *maker) requireScopes() error {
 	}
 	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: []*changesv1.Change{probe}, DryRun: true})
 	if api.IsTooOld(err) || status.Code(err) == codes.FailedPrecondition {
+		return err
+	}
+	return nil
+}
+
+// requireLinks is requireScopes for links and display names, which come last.
+func (m *maker) requireLinks() error {
+	i := slices.IndexFunc(m.changes, func(c *changesv1.Change) bool { return c.GetLinkResource() != nil || c.GetSetDisplayName() != nil })
+	if i < 0 {
+		return nil
+	}
+	if _, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: m.changes[i : i+1], DryRun: true}); api.IsTooOld(err) {
 		return err
 	}
 	return nil

@@ -1,6 +1,8 @@
 package definitions
 
 import (
+	"slices"
+
 	"google.golang.org/protobuf/proto"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -36,6 +38,9 @@ func (p *plan) parts() (all [][]*changesv1.Change) {
 		part := firstCall(left)
 		if p.staged != nil {
 			part = withFewDefinitions(part)
+		}
+		if i := slices.IndexFunc(part, p.isMove); i > 0 && len(part) < len(left) && p.isMove(left[len(part)]) {
+			part = part[:i] // so that the moves are atomic, if one call has room for them
 		}
 		all, left = append(all, part), left[len(part):]
 	}

@@ -16,8 +16,8 @@ import (
 
 // deletions are what the changes of a plan delete.
 type deletions struct {
-	permissions, roles, groups map[string]bool
-	opened                     int
+	permissions, roles, groups  map[string]bool
+	opened, links, displayNames int
 	// stored has the grants and memberships that the changes name: true if they are gone in the end.
 	stored map[stored]bool
 	// grants and memberships count those that are gone in the end, also with a deleted role, permission or group.
@@ -44,7 +44,7 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 		name  string
 	}{
 		{d.grants, "grant"}, {d.memberships, "membership"}, {len(d.roles), "role"}, {len(d.groups), "group"}, {len(d.permissions), "permission"},
-		{d.opened, "closed mark"},
+		{d.opened, "closed mark"}, {d.links, "link"}, {d.displayNames, "display name"},
 	} {
 		if kind.count > 0 {
 			kinds = append(kinds, cli.Count(kind.count, kind.name))
@@ -65,7 +65,7 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 }
 
 func (d *deletions) total() int {
-	return d.grants + d.memberships + len(d.roles) + len(d.groups) + len(d.permissions) + d.opened
+	return d.grants + d.memberships + len(d.roles) + len(d.groups) + len(d.permissions) + d.opened + d.links + d.displayNames
 }
 
 // deletionsOf counts what changes name. Its roles are ids. An expiry that comes sooner deletes nothing yet.
@@ -106,6 +106,12 @@ func deletionsOf(changes []*changesv1.Change) *deletions {
 			d.groups[change.DeleteGroup.GetName()] = true
 		case *changesv1.Change_OpenResource:
 			d.opened++
+		case *changesv1.Change_UnlinkResource:
+			d.links++
+		case *changesv1.Change_SetDisplayName:
+			if change.SetDisplayName.GetDisplayName() == "" {
+				d.displayNames++
+			}
 		}
 	}
 	for what, isGone := range d.stored {

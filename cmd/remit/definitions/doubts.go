@@ -72,6 +72,13 @@ func (f *file) openDoubts(now *project) (open mistakes) {
 	for key := range now.grants {
 		has[key.principal], has[key.resource] = true, true
 	}
+	for child, parents := range now.parents {
+		has[child] = true
+		maps.Copy(has, setOf(parents))
+	}
+	for uri := range now.displayNames {
+		has[uri] = true
+	}
 	maps.Copy(has, now.closed)
 	for _, d := range f.doubts {
 		if has[d.about] == d.changes && !open.has(d.at) {

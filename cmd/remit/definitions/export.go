@@ -55,6 +55,12 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 	for _, uri := range page.GetDefinitions().GetClosedResources() {
 		e.closed = append(e.closed, name{text: uri})
 	}
+	for _, link := range page.GetDefinitions().GetLinks() {
+		e.addLink(name{text: link.ResourceUri}, name{text: link.ParentUri})
+	}
+	for _, r := range page.GetDefinitions().GetDisplayNames() {
+		e.displayNames = append(e.displayNames, displayName{name{text: r.ResourceUri}, r.DisplayName})
+	}
 	for _, row := range page.GetRows() {
 		until, holder := endOf(row.Until), cli.HolderOf(row)
 		if row.Group != "" {

@@ -5,6 +5,8 @@ package definitions
 import (
 	"slices"
 	"time"
+
+	"github.com/remit-io/remit/fsm"
 )
 
 // A file says what a project has. What it names becomes exactly what it says. What it does not name stays, unless the file owns
@@ -28,6 +30,11 @@ type file struct {
 	hasScopes bool
 	tests     []test
 	doubts    []doubt
+
+	links        []linked
+	displayNames []displayName
+	// hasLinks and hasDisplayNames are whether the file has these sections. Otherwise --prune leaves them to others.
+	hasLinks, hasDisplayNames bool
 }
 
 func newFile(path string) *file { return &file{path: path, ownsExactly: map[string]bool{}} }
@@ -83,6 +90,37 @@ type right struct {
 	until  time.Time // zero if it does not end
 }
 
+// linked is a resource with all of its parents.
+type linked struct {
+	name
+	parents []name
+}
+
+type displayName struct {
+	resource name
+	text     string
+}
+
+// addLink adds a link. Those of one child must be added together.
+func (f *file) addLink(child, parent name) {
+	if n := len(f.links); n == 0 || f.links[n-1].text != child.text {
+		f.links = append(f.links, linked{name: child})
+	}
+	last := &f.links[len(f.links)-1]
+	last.parents = append(last.parents, parent)
+}
+
+// described returns the resources whose parents or display name the file declares.
+func (f *file) described() (all []name) {
+	for _, l := range f.links {
+		all = append(all, l.name)
+	}
+	for _, d := range f.displayNames {
+		all = append(all, d.resource)
+	}
+	return all
+}
+
 // A test is a group of questions with their answers, and with grants that only they see.
 type test struct {
 	given     []grant
@@ -95,6 +133,7 @@ type questions struct {
 	who, may, mayNot, on []name
 	actor                name
 	values               map[string]string
+	parents              []fsm.Link
 }
 
 // oneQuestion returns questions that stand for one.
@@ -113,7 +152,7 @@ func (t test) each(yield func(question) bool) {
 		for _, principal := range q.who {
 			for _, resource := range q.on {
 				for i, permission := range permissions {
-					if !yield(question{q.at, principal, permission, resource, i < len(q.may), q.actor, q.values}) {
+					if !yield(question{q.at, principal, permission, resource, i < len(q.may), q.actor, q.values, q.parents}) {
 						return
 					}
 				}
@@ -129,6 +168,7 @@ type question struct {
 	isAllowed                       bool // the answer that it should have
 	actor                           name // who acts for the principal, if somebody does
 	values                          map[string]string
+	parents                         []fsm.Link // of the request; without a child, those of the resource
 }
 
 // isOver reports whether something has ended. The file may go on to say it: nobody has to remove it on that day.

@@ -76,6 +76,11 @@ func newModel(f *file, now time.Time) *model {
 	for _, c := range f.closed {
 		m.try(c.at, &fsm.CloseResource{Scope: m.scope, URI: c.text})
 	}
+	for _, l := range f.links {
+		for _, parent := range l.parents {
+			m.try(parent.at, &fsm.LinkResource{Scope: m.scope, URI: l.text, Parent: parent.text})
+		}
+	}
 	m.settle()
 	return m
 }

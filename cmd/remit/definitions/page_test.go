@@ -60,6 +60,8 @@ func TestPage(t *testing.T) {
 	if asked, surprises, _ := f.ask(newModel(f, time.Now()), time.Now()); asked != 6 || surprises > 0 {
 		t.Errorf("%d questions, with surprises %v", asked, surprises)
 	}
+	s.prints("3 assertions passed\n", nil, "test", "-f", s.write(files[3][1]))
+	s.write(files[0][1])
 	commands := shellCommand.FindAllStringSubmatch(page, -1)
 	for _, command := range commands {
 		if _, stderr, err := s.remit(arguments(command[1])...); err != nil {

@@ -27,6 +27,8 @@ type plan struct {
 	// edited and deleted are the existing roles whose permissions change, and those that are deleted.
 	edited, deleted []string
 	isSaved         bool // whether it comes from a file that remit diff --out wrote
+	// moved has the resources that both lose and gain a parent.
+	moved map[string]bool
 }
 
 func (p *plan) say(format string, args ...any) {
@@ -68,6 +70,8 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 		key := grantKey{wanted.principal.text, wanted.resource.text}
 		p.grant(key, wanted.rights, now.grants[key], today)
 	}
+	p.links(f, now, prune)
+	p.displayNames(f, now, prune)
 	if prune {
 		p.prune(f, now, today)
 	}

@@ -34,6 +34,11 @@ type project struct {
 	members     map[string]map[string]time.Time // by group; zero if it does not end
 	grants      map[grantKey]map[rightKey]time.Time
 	closed      map[string]bool // of those that the file owns
+	// parents and displayNames are by resource, likewise.
+	parents      map[string][]string
+	displayNames map[string]string
+	// mayHaveLinks is whether an export of grants said that it omits links or display names.
+	mayHaveLinks bool
 	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
 	leftScoped string
 	// strays has all grants of each stray group, also those that the file does not own. See file.strayGroups.
@@ -68,7 +73,7 @@ func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) 
 	return looker{ctx, permissions, access, changesv1.NewChangesServiceClient(node), name, names, &project{
 		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
 		members: map[string]map[string]time.Time{}, grants: map[grantKey]map[rightKey]time.Time{}, closed: map[string]bool{},
-		strays: map[string]map[grantKey]map[rightKey]time.Time{},
+		strays: map[string]map[grantKey]map[rightKey]time.Time{}, parents: map[string][]string{}, displayNames: map[string]string{},
 	}}
 }
 
@@ -78,9 +83,10 @@ func (l looker) look(f *file, prune bool) error {
 	for _, g := range f.grants {
 		granted = append(granted, g.resource)
 	}
-	withGrants, withClosed := owned, owned
+	withGrants, withClosed, withLinks := owned, owned, owned
 	if !prune {
-		withGrants, withClosed = spansWith(granted, owned), spansWith(f.closed, owned)
+		withGrants, withLinks = spansWith(granted, owned), spansWith(f.described(), owned)
+		withClosed = spansWith(slices.Concat(f.closed, f.described()), owned)
 	}
 	steps := []func() error{func() error { return l.lookAtDefinitions(f, prune) }}
 	members, below := func() error { return l.lookAtMembers(f) }, func() error { return l.lookBelow(f, withGrants) }
@@ -97,6 +103,9 @@ func (l looker) look(f *file, prune bool) error {
 	}
 	if f.hasClosed {
 		steps = append(steps, func() error { return l.lookAtClosed(f, withClosed) })
+	}
+	if f.hasLinks || f.hasDisplayNames {
+		steps = append(steps, func() error { return l.lookAtLinks(f, withLinks, math.MaxInt) })
 	}
 	if prune {
 		steps = append(steps, func() error { return l.lookAtStrays(f) })
@@ -271,6 +280,7 @@ func (l looker) lookBelow(f *file, spans []span) error {
 func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComplete bool, err error) {
 	request := &changesv1.ExportRequest{ResourceUri: s.top, GrantsOnly: !withMembers, NeededOnly: withMembers && s.top != "/"}
 	return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
+		l.mayHaveLinks = l.mayHaveLinks || answer.GetOmitsLinks()
 		for _, row := range answer.GetRows() {
 			switch isDone = s.isPast(row.GetResourceUri()); {
 			case row.GetGroup() != "":

@@ -32,6 +32,9 @@ func (q question) String() string {
 	for i, value := range slices.Sorted(maps.Keys(q.values)) {
 		text += [...]string{" with ", ", "}[min(i, 1)] + value + "=" + cli.ShellWord(q.values[value])
 	}
+	if len(q.parents) > 0 {
+		text += " given the parents " + q.writtenParents()
+	}
 	return text
 }
 
@@ -108,13 +111,17 @@ func (f *file) surprises(m *model, now time.Time) iter.Seq[surprise] {
 
 // surprises reports whether the answer is not the expected one.
 func (q question) surprises(p *fsm.Project) (bool, error) {
+	if _, err := fsm.ParseRequestLinks(q.parents, q.resource.text); err != nil {
+		return false, err
+	}
 	decision, err := p.CheckUsing(q.subject(), []string{q.resource.text}, []string{q.permission.text}, nil)
 	return err == nil && decision.Passed != q.isAllowed, err
 }
 
 // subject is who a question is about.
 func (q question) subject() fsm.Subject {
-	return fsm.Subject{Principal: q.principal.text, Actor: q.actor.text, Values: q.values}
+	parents, _ := fsm.ParseRequestLinks(q.parents, q.resource.text) // surprises reports the error
+	return fsm.Subject{Principal: q.principal.text, Actor: q.actor.text, Values: q.values, Parents: parents}
 }
 
 // why says what gives a principal the permission or, if it does not have it, what comes near. With an actor, it is about the one who
@@ -158,6 +165,9 @@ func whyAlone(p *fsm.Project, q question) string {
 		if above := p.ClosedAbove(uri); above != "" {
 			text += "; " + cli.Name(above) + " is closed"
 		}
+		if all := p.Ancestors(uri, who.Parents); len(all) > 0 {
+			text += "; through links, " + cli.Name(uri) + " inherits from " + ancestorList(p, all)
+		}
 		return text
 	case denial.HoldsNothing && !hasGrants(p, who):
 		return "has no grants in the file: check the name"
@@ -172,6 +182,22 @@ func whyAlone(p *fsm.Project, q question) string {
 		return "does not have it on any resource, and no role contains it"
 	}
 	return "does not have it on any resource; roles with this permission: " + cli.NameList(roles)
+}
+
+// ancestorList names the first ancestors of a resource, and where inheritance ends.
+func ancestorList(p *fsm.Project, all []string) string {
+	var names []string
+	for _, uri := range all[:min(len(all), maxNear)] {
+		text := cli.Name(uri)
+		if closed := p.ClosedAbove(uri); closed != "" {
+			text += " (" + cli.Name(closed) + " is closed)"
+		}
+		names = append(names, text)
+	}
+	if more := len(all) - maxNear; more > 0 {
+		names = append(names, fmt.Sprintf("and %d more", more))
+	}
+	return strings.Join(names, ", ")
 }
 
 // hasGrants also counts those to everyone, which Denial.HoldsNothing does not.
@@ -222,6 +248,13 @@ func source(p *fsm.Project, by fsm.Source, permission *fsm.Permission) string {
 		text += " for everyone"
 	case n > 0:
 		text += " through " + cli.NameList(by.Groups)
+	}
+	var chain []string
+	for _, link := range by.Links {
+		chain = append(chain, cli.Name(link.Child), cli.Name(link.Parent))
+	}
+	if len(chain) > 0 {
+		text += " (linked: " + strings.Join(slices.Compact(chain), " -> ") + ")"
 	}
 	return text
 }

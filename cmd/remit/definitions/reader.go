@@ -42,7 +42,7 @@ func read(path string, text []byte) (*file, mistakes) {
 	}
 	r.root(root)
 	f.meanEveryone()
-	for _, c := range f.closed {
+	for _, c := range slices.Concat(f.closed, f.described()) {
 		if !r.isFull() && !f.owns(c.text) {
 			r.notOwned(c)
 		}
@@ -81,6 +81,8 @@ func (r *reader) root(root *yaml.Node) {
 		field{"groups", func(n *yaml.Node) { r.groups(n, "") }},
 		field{"scopes", r.scopes},
 		field{"closed", r.closed},
+		field{"links", r.links},
+		field{"display_names", r.displayNames},
 		field{"grants", func(n *yaml.Node) { f.grants = append(f.grants, r.grants(n)...) }},
 		field{"everyone", func(n *yaml.Node) { f.grants = append(f.grants, r.everyone(n)...) }},
 		field{"tests", r.tests},
@@ -486,6 +488,7 @@ func (r *reader) questions(n *yaml.Node) []questions {
 	var who, may, mayNot, on []name
 	var actor name
 	var values map[string]string
+	var parents []fsm.Link
 	r.fields(n,
 		field{"who", func(n *yaml.Node) { who = r.texts(n, "a principal name") }},
 		field{"may", func(n *yaml.Node) { may = r.texts(n, "a permission name") }},
@@ -499,6 +502,7 @@ func (r *reader) questions(n *yaml.Node) []questions {
 				values[key.text] = text.text
 			})
 		}},
+		field{"parents", func(n *yaml.Node) { parents = r.requestParents(n) }},
 	)
 	count := len(who) * (len(may) + len(mayNot)) * len(on)
 	if r.isFull() || !r.isWhole(n) {
@@ -511,7 +515,7 @@ func (r *reader) questions(n *yaml.Node) []questions {
 	if r.asked += count; r.asked > maxAllQuestions && r.asked-count <= maxAllQuestions {
 		r.add(at(n), "the tests up to here have more than %d assertions: list fewer principals, permissions or resources in each", maxAllQuestions)
 	}
-	return []questions{{at(n), who, may, mayNot, on, actor, values}}
+	return []questions{{at(n), who, may, mayNot, on, actor, values, parents}}
 }
 
 func (r *reader) sentence(n *yaml.Node) []questions {

@@ -46,6 +46,8 @@ scopes:
     roles: {editor: [document.read]}
   /workspace/empty:
 closed: [/workspace/acme/payroll, /workspace/board/]
+links: {/workspace/a: /shared, /workspace/b: [/workspace/a, /shared]}
+display_names: {/workspace/a: "Plans: 2027"}
 grants:
   /workspace:
     group:staff: reader
@@ -65,6 +67,7 @@ tests:
   - everyone may document.read on /workspace/press/1
   - emil may not document.read on /workspace/acme/payroll
   - {who: emil, may not: payroll.read, on: /workspace, as: agent:pay, values: {amount: 300, region: eu}}
+  - {who: emil, may: document.read, on: /note, parents: [/doc, {/doc: /workspace}]}
   - given:
       /customer/7: {cleo: [editor, payer], agent:pay: payer}
     everyone: {/customer/7/news: reader}
@@ -99,7 +102,7 @@ func TestRead(t *testing.T) {
 	}
 	m := newModel(f, time.Now())
 	asked, surprises, wrong := f.ask(m, time.Now())
-	if asked != 17 || surprises > 0 || len(wrong)+len(m.mistakes) > 0 {
+	if asked != 18 || surprises > 0 || len(wrong)+len(m.mistakes) > 0 {
 		t.Errorf("%d questions: %v, %v, %v", asked, surprises, wrong, m.mistakes)
 	}
 }
@@ -145,9 +148,9 @@ var wrongFiles = []struct {
 	{"permissions: {}\n---\nroles: {}", "f: the file contains multiple YAML documents: merge them into one, without --- separators", false},
 	{"roles: [a\nb: c", "f:2:2: invalid YAML: did not find expected ',' or ']'", false},
 	{"roles:\n\ta: []", "f:2:1: invalid YAML: found character that cannot start any token; indent with spaces, and quote strings that contain special characters", false},
-	{"- a", "f:1:1: expected a mapping from project, owns, permissions, roles, groups, scopes, closed, grants, everyone, tests, but found a list", true},
+	{"- a", "f:1:1: expected a mapping from project, owns, permissions, roles, groups, scopes, closed, links, display_names, grants, everyone, tests, but found a list", true},
 	{"permisions: {}", "f:1:1: unknown key permisions: did you mean permissions?", true},
-	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, permissions, roles, groups, scopes, closed, grants, everyone, tests", true},
+	{"policies: {}", "f:1:1: unknown key policies: expected one of project, owns, permissions, roles, groups, scopes, closed, links, display_names, grants, everyone, tests", true},
 	{"permissions: {a: {sensitve: true}}", "f:1:19: unknown key sensitve: did you mean sensitive?", true},
 	{"permissions: {a: {sensitive: yes}}", "f:1:30: expected true or false, but found yes", true},
 	{"permissions: {a: 1, b: 2, a: 3}", "f:1:27: a is already defined on line 1: merge the two", false},

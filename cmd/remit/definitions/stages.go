@@ -12,17 +12,24 @@ import (
 
 // inStages orders the changes of a plan so that no prefix of them allows what neither the project nor the file does:
 //
-//  1. Roles, groups and closed resources become as narrow as in both. Old grants then give no more than before, and new ones no more
+//  1. Roles, groups, links and closed resources become as narrow as in both. Old grants then give no more than before, and new ones no more
 //     than in the end.
 //  2. Grants change, and what the file does not name is deleted.
-//  3. With the old grants gone, roles, groups and closed resources widen to what the file says.
+//  3. With the old grants gone, roles, groups, links and closed resources widen to what the file says.
 //
 // New grants come before deletions, so that nobody lacks access while one role replaces another. That is safe only if the file defines
 // all that it gives: a role or group that it does not define could contain what is yet to be deleted.
+//
+// Resources change their parents together, after all deletions and before all new grants: a resource must inherit neither a new grant
+// from its old parent, nor an old grant from its new one.
 func (p *plan) inStages(roles []comparedRole, definesAll bool) []*changesv1.Change {
-	var permissions, narrowing, grants, revokes, deletions, widening []*changesv1.Change
+	var permissions, narrowing, grants, revokes, deletions, moves, widening []*changesv1.Change
 	changedRoles := map[string]bool{}
 	for _, c := range p.changes[p.strays:] {
+		if p.isMove(c) {
+			moves = append(moves, c)
+			continue
+		}
 		switch change := c.Change.(type) {
 		case *changesv1.Change_CreatePermission:
 			permissions = append(permissions, c)
@@ -32,7 +39,8 @@ func (p *plan) inStages(roles []comparedRole, definesAll bool) []*changesv1.Chan
 			changedRoles[index.ScopedName(change.CreateScopedRole.Name, change.CreateScopedRole.Scope)] = true
 		case *changesv1.Change_SetRoleConditions:
 			changedRoles[change.SetRoleConditions.Role] = true
-		case *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup, *changesv1.Change_RemoveMembers, *changesv1.Change_CloseResource:
+		case *changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup, *changesv1.Change_RemoveMembers, *changesv1.Change_CloseResource,
+			*changesv1.Change_UnlinkResource:
 			narrowing = append(narrowing, c)
 		case *changesv1.Change_Grant:
 			grants = append(grants, c)
@@ -40,7 +48,7 @@ func (p *plan) inStages(roles []comparedRole, definesAll bool) []*changesv1.Chan
 			revokes = append(revokes, c)
 		case *changesv1.Change_DeleteRole, *changesv1.Change_DeleteGroup, *changesv1.Change_DeletePermission:
 			deletions = append(deletions, c)
-		default: // members join, and resources open
+		default: // members join, and resources are opened, linked and named
 			widening = append(widening, c)
 		}
 	}
@@ -54,8 +62,8 @@ func (p *plan) inStages(roles []comparedRole, definesAll bool) []*changesv1.Chan
 		}
 	}
 	middle := slices.Concat(grants, revokes, deletions)
-	if !definesAll && len(deletions) > 0 {
-		middle = slices.Concat(revokes, deletions, grants)
+	if !definesAll && len(deletions) > 0 || len(moves) > 0 {
+		middle = slices.Concat(revokes, deletions, moves, grants)
 	}
 	return slices.Concat(p.changes[:p.strays], permissions, narrowRoles, narrowing, middle, widenRoles, widening)
 }

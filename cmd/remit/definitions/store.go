@@ -48,6 +48,10 @@ func NewStore(path string, rights *zanzibar.Rights) *Store {
 		given := right{name{g.Role + g.Permission, at}, g.Role != "", g.Until}
 		s.grants = append(s.grants, grant{name{g.Principal, at}, name{g.Resource, at}, []right{given}})
 	}
+	for _, l := range slices.SortedFunc(slices.Values(rights.Links), func(a, b zanzibar.Link) int { return a.Compare(b.Link) }) {
+		at := place{line: l.Line}
+		s.addLink(name{l.Child, at}, name{l.Parent, at})
+	}
 	t := test{}
 	for i, q := range rights.Questions {
 		at := place{line: i} // among them
@@ -119,6 +123,10 @@ func (s *Store) Write(to io.Writer) error {
 		} else {
 			written.grants = append(written.grants, grant{g.principal, g.resource, slices.Clone(g.rights)})
 		}
+	}
+	for _, l := range s.links {
+		top, _, _ := strings.Cut(l.text[1:], "/")
+		tops["/"+top] = true
 	}
 	written.ownsResources = sorted(tops)
 	out := &counter{to: to}

@@ -242,7 +242,7 @@ func writtenAnswers(t *testing.T, s *Store) int {
 
 // Nobody gets more than a store gives, and nobody gets less but for what is said not to fit.
 func TestRandomStores_Long(t *testing.T) {
-	asked, whole := 0, 0
+	asked, whole, linked := 0, 0, 0
 	for seed := range *storeSeeds {
 		s := newRandomStore(rand.New(rand.NewPCG(uint64(seed), 1)))
 		for round := 0; ; round++ {
@@ -254,6 +254,12 @@ func TestRandomStores_Long(t *testing.T) {
 			rights, err := store.Translate(time.Now())
 			if err != nil {
 				t.Fatalf("store %d: %v\n%s", seed, err, text)
+			}
+			if len(rights.Links) > 0 {
+				linked++
+				if plain, err := store.TranslateWithoutLinks(time.Now()); err != nil || !slices.Equal(plain.Questions, rights.Questions) {
+					t.Fatalf("store %d: links change its paths or permissions: %v\n%s", seed, err, text)
+				}
 			}
 			cmd := &cobra.Command{}
 			translated := NewStore("store", rights)
@@ -270,7 +276,7 @@ func TestRandomStores_Long(t *testing.T) {
 			for _, m := range rights.Misfits {
 				line := 0
 				_, _ = fmt.Sscanf(m.String(), "store:%d:", &line)
-				if i := line - first; i >= 0 {
+				if i := line - first; i >= 0 && !m.IsNote {
 					refused[i] = true
 				} else if strings.HasPrefix(m.What, "group:") {
 					isModel = true // a relation would make a group a member of itself
@@ -296,8 +302,8 @@ func TestRandomStores_Long(t *testing.T) {
 			s.tuples = left
 		}
 	}
-	t.Logf("%d questions, %d of %d stores at last as they were", asked, whole, *storeSeeds)
-	if asked < 50**storeSeeds || whole < *storeSeeds/2 {
+	t.Logf("%d questions, %d of %d stores at last as they were, %d with links", asked, whole, *storeSeeds, linked)
+	if asked < 50**storeSeeds || whole < *storeSeeds/2 || linked < *storeSeeds/50 {
 		t.Errorf("the stores hardly fit: %d questions, %d of %d", asked, whole, *storeSeeds)
 	}
 }

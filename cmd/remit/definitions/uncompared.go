@@ -21,7 +21,12 @@ func (l looker) lookAtUncompared(f *file, prune bool) error {
 			}
 		}
 	}
-	if prune && !f.hasClosed {
+	if prune && !f.hasLinks && !f.hasDisplayNames && l.mayHaveLinks {
+		if err := l.lookAtLinks(f, f.spans(), 1); err != nil && !api.IsDenied(err) {
+			return err
+		}
+	}
+	if (prune || len(f.links) > 0) && !f.hasClosed {
 		if err := l.lookAtClosed(f, f.spans()); err != nil && !api.IsDenied(err) {
 			return err
 		}
@@ -50,6 +55,10 @@ func (f *file) uncompared(now *project, prune bool) (warnings mistakes) {
 	if !f.hasClosed && len(now.closed) > 0 {
 		warnings.add(place{}, "the file has no closed list, so --prune leaves %s closed, such as %s: list them under closed to compare them",
 			cli.Count(len(now.closed), "resource"), cli.Name(firstKey(now.closed)))
+	}
+	if !f.hasLinks && len(now.parents) > 0 {
+		warnings.add(place{}, "the file has no links, so --prune keeps those of its resources, such as %s: list them under links to compare them",
+			cli.Name(firstKey(now.parents)))
 	}
 	if now.leftScoped != "" {
 		warnings.add(place{}, "the file has no scopes, so --prune keeps the scoped roles and groups on its resources, such as %s: "+

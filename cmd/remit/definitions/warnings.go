@@ -38,7 +38,7 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 		found = added.Warnings(ctx, c, node)
 	}
 	if c.Output != cli.AsJSON {
-		all = f.openDoubts(now)
+		all = append(f.openDoubts(now), f.closedLinks(now, prune)...)
 		definedPermissions, definedRoles, definedGroups := f.defined()
 		isPruned := func(defined map[string]bool, owns func(*project, string) bool) func(string) bool {
 			return func(name string) bool { return prune && !defined[name] && owns(now, name) }

@@ -28,6 +28,7 @@ func (f *file) write(to io.Writer) error {
 	if f.hasClosed || len(f.closed) > 0 {
 		w.list(0, "\nclosed:", written(f.closed))
 	}
+	w.links(f)
 	isPublic := func(g grant) bool { return g.principal.text == fsm.Everyone }
 	grants := slices.DeleteFunc(slices.Clone(f.grants), isPublic)
 	w.section("grants", len(grants))
@@ -116,6 +117,22 @@ func (w writer) definitions(f *file) {
 			}
 			w.group(3, g)
 		}
+	}
+}
+
+// links writes the links and display names. It omits empty sections, which earlier releases would reject.
+func (w writer) links(f *file) {
+	w.section("links", len(f.links))
+	for _, l := range f.links {
+		if len(l.parents) == 1 {
+			w.line(1, key(1, l.text)+" "+scalar(l.parents[0].text))
+		} else {
+			w.list(1, key(1, l.text), written(l.parents))
+		}
+	}
+	w.section("display_names", len(f.displayNames))
+	for _, d := range f.displayNames {
+		w.line(1, key(1, d.resource.text)+" "+scalar(d.text))
 	}
 }
 
@@ -245,7 +262,7 @@ func (q question) written() string {
 		may = "may not"
 	}
 	text := q.principal.text + " " + may + " " + q.permission.text + " on " + q.resource.text
-	if strings.Count(text+" ", " may ") == 1 && q.actor.text == "" && len(q.values) == 0 {
+	if strings.Count(text+" ", " may ") == 1 && q.actor.text == "" && len(q.values)+len(q.parents) == 0 {
 		return scalar(text)
 	}
 	text = "{who: " + scalar(q.principal.text) + ", " + may + ": " + scalar(q.permission.text) + ", on: " + scalar(q.resource.text)
@@ -259,7 +276,20 @@ func (q question) written() string {
 	if len(values) > 0 {
 		text += ", values: {" + strings.Join(values, ", ") + "}"
 	}
+	if len(q.parents) > 0 {
+		text += ", parents: " + q.writtenParents()
+	}
 	return text + "}"
+}
+
+func (q question) writtenParents() string {
+	all := make([]string, len(q.parents))
+	for i, link := range q.parents {
+		if all[i] = scalar(link.Parent); link.Child != "" {
+			all[i] = "{" + scalar(link.Child) + ": " + all[i] + "}"
+		}
+	}
+	return inBrackets(all)
 }
 
 // ending writes a name or, if that ends by itself, a map that says until when.

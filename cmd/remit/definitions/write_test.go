@@ -71,6 +71,15 @@ closed:
   - /workspace/acme/payroll
   - /workspace/board
 
+links:
+  /workspace/a: /shared
+  /workspace/b:
+    - /workspace/a
+    - /shared
+
+display_names:
+  /workspace/a: "Plans: 2027"
+
 grants:
   /workspace:
     group:staff: reader
@@ -99,6 +108,7 @@ tests:
   - everyone may document.read on /workspace/press/1
   - emil may not document.read on /workspace/acme/payroll
   - {who: emil, may not: payroll.read, on: /workspace, as: agent:pay, values: {amount: "300", region: eu}}
+  - {who: emil, may: document.read, on: /note, parents: [/doc, {/doc: /workspace}]}
 `
 
 func TestWrite(t *testing.T) {

@@ -23,6 +23,8 @@ func changesFor(entries []entry) (changes []*changesv1.Change) {
 	for _, e := range entries {
 		who := cli.Holder(e.principal)
 		switch key := (members{e.group, e.until}); {
+		case e.parent != "" || e.name != "":
+			changes = append(changes, e.linkChange())
 		case e.revoked:
 			changes = append(changes, &changesv1.Change{Until: inRequest(e.until), Change: &changesv1.Change_Revoke{
 				Revoke: &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{
@@ -44,6 +46,25 @@ func changesFor(entries []entry) (changes []*changesv1.Change) {
 		}
 	}
 	return changes
+}
+
+// linkChange returns the change for a link or a display name.
+func (e entry) linkChange() *changesv1.Change {
+	switch {
+	case e.parent != "" && e.revoked:
+		return &changesv1.Change{Change: &changesv1.Change_UnlinkResource{
+			UnlinkResource: &changesv1.UnlinkResourceRequest{ResourceUri: e.resource, ParentUri: e.parent},
+		}}
+	case e.parent != "":
+		return &changesv1.Change{Change: &changesv1.Change_LinkResource{
+			LinkResource: &changesv1.LinkResourceRequest{ResourceUri: e.resource, ParentUri: e.parent},
+		}}
+	case e.revoked:
+		e.name = ""
+	}
+	return &changesv1.Change{Change: &changesv1.Change_SetDisplayName{
+		SetDisplayName: &changesv1.SetDisplayNameRequest{ResourceUri: e.resource, DisplayName: e.name},
+	}}
 }
 
 func list(name string) []string {

@@ -20,9 +20,15 @@ const (
 	group      field = "group"
 	until      field = "until"
 	everyone   field = "everyone" // whether everyone has it: any text can be the name of a principal
+
+	parent      field = "parent"
+	displayName field = "display_name"
 )
 
 var fields = []field{principal, role, permission, resource, group, until, everyone}
+
+// allFields adds those that only a table of links has. In other tables, such columns are unused.
+var allFields = slices.Concat(fields, []field{parent, displayName})
 
 // usual has what people call the columns, in lower case and without blanks and signs.
 var usual = map[field][]string{
@@ -41,7 +47,9 @@ var usual = map[field][]string{
 		"until", "end", "ends", "endsat", "endson", "enddate", "endtime", "expires", "expiresat", "expireson", "expiry", "expirydate", "expiration",
 		"expirationdate", "expire", "validuntil", "validto", "accessuntil", "accessends",
 	},
-	everyone: {"everyone", "everybody"},
+	everyone:    {"everyone", "everybody"},
+	parent:      {"parent", "parents", "parenturi", "parentid", "parentpath", "parentfolder", "parentresource"},
+	displayName: {"displayname"},
 }
 
 // lessUsual has names that count only if the table is incomplete without them: beside the usual ones, they often mean something else.
@@ -50,10 +58,11 @@ var lessUsual = map[field][]string{
 		"principalname", "identity", "identityreference", "signinname", "signinemail", "useremail", "memberemail", "primaryemail", "workemail",
 		"grantee", "assignee", "trustee", "uid", "userlogin", "githubusername", "handle", "collaborator", "person",
 	},
-	role:       {"roledefinitionname", "roledisplayname", "userrole", "assignedrole", "assignedroles", "permissionlevel", "permissionset", "access"},
-	permission: {"filesystemrights", "accessright", "accessrights", "capability", "capabilities", "entitlement", "permissionkey", "permissioncode"},
-	resource:   {"scope", "folderpath", "filepath", "directory"},
-	group:      {"teams", "teamslug", "groupdisplayname", "usergroup", "usergroups"},
+	role:        {"roledefinitionname", "roledisplayname", "userrole", "assignedrole", "assignedroles", "permissionlevel", "permissionset", "access"},
+	permission:  {"filesystemrights", "accessright", "accessrights", "capability", "capabilities", "entitlement", "permissionkey", "permissioncode"},
+	resource:    {"scope", "folderpath", "filepath", "directory"},
+	group:       {"teams", "teamslug", "groupdisplayname", "usergroup", "usergroups"},
+	displayName: {"name", "title", "foldername"},
 }
 
 // Parts of the names of columns that hold times: what the time is about, and how it is written.
@@ -100,14 +109,16 @@ type columns struct {
 	templates map[field]*template // of the fields that flags give for all rows
 	// ofRoles says that the rows define roles, and grant nothing.
 	ofRoles bool
+	// ofLinks says that the rows are links and display names.
+	ofLinks bool
 }
 
 // Set reads a value of the flag --column, such as principal=Login.
 func (c *columns) Set(text string) error {
 	name, column, found := strings.Cut(text, "=")
-	if !found || !slices.Contains(fields, field(name)) && !slices.Contains(namedQualifiers, field(name)) || strings.TrimSpace(column) == "" {
+	if !found || !slices.Contains(allFields, field(name)) && !slices.Contains(namedQualifiers, field(name)) || strings.TrimSpace(column) == "" {
 		return errors.New("expected FIELD=COLUMN, such as principal=Login, where FIELD is principal, role, permission, resource, group, until, everyone, " +
-			"from, effect, status or disabled")
+			"parent, display_name, from, effect, status or disabled")
 	}
 	if c.named == nil {
 		c.named = map[field]string{}

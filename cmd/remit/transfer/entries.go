@@ -24,6 +24,8 @@ type entry struct {
 	revoked                                      bool      // whether it is to end: at once, or at the time until
 	until                                        time.Time // zero if it does not end
 	stored                                       time.Time // the expiry that the grant has now, as far as that is known
+	// With one of these, it is instead a link or the display name of the resource.
+	parent, name string
 }
 
 // A reader turns rows into entries.
@@ -97,11 +99,12 @@ func (r *reader) values(row table.Row, f field, split func(cell string) (items [
 		switch text := row.Cells[place]; {
 		case row.Unreadable[place] != "":
 			causes = append(causes, fmt.Sprintf("the %s %s", f.noun(), row.Unreadable[place]))
+		case f == displayName && r.isExport: // any text can be one
 		case strings.HasPrefix(text, "#") && spreadsheetError.MatchString(text):
 			causes = append(causes, fmt.Sprintf("the %s is a spreadsheet error: %s", f.noun(), shortened(text)))
 		case strings.Contains(text, "E+") && shortenedNumber.MatchString(text):
 			causes = append(causes, fmt.Sprintf("the %s is a number that the spreadsheet has truncated: %s; format the column as text", f.noun(), shortened(text)))
-		case slices.Contains(noValue, text) && !r.isExport && !r.names.exists(text, f):
+		case slices.Contains(noValue, text) && (!r.isExport || f == parent) && !r.names.exists(text, f):
 			return ""
 		}
 		return row.Cells[place]
@@ -136,7 +139,7 @@ func (f field) noun() string {
 	if f == until {
 		return "expiry"
 	}
-	return string(f)
+	return strings.ReplaceAll(string(f), "_", " ")
 }
 
 // readAll returns what a row means, or all causes why it means nothing. One of its cells may be a list.

@@ -45,6 +45,7 @@ func NewExportCommand(c *api.Connection) *cobra.Command {
 	var (
 		format, backup, organisation string
 		on                           cli.Resource
+		links                        bool
 	)
 	cmd := &cobra.Command{
 		Use:   "export",
@@ -55,6 +56,9 @@ that remit import can read. Each row has one role or permission.
 --format yaml writes a policy file for remit apply, which also contains the permissions, roles and
 groups. Use it to start managing a project in Git, or to recreate the project elsewhere. The tabular
 formats have only the full names of scoped roles and groups, such as reviewer@/ws/1.
+
+A policy file also contains links and display names. In the tabular formats, they are a separate
+table, which --links writes.
 
 --backup reads from a snapshot file instead of a node (see remit snapshot save). Use it to restore
 one project, or part of one, from a backup without affecting the others. Provisioned users and
@@ -69,6 +73,7 @@ In CSV, values that a spreadsheet would interpret as formulas are prefixed with 
 remit import removes.`,
 		Example: `  remit export > rights.csv
   remit export --on /workspace --format jsonl
+  remit export --links > links.csv
   remit export --format yaml > rights.yaml
   remit export --backup last-night.snapshot --on /customer/acme | remit import - --replace-below /customer/acme`,
 		Args: cobra.NoArgs,
@@ -84,14 +89,17 @@ remit import removes.`,
 		if canonical, err := index.ParseURI(below); err == nil { // otherwise, the node says what is wrong
 			below = canonical
 		}
-		return write(cmd, format, below, exported(cmd, client, &changesv1.ExportRequest{
+		return write(cmd, format, below, links, exported(cmd, client, &changesv1.ExportRequest{
 			ProjectName: c.Project, ResourceUri: below, WithDefinitions: format == asYAML, AcceptRestrictions: true, NeededOnly: below != "/",
+			LinksOnly: links,
 		}), func(string) {})
 	}))
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case !slices.Contains(formats, format):
 			return cli.Usagef("--format %s: must be %s, %s or %s", cli.ShellWord(format), asCSV, asJSONLines, asYAML)
+		case links && format == asYAML:
+			return cli.Usagef("--links cannot be combined with --format yaml, which always includes links")
 		case backup == "" && organisation != "":
 			return cli.Usagef("--organisation requires --backup: otherwise, the key determines the organisation")
 		case backup == "":
@@ -107,11 +115,12 @@ remit import removes.`,
 				return cli.Usagef("--on %s: %v", cli.ShellWord(string(on)), err)
 			}
 		}
-		return writeSaved(cmd, format, below, p)
+		return writeSaved(cmd, format, below, links, p)
 	}
 	c.AddFlags(cmd)
 	cmd.Flags().StringVar(&format, "format", asCSV, "export format: csv, jsonl (one JSON object per line) or yaml (a policy file for remit apply)")
 	cmd.Flags().Var(&on, "on", "export only grants on this resource and below it, and what is scoped there; yaml includes the roles and groups that they need")
+	cmd.Flags().BoolVar(&links, "links", false, "export links and display names instead of grants and memberships")
 	cmd.Flags().StringVar(&backup, "backup", "", "read from this snapshot `file` instead of a node")
 	cmd.Flags().StringVar(&organisation, "organisation", "", "with --backup, the organisation's `name` or ID, if several have a project with this name")
 	cli.MarkFiles(cmd.Flags(), "backup")
@@ -147,20 +156,24 @@ func exported(cmd *cobra.Command, client changesv1.ChangesServiceClient, request
 }
 
 // saved yields what a project of a backup has.
-func saved(p *fsm.Project, below string, withDefinitions bool) pages {
-	all := rows.Of
+func saved(p *fsm.Project, below string, withDefinitions, linksOnly bool) pages {
+	all, omitsLinks := rows.Of, rows.HasLinks(p, below)
 	if withDefinitions {
-		all = rows.WithDefinitions
+		all, omitsLinks = rows.WithDefinitions, false
+	} else if linksOnly {
+		all, omitsLinks = rows.Links, false
 	}
 	return func(yield func(*changesv1.ExportResponse, error) bool) {
 		newPage := func() *changesv1.ExportResponse {
-			return &changesv1.ExportResponse{Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}, UsesScopes: new(p.UsesScopes())}
+			return &changesv1.ExportResponse{
+				Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}, UsesScopes: new(p.UsesScopes()), OmitsLinks: &omitsLinks,
+			}
 		}
-		page := newPage()
-		for e := range rows.WithRestrictions(all, withDefinitions)(p, below, "") {
+		page, selection := newPage(), &rows.Selection{LinksOnly: linksOnly}
+		for e := range selection.WithRestrictions(all, withDefinitions)(p, below, "") {
 			e.Restriction.AddTo(page.Restrictions)
 			e.AddTo(page.Definitions)
-			if page.Rows = append(page.Rows, e.Rows...); len(page.Rows) >= exportPage {
+			if page.Rows = append(page.Rows, e.Rows...); len(page.Rows)+len(page.Definitions.Links)+len(page.Definitions.DisplayNames) >= exportPage {
 				if !yield(page, nil) {
 					return
 				}
@@ -172,9 +185,9 @@ func saved(p *fsm.Project, below string, withDefinitions bool) pages {
 }
 
 // writeSaved writes what a project of a backup has. A grant follows a provisioned user through a rename, but a file only has the name.
-func writeSaved(cmd *cobra.Command, format, below string, p *fsm.Project) error {
+func writeSaved(cmd *cobra.Command, format, below string, links bool, p *fsm.Project) error {
 	var provisioned string
-	err := write(cmd, format, below, saved(p, below, format == asYAML), func(principal string) {
+	err := write(cmd, format, below, links, saved(p, below, format == asYAML, links), func(principal string) {
 		if provisioned == "" && p.IsProvisioned(principal) {
 			provisioned = principal
 		}
@@ -188,13 +201,16 @@ func writeSaved(cmd *cobra.Command, format, below string, p *fsm.Project) error 
 }
 
 // write writes what is exported in a format, and notes which restrictions that leaves out. It calls named with the principals in the file.
-func write(cmd *cobra.Command, format, below string, all pages, named func(principal string)) (err error) {
-	var left dropped
+func write(cmd *cobra.Command, format, below string, links bool, all pages, named func(principal string)) (err error) {
+	left := dropped{below: below}
 	var notes []string
 	out := bufio.NewWriter(cmd.OutOrStdout())
-	if format == asYAML {
+	switch {
+	case links:
+		err = writeLinks(out, format, left.of(all))
+	case format == asYAML:
 		notes, err = writePolicy(out, below, all, &left, named)
-	} else {
+	default:
 		if err = writeRows(out, format, naming(left.of(all), named)); left.scoped != "" {
 			notes = append(notes, fmt.Sprintf("a table has only the names of scoped roles and groups, such as %s: create them with --scope in the copy, "+
 				"or use --format yaml, which includes them", cli.Name(left.scoped)))

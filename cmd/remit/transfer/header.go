@@ -34,7 +34,7 @@ func (c *columns) find(header []string) *match {
 			m.names = append(m.names, columnName{i, plain(column), bare(column)})
 		}
 	}
-	for _, f := range slices.Concat(fields, namedQualifiers) {
+	for _, f := range slices.Concat(allFields, namedQualifiers) {
 		if name := c.named[f]; name != "" {
 			m.found[f] = m.take(name)
 		}
@@ -43,6 +43,10 @@ func (c *columns) find(header []string) *match {
 		for _, i := range placesOf(header, name) {
 			m.taken[i] = true
 		}
+	}
+	if c.ofLinks {
+		m.findLinks()
+		return m
 	}
 	if c.ofRoles {
 		m.findRoles()
@@ -106,7 +110,7 @@ func (m *match) take(name string) []int {
 }
 
 func (m *match) takeTemplates() {
-	for _, f := range fields {
+	for _, f := range allFields {
 		for _, name := range m.templates[f].columns() {
 			m.take(name)
 		}
@@ -146,6 +150,9 @@ func (m *match) has(some ...field) bool {
 
 // isComplete reports whether the columns and the flags say who has what.
 func (m *match) isComplete() bool {
+	if m.ofLinks {
+		return m.has(resource) && m.has(parent, displayName)
+	}
 	if m.ofRoles {
 		return m.has(role) && m.has(permission)
 	}
@@ -171,6 +178,8 @@ func (c *columns) whyNoHeader(header []string) *cli.Failure {
 		return nil
 	case len(m.unknown) > 0:
 		return &cli.Failure{Message: "the table has no column " + cli.Name(m.unknown[0]) + has}
+	case c.ofLinks:
+		return &cli.Failure{Message: "the table lacks a resource or parent column" + has, Hint: linksHint}
 	case c.ofRoles:
 		return &cli.Failure{Message: "the table has no role or permission column" + has, Hint: rolesHint}
 	case !m.has(principal, group, everyone) && m.has(role) && m.has(permission):
@@ -181,7 +190,7 @@ func (c *columns) whyNoHeader(header []string) *cli.Failure {
 	case !m.has(principal, group, everyone):
 		return &cli.Failure{
 			Message: "the table has no principal column" + has,
-			Hint:    "specify it: --column principal=NAME; for a matrix of roles and permissions, use --create-roles",
+			Hint:    "specify it: --column principal=NAME; for a matrix of roles and permissions, use --create-roles; for resources and their parents, --links",
 		}
 	case m.has(role, permission):
 		return &cli.Failure{

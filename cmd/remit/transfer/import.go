@@ -55,6 +55,7 @@ type options struct {
 	rejected string
 	below    cli.Resource
 	skipBad  bool
+	noLinks  bool
 	dryRun   bool
 	exitCode bool
 	confirm  cli.Confirmation
@@ -66,7 +67,7 @@ func NewImportCommand(c *api.Connection) *cobra.Command {
 	addresses := ""
 	cmd := &cobra.Command{
 		Use:   "import FILE",
-		Short: "Import grants and memberships from a table, OpenFGA or SpiceDB",
+		Short: "Import grants, memberships and links from a table, OpenFGA or SpiceDB",
 		Long: `Imports a table from a spreadsheet, database or script, in CSV, TSV, JSON Lines or XLSX format. Each
 row is a grant or a membership:
 
@@ -92,6 +93,10 @@ hold an expiry or a status. --ignore-column turns off that check for a column.
 With --create-roles, the table defines roles, either as a role,permission list or as a matrix with
 an x in its cells. Missing roles and permissions are created, and existing roles are never changed.
 
+With --links, each row has a resource with its parent, its display name, or both. A table with only
+these columns needs no flag. Existing parents are kept, unless you use --replace-below, which then
+replaces links and display names instead of grants.
+
 The whole file is validated first, and nothing changes if any row is invalid. The output lists up to
 1,000 distinct errors, and --rejected writes all invalid rows to a file. Existing grants are kept.
 If an import is interrupted, run the same command again to resume it.
@@ -112,6 +117,7 @@ If FILE is -, the data is read from standard input.`,
   remit import people.xlsx --column principal=Login --rejected wrong.xlsx
   remit import members.csv --resource '/projects/{project}'
   remit import matrix.xlsx --create-roles
+  remit import folders.csv --resource '/folder/{id}' --parent '/folder/{parent_id}'
   remit import workspace.csv --replace-below /workspace
   remit import store.fga.yaml
   remit import relationships.txt --model schema.zed`,
@@ -134,6 +140,7 @@ If FILE is -, the data is read from standard input.`,
 	c.AddReasonFlags(cmd)
 	cmd.Flags().StringVar(&o.model, "model", "", "`file` with the OpenFGA model or SpiceDB schema, if FILE does not include it")
 	cmd.Flags().StringVar(&o.out, "out", "", "convert an OpenFGA or SpiceDB store to this policy `file` instead of importing it")
+	cmd.Flags().BoolVar(&o.noLinks, "no-links", false, "translate an OpenFGA or SpiceDB store with groups instead of links")
 	o.addTableFlags(cmd.Flags())
 	cmd.Flags().StringVar(&o.rejected, "rejected", "", "write invalid rows, each with its error, to this `file`")
 	cmd.Flags().BoolVar(&o.skipBad, "skip-bad", false, "skip invalid rows and import the rest")
@@ -154,6 +161,8 @@ func (o *options) addTableFlags(flags *pflag.FlagSet) {
 	flags.Var(templateFlag{&o.columns, role}, "role", "role for all rows, or a template of columns")
 	flags.Var(templateFlag{&o.columns, permission}, "permission", "permission for all rows, or a template of columns, such as '{object}.{action}'")
 	flags.BoolVar(&o.columns.ofRoles, "create-roles", false, "create roles from a role matrix or a role,permission list; existing roles are never changed")
+	flags.BoolVar(&o.columns.ofLinks, "links", false, "import links and display names from the columns resource, parent and display_name")
+	flags.Var(templateFlag{&o.columns, parent}, "parent", "parent for all rows, or a template of columns, such as '/folder/{parent_id}'; implies --links")
 	flags.StringVar(&o.split, "split", "", "`character` that separates multiple names in a cell, or none")
 	flags.StringVar(&o.file.Encoding, "encoding", "", "`name` of the file's encoding, if it is not Unicode, such as windows-1252")
 	flags.StringVar(&o.file.Separator, "separator", "", "`character` that separates the fields in a line")
@@ -173,6 +182,9 @@ func (o *options) check(cmd *cobra.Command) error {
 		if o.columns.ofRoles && cmd.Flags().Changed(flag) {
 			return cli.Usagef("--create-roles cannot be combined with --%s: a table of roles contains no grants", flag)
 		}
+	}
+	if err := o.checkLinkFlags(cmd); err != nil {
+		return err
 	}
 	if o.exitCode && !o.dryRun {
 		return cli.Usagef("--exit-code requires --dry-run")
@@ -206,7 +218,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if o.isStore(content) {
 		err = o.readStore(c, cmd, client, path, string(content), source)
 	} else {
-		err = o.readTable(c, cmd, path, content, source)
+		err = o.readTable(c, cmd, client, path, content, source)
 	}
 	if err != nil {
 		return err
@@ -220,15 +232,18 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, source.definitions...) {
 		cmd.PrintErrln("warning: " + warning)
 	}
-	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], bar: &bar{cmd: cmd}}
+	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], place: source.place, bar: &bar{cmd: cmd}}
 	var replacement plan
 	if o.below == "" { // grants and memberships each take calls of their own, which are quicker
 		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
-	} else {
+	} else if !o.columns.ofLinks {
 		if replacement, err = o.replace(c, cmd, client, entries); err != nil {
 			return err
 		}
 		entries = append(replacement.missing, replacement.revoked...) // first what is given, so that nobody is without access between two calls
+	}
+	if entries, err = o.withLinks(cmd, source, entries); err != nil {
+		return err
 	}
 	canUndo, err := o.checkUndoSize(c, cmd, client, source.definitions, entries)
 	if err != nil {
@@ -242,7 +257,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		if c.Output != cli.AsJSON && err == nil && !differs {
 			tellMemberships(cmd, entries)
 		}
-		stored := replacement.lines()
+		stored := append(replacement.lines(), source.links.lines()...)
 		if err == nil && c.Output != cli.AsJSON {
 			err = cli.WriteLines(cmd, stored)
 		} else if err == nil && !differs && len(stored) > 0 { // the JSON has only the effect
@@ -275,6 +290,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 // A source is what a file comes to.
 type source struct {
 	entries     []entry
+	links       linkPlan
 	names       *names
 	definitions [][]*changesv1.Change // of what the entries need, by call
 	model       string                // of a store, as far as it matters for the entries

@@ -25,8 +25,8 @@ type layout struct {
 func (c *columns) choose(t *table.Table) (*layout, error) {
 	header := t.Columns
 	m := c.find(header)
-	l := &layout{header: header, named: c.named, places: m.found, templates: map[field]*template{}, isExport: isExport(t)}
-	for _, f := range slices.Concat(fields, namedQualifiers) {
+	l := &layout{header: header, named: c.named, places: m.found, templates: map[field]*template{}, isExport: isExport(t, c.ofLinks)}
+	for _, f := range slices.Concat(allFields, namedQualifiers) {
 		found := m.found[f]
 		if t := c.templates[f]; t != nil && len(found) > 0 {
 			name := header[found[0]]
@@ -47,7 +47,7 @@ func (c *columns) choose(t *table.Table) (*layout, error) {
 					Message: fmt.Sprintf("the columns %s and %s could both be the %s", cli.Name(first), cli.Name(header[i]), f.noun()),
 					Hint:    "choose one: --column " + cli.ShellWord(string(f)+"="+first),
 				}
-			case f != role && f != permission && f != group:
+			case f != role && f != permission && f != group && f != parent:
 				return nil, twice(first)
 			}
 		}
@@ -63,7 +63,10 @@ func (c *columns) choose(t *table.Table) (*layout, error) {
 // exportColumns are those that remit export writes. The last one can be missing, and in JSON lines any.
 var exportColumns = []string{"principal", "role", "permission", "resource", "group", "until", "everyone"}
 
-func isExport(t *table.Table) bool {
+func isExport(t *table.Table, ofLinks bool) bool {
+	if ofLinks {
+		return slices.Equal(t.Columns, linkColumns) || t.IsJSON() && every(t.Columns, func(name string) bool { return slices.Contains(linkColumns, name) })
+	}
 	if t.IsJSON() {
 		return every(t.Columns, func(name string) bool { return slices.Contains(exportColumns, name) })
 	}

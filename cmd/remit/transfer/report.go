@@ -64,11 +64,16 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	if len(entries)+len(needed.others) == 0 {
 		return false, w.c.Print(cmd, all, func() error { return cli.WriteLines(cmd, []string{"nothing would change"}) })
 	}
+	entries = slices.DeleteFunc(entries, func(e entry) bool { return e.name != "" }) // which affect no access
 	// One call has all of a principal, so it says what the principal gains and loses in the end.
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.principal, b.principal) })
 	w.most, w.bar.total = maxChanges, len(entries)
 	limit, cut := int(w.c.DifferencePage().GetLimit()), false
-	for done := 0; ; {
+	isPartial := false
+	for done := 0; len(entries)+len(needed.others) > 0; {
+		if some, omitsLinks := previewable(entries, w.most); omitsLinks {
+			entries, isPartial = some, true
+		}
 		w.bar.show(done)
 		n := wholePrincipals(entries[done:], w.most)
 		tried, err := w.client.Apply(cmd.Context(), &changesv1.ApplyRequest{
@@ -80,6 +85,9 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		}
 		if err != nil {
 			w.bar.end()
+			if len(definitions) == 0 {
+				err = w.withLine(err, entries[done:done+n])
+			}
 			return false, api.ExplainLook(err, "--dry-run reads whose access changes; the import itself may not require that permission")
 		}
 		if n == len(entries) {
@@ -93,6 +101,10 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	}
 	w.bar.end()
 	e := all.GetEffect()
+	if isPartial {
+		e.More = true
+		cmd.PrintErrln("note: the file is too large to preview the effect of all its links, so the access shown is incomplete")
+	}
 	return e.GetGaining()+e.GetLosing() > 0 || len(e.GetDifferences()) > 0 || e.GetTimedOut(), w.c.Print(cmd, all, func() error {
 		lines := api.EffectLines(e)
 		if cut {

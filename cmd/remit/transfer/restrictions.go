@@ -14,9 +14,11 @@ import (
 
 // dropped collects the restrictions that an exported file leaves out.
 type dropped struct {
-	restrictions *changesv1.Restrictions // nil if the node is too old to report them
-	granted      map[string]bool         // for each role with conditions, whether a row has it
-	scoped       string                  // the first scoped role or group that a row names
+	restrictions   *changesv1.Restrictions // nil if the node is too old to report them
+	granted        map[string]bool         // for each role with conditions, whether a row has it
+	scoped         string                  // the first scoped role or group that a row names
+	omitsLinks     bool
+	below, outside string // the exported resource, and the first linked parent outside it
 }
 
 // of yields the same pages, and collects what they say.
@@ -32,6 +34,12 @@ func (d *dropped) of(all pages) pages {
 }
 
 func (d *dropped) add(page *changesv1.ExportResponse) {
+	d.omitsLinks = d.omitsLinks || page.GetOmitsLinks()
+	for _, link := range page.GetDefinitions().GetLinks() {
+		if d.outside == "" && !index.Covers(d.below, link.ParentUri) {
+			d.outside = link.ParentUri
+		}
+	}
 	if page.GetRestrictions() == nil {
 		return
 	}
@@ -69,6 +77,13 @@ func (d *dropped) notes(below string, most int) (notes []string) {
 		if more := len(names) - most; more > 0 {
 			notes = append(notes, fmt.Sprintf("… and %s: --format yaml lists them all", cli.Count(more, "more "+kind)))
 		}
+	}
+	if d.omitsLinks {
+		notes = append(notes, "a table of grants omits links and display names: export them with --links, or use --format yaml, which includes them")
+	}
+	if d.outside != "" {
+		notes = append(notes, fmt.Sprintf("the file links to parents outside %s, such as %s: in a copy, they pass on whatever access they have there",
+			cli.Name(below), cli.Name(d.outside)))
 	}
 	closed := r.ClosedResources
 	if len(closed) > 0 && !index.Covers(below, closed[0]) {

@@ -19,11 +19,14 @@ import (
 // maxEntries bounds the memory that rows with lists take.
 const maxEntries = 4_000_000
 
-// readTable reads a table of grants and memberships.
-func (o *options) readTable(c *api.Connection, cmd *cobra.Command, path string, content []byte, s *source) error {
+// readTable reads a table of grants and memberships, or one of links.
+func (o *options) readTable(c *api.Connection, cmd *cobra.Command, client clients, path string, content []byte, s *source) error {
 	t, l, err := o.open(cmd, content)
 	if err != nil {
 		return err
+	}
+	if o.columns.ofLinks {
+		return o.readLinks(c, cmd, client, path, t, l, s)
 	}
 	s.entries = make([]entry, 0, len(t.Rows))
 	return o.eachRow(c, cmd, path, t, l, s.names, s, func(r *reader, row table.Row) ([]string, error) {
@@ -42,6 +45,10 @@ func (o *options) readTable(c *api.Connection, cmd *cobra.Command, path string, 
 func (o *options) open(cmd *cobra.Command, content []byte) (*table.Table, *layout, error) {
 	o.file.IsHeader, o.file.Score = o.columns.isHeader, o.columns.score
 	t, err := table.Read(content, o.file)
+	if unreadable, ok := errors.AsType[*table.Error](err); ok && unreadable.NoHeader && o.columns.hasOnlyLinks(unreadable.Header) {
+		o.columns.ofLinks = true
+		t, err = table.Read(content, o.file)
+	}
 	if err != nil {
 		return nil, nil, o.explain(err)
 	}
@@ -70,6 +77,8 @@ func (o *options) explain(err error) error {
 	case !unreadable.NoHeader:
 	case o.columns.whyNoHeader(unreadable.Header) != nil:
 		return o.columns.whyNoHeader(unreadable.Header)
+	case o.columns.ofLinks:
+		failure.Hint = linksHint
 	case o.columns.ofRoles:
 		failure.Hint = rolesHint
 	default:
@@ -147,7 +156,7 @@ func (o omission) note(place string, lines []int) string {
 // tellColumns names the columns that are not used, and those that are used although their names are unusual.
 func (r *reader) tellColumns(cmd *cobra.Command) {
 	var guessed []string
-	for _, f := range fields {
+	for _, f := range allFields {
 		if found := r.places[f]; len(found) > 0 && r.named[f] == "" && !slices.Contains(usual[f], plain(r.header[found[0]])) {
 			guessed = append(guessed, fmt.Sprintf("%s as the %s", quoted(r.header[found[0]]), f.noun()))
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/definitions"
 	"github.com/remit-io/remit/cmd/remit/table"
 	"github.com/remit-io/remit/cmd/remit/zanzibar"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -24,11 +25,11 @@ import (
 func (o *options) isStore(content []byte) bool { return o.model != "" || zanzibar.IsStore(content) }
 
 // forTables are the flags that say how to read a table.
-var forTables = []string{"column", "encoding", "separator", "sheet", "dates", "ignore-column", "resource", "group", "role", "permission", "split"}
+var forTables = []string{"column", "encoding", "separator", "sheet", "dates", "ignore-column", "resource", "group", "role", "permission", "split", "links", "parent"}
 
 // readStore reads a store of OpenFGA or SpiceDB.
 func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client clients, path, text string, s *source) error {
-	store, rights, err := o.translate(cmd, path, text)
+	store, rights, err := o.translate(cmd, path, text, func(link fsm.Link) bool { return isTooOldFor(cmd.Context(), c, client, link) })
 	if err != nil {
 		return err
 	}
@@ -60,11 +61,43 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 			return &cli.Failure{Message: fmt.Sprintf("nothing changed: line %d: %v", e.line, err), Hint: "rename the object so that its ID does not contain @/"}
 		}
 	}
-	return s.names.failed
+	if s.names.failed != nil {
+		return s.names.failed
+	}
+	return o.planStoreLinks(c, cmd, client, rights.Links, s)
+}
+
+// planStoreLinks compares the links of a store with those of the project.
+func (o *options) planStoreLinks(c *api.Connection, cmd *cobra.Command, client clients, links []zanzibar.Link, s *source) error {
+	if len(links) == 0 {
+		if o.below == "" || o.noLinks {
+			return nil
+		}
+		if has, err := hasLinksBelow(cmd.Context(), c, client, string(o.below)); !has { // an earlier import may have made some
+			return err
+		}
+	}
+	var named []string
+	for _, l := range links {
+		named = append(named, l.Child, l.Parent)
+	}
+	s.links = newLinkPlan(string(o.below), true, false)
+	if err := s.links.load(cmd.Context(), c, client, named); err != nil {
+		return err
+	}
+	for _, l := range links {
+		if err := s.links.add(linkRow{line: l.Line, resource: l.Child, parents: []string{l.Parent}}); err != nil {
+			return &cli.Failure{
+				Message: cli.Printable(fmt.Sprintf("nothing changed: line %d: %v", l.Line, err)),
+				Hint:    "the project has links that the store does not: --replace-below removes them",
+			}
+		}
+	}
+	return nil
 }
 
 // translate says what a store comes to in remit.
-func (o *options) translate(cmd *cobra.Command, path, text string) (*definitions.Store, *zanzibar.Rights, error) {
+func (o *options) translate(cmd *cobra.Command, path, text string, isTooOld func(fsm.Link) bool) (*definitions.Store, *zanzibar.Rights, error) {
 	for _, flag := range forTables {
 		if cmd.Flags().Changed(flag) {
 			return nil, nil, cli.Usagef("--%s applies only to tables, but %s is an OpenFGA or SpiceDB store", flag, cli.Name(path))
@@ -80,8 +113,16 @@ func (o *options) translate(cmd *cobra.Command, path, text string) (*definitions
 	}
 	store, err := zanzibar.Read(zanzibar.File{Path: path, Text: text}, model)
 	if err == nil {
+		translate := store.Translate
+		if o.noLinks {
+			translate = store.TranslateWithoutLinks
+		}
 		var rights *zanzibar.Rights
-		if rights, err = store.Translate(time.Now()); err == nil {
+		if rights, err = translate(time.Now()); err == nil && len(rights.Links) > 0 && isTooOld(rights.Links[0].Link) {
+			cmd.PrintErrln("note: the cluster is too old for links, so the store is translated with groups instead")
+			rights, err = store.TranslateWithoutLinks(time.Now())
+		}
+		if err == nil {
 			return definitions.NewStore(path, rights), rights, nil
 		}
 	}
@@ -104,7 +145,7 @@ func (o *options) writeDefinitions(cmd *cobra.Command, path string) error {
 	if !o.isStore(content) {
 		return cli.Usagef("--out applies only to OpenFGA and SpiceDB stores, and %s is not one", cli.Name(path))
 	}
-	store, rights, err := o.translate(cmd, path, string(content))
+	store, rights, err := o.translate(cmd, path, string(content), func(fsm.Link) bool { return false })
 	if err != nil {
 		return err
 	}

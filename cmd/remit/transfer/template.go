@@ -39,7 +39,7 @@ func (f templateFlag) Set(text string) error {
 	if strings.ContainsAny(placeholder.ReplaceAllString(text, ""), "{}") {
 		return errors.New("has an empty or unmatched brace: write a column as {name}")
 	}
-	if f.field == resource {
+	if f.field == resource || f.field == parent {
 		if _, err := index.ParsePattern(placeholder.ReplaceAllString(text, "x")); err != nil {
 			return fmt.Errorf("must be a path such as /app or /projects/{project}: %w", err)
 		}
@@ -98,13 +98,15 @@ func (t *template) fill(f field, cell func(place int) string) (value, cause stri
 			value = strings.Trim(strings.ReplaceAll(value, `\`, "/"), "/")
 		}
 		switch {
+		case value == "" && f == parent: // a top folder
+			return "", ""
 		case value == "":
 			return "", fmt.Sprintf("the column %s is empty, but --%s needs it", cli.Name(p.column), f)
-		case f != resource:
+		case f != resource && f != parent:
 		case strings.Contains(value, index.Wildcard):
-			return "", fmt.Sprintf("the column %s contains %s, and * would be a wildcard in the resource", cli.Name(p.column), quoted(value))
+			return "", fmt.Sprintf("the column %s contains %s, and * would be a wildcard in the %s", cli.Name(p.column), quoted(value), f)
 		case !p.isPath && strings.Contains(value, "/"):
-			return "", fmt.Sprintf("the column %s contains a slash: if it holds paths, write {%s...} in --resource", cli.Name(p.column), p.column)
+			return "", fmt.Sprintf("the column %s contains a slash: if it holds paths, write {%s...} in --%s", cli.Name(p.column), p.column, f)
 		}
 		text.WriteString(value)
 	}
@@ -113,10 +115,13 @@ func (t *template) fill(f field, cell func(place int) string) (value, cause stri
 
 // given returns the templates as one text, which is empty without any.
 func (c *columns) given() (text string) {
-	for _, f := range fields {
+	for _, f := range allFields {
 		if t := c.templates[f]; t != nil {
 			text += fmt.Sprintf(" %s=%q", f, t.text)
 		}
+	}
+	if c.ofLinks { // the same file can also be imported for its grants
+		text += " links"
 	}
 	return text
 }

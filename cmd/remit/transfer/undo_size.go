@@ -92,6 +92,9 @@ func sortAsRecorded(call []entry) {
 		slices.SortStableFunc(call, func(a, b entry) int { return cmp.Or(cmp.Compare(a.group, b.group), a.until.Compare(b.until)) })
 		return
 	}
+	if call[len(call)-1].principal == "" { // links keep their order
+		return
+	}
 	rights := map[entry]bool{}
 	for _, e := range call {
 		rights[entry{role: e.role, permission: e.permission, revoked: e.revoked}] = true
@@ -113,6 +116,11 @@ func (e entry) asRecorded(project string) fsm.Change {
 		c.Action, c.Until = fsm.Revoked, inMilliseconds(e.stored)
 	} else {
 		c.Before.Until = inMilliseconds(e.stored)
+	}
+	if e.parent != "" {
+		c.Action, c.Type, c.Parent = fsm.Linked, fsm.TypeLink, e.parent
+	} else if e.name != "" {
+		c.Action, c.Type, c.Name, c.Before.Name = fsm.Updated, fsm.TypeDisplayName, e.name, e.name // it may replace one as long
 	}
 	if e.role != "" {
 		c.Grant.Roles = []*fsm.Role{{Name: e.role}}

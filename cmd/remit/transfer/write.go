@@ -1,8 +1,10 @@
 package transfer
 
 import (
+	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -26,7 +29,8 @@ type writer struct {
 	addresses string // all that the user gave
 	client    changesv1.ChangesServiceClient
 	operation string
-	most      int // entries in a call
+	place     string // what the file calls a line
+	most      int    // entries in a call
 	changed   int
 	tokens    []string // of calls that changed something
 	bar       *bar
@@ -46,7 +50,7 @@ func (w *writer) write(cmd *cobra.Command, entries []entry) error {
 		}
 		if err != nil {
 			w.bar.end()
-			if done == 0 {
+			if err = w.withLine(err, entries[done:done+n]); done == 0 {
 				return err
 			}
 			return &cli.Failure{Message: err.Error(), Cause: err, Hint: fmt.Sprintf("%d of %d are done: run the same command again to continue", done, len(entries))}
@@ -56,6 +60,21 @@ func (w *writer) write(cmd *cobra.Command, entries []entry) error {
 	}
 	w.bar.end()
 	return nil
+}
+
+// withLine names the line of a link or display name that a node rejected. Only the node knows the key's permissions, and all stored links.
+func (w *writer) withLine(err error, call []entry) error {
+	number := reason.Metadata(err)[fsm.PartNumber]
+	i, _ := strconv.Atoi(number)
+	if i < 1 || i > len(call) || call[i-1].parent+call[i-1].name == "" || call[i-1].line == 0 {
+		return err
+	}
+	failure := &cli.Failure{Message: err.Error(), Cause: err}
+	if known, ok := errors.AsType[*cli.Failure](err); ok {
+		failure = known
+	}
+	failure.Message = fmt.Sprintf("%s %d: %s", w.place, call[i-1].line, strings.TrimPrefix(failure.Message, "change "+number+": "))
+	return failure
 }
 
 // alike returns how many of the first entries are all memberships, or none of them. Each take calls of their own, which are quicker.
@@ -112,6 +131,12 @@ func (w *writer) count(applied *changesv1.ApplyResponse, entries int) {
 			w.changed += one(r.Grant.Changed == nil || *r.Grant.Changed) // a key that may not read grants is not told
 		case *changesv1.Result_Revoke:
 			w.changed += one(r.Revoke.Changed == nil || *r.Revoke.Changed)
+		case *changesv1.Result_LinkResource:
+			w.changed += one(r.LinkResource.Changed == nil || *r.LinkResource.Changed)
+		case *changesv1.Result_UnlinkResource:
+			w.changed += one(r.UnlinkResource.Changed == nil || *r.UnlinkResource.Changed)
+		case *changesv1.Result_SetDisplayName:
+			w.changed += one(r.SetDisplayName.Changed == nil || *r.SetDisplayName.Changed)
 		case *changesv1.Result_AddMembers:
 			w.changed += int(r.AddMembers.GetAdded())
 		}

@@ -47,7 +47,7 @@ func (t *translator) makeGroups() error {
 		if t.uses[i]&asRight != 0 && tuple.subject.relation != "" {
 			t.group(tuple.subject).isNamed = true
 		}
-		if t.uses[i]&asLink != 0 && t.covers(tuple) == 0 {
+		if t.needsGroups(i) {
 			t.eachThrough(t.model.relation(tuple.typ, tuple.relation), tuple, func(_ *relation, holders subject) { t.group(holders) })
 		}
 	}

@@ -48,6 +48,7 @@ type relation struct {
 	isRight    bool        // whether somebody could ask for it: a link alone only says where an object is
 	isGroup    bool        // whether who has it can be the subject of a tuple, as in team:core#member
 	nests      bool        // whether an object is below the one that it points to by this
+	hasLinks   bool        // whether some of its tuples become links
 }
 
 func (r *relation) String() string { return r.of.name + "#" + r.name }
@@ -274,7 +275,7 @@ func (r *relation) gives() (all map[*relation]bool, steps int) {
 		steps += len(next.givesSame) + len(next.givesBelow)
 		open = append(open, next.givesSame...)
 		for i, below := range next.givesBelow {
-			if next.belowBy[i].nests {
+			if next.belowBy[i].nests || next.belowBy[i].hasLinks {
 				open = append(open, below)
 			}
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/index"
 )
 
 // A location is where an object is in remit.
@@ -11,9 +13,12 @@ type location struct {
 	object
 	parent *location
 	depth  int
+	length int // of the path
 	shape  *shape
 	isOpen bool // while it is being found
 	isLoop bool // whether the object points to itself: then nothing lies below it
+	// feedsLink is whether it is the parent of a link, or above one.
+	feedsLink bool
 }
 
 // maxNested is how many objects can lie below each other: a resource has 64 segments, and an object takes two.
@@ -86,7 +91,8 @@ func (t *translator) locate(o object, level int) *location {
 	if l := t.places[o]; l != nil {
 		return l
 	}
-	l := &location{object: o, isOpen: true}
+	own := len(segments(o))
+	l := &location{object: o, length: own, isOpen: true}
 	t.places[o] = l
 	var links []*tuple
 	for _, i := range t.tuplesOf(o) {
@@ -104,8 +110,9 @@ func (t *translator) locate(o object, level int) *location {
 			break
 		}
 		above := t.locate(tuple.subject.object, level+1)
-		if !above.isOpen && !above.isLoop && above.depth < maxNested-1 && (l.parent == nil || above.depth > l.parent.depth) {
-			l.parent, l.depth = above, above.depth+1
+		fits := above.depth < maxNested-1 && above.length+own <= index.MaxURIBytes
+		if !above.isOpen && !above.isLoop && fits && (l.parent == nil || above.depth > l.parent.depth) {
+			l.parent, l.depth, l.length = above, above.depth+1, above.length+own
 		}
 	}
 	var ties []tie

@@ -132,6 +132,9 @@ func write(r *Rights) string {
 	}
 	slices.Sort(members)
 	slices.Sort(grants)
+	for _, l := range r.Links {
+		grants = append(grants, l.Child+" -> "+l.Parent)
+	}
 	for _, m := range r.Misfits {
 		grants = append(grants, m.String())
 	}

@@ -18,6 +18,7 @@ type Rights struct {
 	Groups      []string
 	Members     []Member
 	Grants      []Grant
+	Links       []Link
 	Questions   []Question
 	Unasked     int // questions that are not among them: they are about what does not fit
 	// Misfits are all that remit cannot have. Without it, nobody has more than in the store, and some may have less.
@@ -54,6 +55,12 @@ type Grant struct {
 	Line  int       // of the tuple
 }
 
+// A Link is a parent that the path does not express.
+type Link struct {
+	fsm.Link
+	Line int // of the tuple
+}
+
 // A Question has the answer that the store expects.
 type Question struct {
 	Principal, Permission, Resource string
@@ -66,7 +73,7 @@ type Question struct {
 type Misfit struct {
 	at        place
 	What, Why string
-	// IsNote is whether only the relation itself cannot be asked for. All that follows from it is there.
+	// IsNote is whether no access is lost: the relation itself cannot be checked, or groups take the place of links.
 	IsNote bool
 }
 

@@ -12,10 +12,11 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// What a tuple does. One can do both.
+// What a tuple does. One can do several.
 const (
-	asRight = 1 << iota // it gives somebody something
-	asLink              // it says what an object belongs to
+	asRight      = 1 << iota // it gives somebody something
+	asLink                   // it says what an object belongs to
+	asStoredLink             // and that becomes a link in remit
 )
 
 // A translator turns a store into rights. In short:
@@ -23,8 +24,9 @@ const (
 //   - A relation is a permission, and a role with all that follows from it.
 //   - An object that points to another one, as a document to its folder, lies below it. So what is inherited in the store is inherited in
 //     remit, too.
+//   - Any other parent becomes a link, if that passes on no more than the store does.
 //   - All who have a relation to an object are a group if a tuple names them as such. So are those who get something through an object that
-//     is not above.
+//     is neither above nor linked.
 //
 // In remit, who has a permission on a resource has it on all that is below. Where a relation is not inherited like that, it does not fit.
 type translator struct {
@@ -47,6 +49,7 @@ type translator struct {
 	listed     int                              // questions that lists have stood for
 	holders    []string                         // those of the model, by name
 	public     int                              // tuples that give everyone something
+	linked     map[linkKind]bool                // the kinds that have links
 }
 
 // granted is a grant whose permissions are not settled yet.
@@ -59,8 +62,16 @@ type granted struct {
 	isWhole   bool // whether it is all that its tuple gives
 }
 
-// Translate returns what a store comes to. What has ended by now is left out.
-func (s *Store) Translate(now time.Time) (*Rights, error) {
+// TranslateWithoutLinks is Translate with groups for all parents that paths cannot express.
+func (s *Store) TranslateWithoutLinks(now time.Time) (*Rights, error) {
+	return s.newTranslator(now, nil).translate()
+}
+
+// newTranslator starts a translation in which some relations are already known not to be permissions.
+func (s *Store) newTranslator(now time.Time, leaks map[*relation]string) *translator {
+	for r := range s.model.relations {
+		r.leak, r.hasLinks = leaks[r], false
+	}
 	t := &translator{
 		Rights: &Rights{
 			Tuples: s.count(), LeftOut: s.invalid, Misfits: slices.Clone(s.rejected), MoreMisfits: s.invalid - len(s.rejected),
@@ -68,11 +79,21 @@ func (s *Store) Translate(now time.Time) (*Rights, error) {
 		},
 		Store: s, holders: slices.Sorted(maps.Keys(s.model.holders)), uses: make([]byte, len(s.tuples)), sorted: s.sortedByObject(),
 		places: map[object]*location{}, shapes: map[string]*shape{}, groups: map[subject]*group{}, given: map[*relation]map[*relation]bool{}, lost: map[*relation]int{},
+		linked: map[linkKind]bool{},
 	}
 	for i := range s.tuples {
 		t.uses[i] = t.judge(&s.tuples[i], now)
 	}
 	t.chooseLinks()
+	for i := range s.tuples { // in cycles and deep hierarchies, the paths depend on this order
+		if t.nesting(int32(i)) {
+			t.locate(s.tuples[i].object, 0)
+		}
+	}
+	return t
+}
+
+func (t *translator) translate() (*Rights, error) {
 	if err := t.findGiven(); err != nil {
 		return nil, err
 	}
@@ -88,6 +109,9 @@ func (s *Store) Translate(now time.Time) (*Rights, error) {
 	sortMisfits(t.Misfits)
 	if t.ended > 0 {
 		t.Notes = append(t.Notes, fmt.Sprintf("expired tuples skipped: %d", t.ended))
+	}
+	if len(t.Links) > 0 {
+		t.Notes = append(t.Notes, fmt.Sprintf("parents that become links: %d", len(t.Links)))
 	}
 	if t.public > 0 {
 		t.Notes = append(t.Notes, fmt.Sprintf("tuples that become grants to everyone, including anonymous users: %d", t.public))
@@ -189,7 +213,7 @@ func (t *translator) grantAll() {
 				t.grant(g.final().name, r, tuple.object, time.Time{}, tuple.at)
 			}
 		}
-		if t.uses[i]&asLink == 0 || t.covers(tuple) > 0 {
+		if !t.needsGroups(i) {
 			continue
 		}
 		t.eachThrough(r, tuple, func(gets *relation, holders subject) {

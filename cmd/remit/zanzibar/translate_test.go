@@ -64,11 +64,11 @@ func TestTranslate(t *testing.T) {
 				"model:4: folder.owner: no permission is created with this name: folder.owner on folder:a is not inherited by its child folder:b, but would be in remit\n" +
 				"model:6: folder.rename: folder.owner on folder:a is not inherited by its child folder:b, but would be in remit\n",
 		},
-		"two parents": { // who sees the other one is a group
+		"two parents": { // the other one is linked
 			"definition folder {\n relation see: user\n}\ndefinition doc {\n relation in: folder\n permission see = in->see\n}",
 			"doc:1#in@folder:a\ndoc:1#in@folder:b\ndoc:2#in@folder:a\ndoc:3#in@folder:a\nfolder:a#see@user:x\nfolder:b#see@user:y",
-			"permission doc.see\npermission folder.see\nrole folder.see: doc.see, folder.see\ngroup:folder:b#see: user:y\n" +
-				"group:folder:b#see doc.see /folder/a/doc/1\ngroup:folder:b#see folder.see /folder/b\nuser:x folder.see /folder/a\n",
+			"permission doc.see\npermission folder.see\nrole folder.see: doc.see, folder.see\n" +
+				"user:x folder.see /folder/a\nuser:y folder.see /folder/b\n/folder/a/doc/1 -> /folder/b\n",
 		},
 		"groups in a circle": {
 			"definition team {\n relation member: user | team#member\n}", "team:a#member@team:b#member\nteam:b#member@team:a#member\nteam:a#member@user:x",

@@ -244,9 +244,13 @@ var (
 		return at(c.root())
 	}}
 
-	// exported is the organisation, unless the caller asks only for grants that ListHolders would show it, too.
+	// exported is the organisation, unless the caller asks only for what ListHolders or ListLinks would show it, too.
 	exported = Target{Path: "/organisation/{org}", expand: func(c Call) []path {
-		if r, ok := c.Request.(interface{ GetGrantsOnly() bool }); ok && r.GetGrantsOnly() && c.holds("principal.assignment.get", resource.expand(c)) {
+		r, ok := c.Request.(interface {
+			GetGrantsOnly() bool
+			GetLinksOnly() bool
+		})
+		if ok && (r.GetGrantsOnly() || r.GetLinksOnly()) && c.holds("principal.assignment.get", resource.expand(c)) {
 			return nil
 		}
 		return at(c.root())

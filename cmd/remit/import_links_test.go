@@ -1,0 +1,82 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+)
+
+const linksHeader = "resource,parent,display_name\n"
+
+func wantExportedLinks(t *testing.T, want string) {
+	t.Helper()
+	if got := says(t, cli.ExitOK, []string{"export", "--links"}); got != linksHeader+want {
+		t.Errorf("the project has\n%swant\n%s", got, want)
+	}
+}
+
+func TestImportLinks(t *testing.T) {
+	t.Parallel()
+	startNode(t)
+	says(t, cli.ExitOK, []string{"import", saved(t, "grants.csv", "user,role,path,parent,display_name\nanna,editor,/f/1,/shared,A\n")}, "unused columns: parent")
+	says(t, cli.ExitError, []string{"import", saved(t, "unknown.csv", "Kennung,path,parent\nanna,/f/1,/shared\n")}, "no principal column")
+	folders := []string{
+		"import", saved(t, "folders.csv", "id,parent_id,name,deleted_at\n1,NULL,Top,\n3,2,,\n2,1,,\n4,1,Old,2020-01-05\n"),
+		"--resource", "/f/{id}", "--parent", "/f/{parent_id}",
+	}
+	says(t, cli.ExitOK, append(folders, "--dry-run"), "anna gains document.read on /f/2", "2 links would be added", "1 display name would be set")
+	wantExportedLinks(t, "")
+	says(t, cli.ExitOK, folders, "imported 3 rows: 3 changes; skipped 1")
+	says(t, cli.ExitOK, append(folders, "--dry-run", "--exit-code"), "nothing would change")
+
+	invalid := linksHeader + "/f/1,/f/3,\n/f/*,/f/1,\n/f/5,/,\n/f/6,,A\n/f/6,,B\n/f/7,/f/7/a,\n"
+	for i := range 16 {
+		invalid += fmt.Sprintf("/f/2,/p/%d,\n", i)
+	}
+	says(t, cli.ExitError, []string{"import", saved(t, "invalid.csv", invalid)}, "line 2: the link would create a cycle: /f/1 -> /f/3 -> /f/2 -> /f/1",
+		"line 3: invalid resource", "line 4: ", "line 6: an earlier row", "line 7: the link would", `line 23: "/f/2" would have more than 16`, "6 of 22 rows")
+	says(t, cli.ExitError, []string{"import", saved(t, "expiring.csv", "resource,parent,until\n/f/8,/f/1,2090-01-05\n"), "--links"}, "line 2: ")
+	wantExportedLinks(t, "/f/2,/f/1,\n/f/3,/f/2,\n/f/1,,Top\n")
+
+	says(t, cli.ExitOK, []string{"import", saved(t, "turned.jsonl", `{"resource":"/f/2","parents":["/f/3","/x"]}`), "--replace-below", "/f"}, "4 changes")
+	wantExportedLinks(t, "/f/2,/f/3,\n/f/2,/x,\n/f/1,,Top\n")
+	says(t, cli.ExitOK, []string{"check", "anna", "document.read", "--on", "/f/1"})
+}
+
+func TestLinksRoundTrip(t *testing.T) {
+	t.Parallel()
+	startNode(t)
+	const all = "/f/1,/shared,\n/f/2,/f/1,\n/f/2,\"/x, /y\",\n/f/1,,'=1+1\n/f/2,,N/A\n/f/3,,#N/A\n"
+	says(t, cli.ExitOK, []string{"import", saved(t, "links.csv", linksHeader+all)})
+	backup := filepath.Join(t.TempDir(), "backup.snapshot")
+	says(t, cli.ExitOK, []string{"snapshot", "save", backup})
+	remove := []string{"import", saved(t, "none.csv", linksHeader), "--replace-below", "/"}
+	says(t, cli.ExitError, remove, "removes 3 links and 3 display names")
+	for _, export := range [][]string{{"export", "--on", "/f"}, {"export", "--on", "/f", "--backup", backup}} {
+		says(t, cli.ExitOK, export, "omits links and display names")
+		for flags, load := range map[string][]string{"--links": {"import"}, "--links --format jsonl": {"import"}, "--format yaml": {"apply", "-f"}} {
+			file := saved(t, "copy", says(t, cli.ExitOK, append(export, strings.Fields(flags)...), "parents outside /f, such as /shared"))
+			says(t, cli.ExitOK, append(remove, "--yes"), "6 changes")
+			says(t, cli.ExitOK, append(load, file))
+			wantExportedLinks(t, all)
+		}
+	}
+}
+
+func TestImportStoreWithLinks(t *testing.T) {
+	t.Parallel()
+	startNode(t)
+	const store = "schema: |\n  definition user {}\n  definition folder { relation see: user }\n  definition doc {\n   relation in: folder\n" +
+		"   permission see = in->see\n  }\nrelationships: |\n  folder:b#see@user:y\n"
+	shared := saved(t, "shared.yaml", store+"  doc:1#in@folder:a\n  doc:1#in@folder:b\n")
+	says(t, cli.ExitOK, []string{"import", shared, "--dry-run", "--no-links"}, "group:folder:b#see")
+	says(t, cli.ExitOK, []string{"import", shared, "--dry-run"}, "user:y gains doc.see on /doc/1")
+	says(t, cli.ExitOK, []string{"import", shared})
+	wantExportedLinks(t, "/doc/1,/folder/a,\n/doc/1,/folder/b,\n")
+	says(t, cli.ExitOK, []string{"check", "user:y", "doc.see", "--on", "/doc/1"})
+	says(t, cli.ExitOK, []string{"import", saved(t, "unshared.yaml", store), "--replace-below", "/doc"})
+	wantExportedLinks(t, "")
+}
