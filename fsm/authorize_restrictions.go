@@ -212,12 +212,13 @@ func (h *inheritance) result() grants {
 	return grants{numbers: slices.Compact(h.numbers), more: h.inspected > maxInspected}
 }
 
-// mayAddToRole fails unless the caller may grant those of the permissions that a role does not have yet.
+// mayAddToRole fails unless the caller may grant those of the permissions that a role does not have yet, or has only on the
+// conditions of an included role.
 func (b *batch) mayAddToRole(scope Scope, p *projectDraft, role *Role, permissions []ID) *Error {
 	if !b.checksLifting() || b.require("permission.get", ManagementURI(scope.Organisation, "permission")) == nil {
 		return nil
 	}
-	had, _ := p.flatten(role) // if that is incomplete, the caller needs more
+	had := p.flattenUnconditional(role) // if that is incomplete, the caller needs more
 	return b.requireNamed("permission.get", scope, p, slices.DeleteFunc(slices.Clone(permissions), func(id ID) bool {
 		permission, ok := p.permissions.byID(id)
 		return ok && eval.Role{Permissions: had}.Has(permission.number)

@@ -30,7 +30,8 @@ import "fmt"
 // Level 18: PutScopedRole, PutScopedGroup, RemovePrincipalFrom; no limits on groups, roles that include others, closed resources,
 // stops and kept deletions; EndAccessInProjects; a lower estimate of bytes.
 // Level 19: LinkResource, UnlinkResource, SetDisplayName.
-const MaxLevel = 19
+// Level 20: conditions with !=, not in, <, >, the principal or another value; included roles with conditions.
+const MaxLevel = 20
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

@@ -170,7 +170,7 @@ func (p *Permission) bytes() int64 {
 func (r *Role) bytes() int64 {
 	bytes := roleBytes + textBytes(r.Name) + textBytes(r.Description) + 5*int64(len(r.own)+len(r.includes))
 	for _, c := range r.conditions {
-		bytes += conditionBytes + textBytes(c.Name) + textBytes(strings.Join(c.Operands, "")) + operandBytes*int64(len(c.Operands))
+		bytes += conditionBytes + textBytes(c.Name+c.Other) + textBytes(strings.Join(c.Operands, "")) + operandBytes*int64(len(c.Operands))
 	}
 	return bytes
 }

@@ -3,11 +3,13 @@ package fsm
 import (
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
-	"github.com/remit-io/remit/index"
 )
+
+// levelOfComparisons is the level from which on conditions have more operators than =, in, <= and >=, can name the principal or another
+// value, and can be those of an included role.
+const levelOfComparisons = 20
 
 // These limits are a part of level 15, so they never change.
 const (
@@ -23,64 +25,6 @@ const (
 	// MaxValueNameBytes limits their names.
 	MaxValueNameBytes = 64
 )
-
-// ParseCondition reads a condition as people write it: amount <= 500, or region in eu, us.
-func ParseCondition(text string) (Condition, error) {
-	c, err := parseCondition(text)
-	return c, err.orNil()
-}
-
-func parseCondition(text string) (c Condition, err *Error) {
-	if len(text) > maxConditionBytes {
-		return c, conditionTooLong.with(excerpt(text), len(text), maxConditionBytes)
-	}
-	if !utf8.ValidString(text) || strings.ContainsFunc(text, index.IsControl) {
-		return c, conditionWrong.with(excerpt(text))
-	}
-	rest := strings.TrimSpace(text)
-	end := strings.IndexFunc(rest, func(r rune) bool { return !isValueNameRune(r) })
-	if end < 0 {
-		return c, conditionWrong.with(excerpt(text))
-	}
-	c.Name, rest = rest[:end], rest[end:]
-	if !IsValueName(c.Name) {
-		return c, conditionWrong.with(excerpt(text))
-	}
-	for _, o := range [...]struct {
-		written  string
-		operator Operator
-	}{{"<=", AtMost}, {"≤", AtMost}, {">=", AtLeast}, {"≥", AtLeast}, {"==", Equal}, {"=", Equal}, {" in ", In}} {
-		trimmed := strings.TrimLeft(rest, " ")
-		if o.operator == In {
-			trimmed = " " + trimmed
-		}
-		if operand, found := strings.CutPrefix(trimmed, o.written); found {
-			c.Operator, rest = o.operator, strings.TrimSpace(operand)
-			break
-		}
-	}
-	if c.Operands = []string{rest}; c.Operator == In {
-		c.Operands = strings.Split(rest, ",")
-		for i, operand := range c.Operands {
-			c.Operands[i] = strings.TrimSpace(operand)
-		}
-	}
-	isTypingError := func(operand string) bool {
-		return operand == "" || strings.ContainsRune("<>=≤≥([{\"'", []rune(operand)[0])
-	}
-	switch {
-	case c.Operator == "" || slices.ContainsFunc(c.Operands, isTypingError):
-		return c, conditionWrong.with(excerpt(text))
-	case len(c.Operands) > maxOperands:
-		return c, tooManyOperands.with(excerpt(text), len(c.Operands), maxOperands)
-	case c.ComparesNumbers() && !IsNumber(rest):
-		return c, operandNoNumber.with(excerpt(text), excerpt(rest))
-	}
-	if stored := c.String(); len(stored) > maxConditionBytes { // snapshots have it so, and read it again
-		return c, conditionTooLong.with(excerpt(text), len(stored), maxConditionBytes)
-	}
-	return c, nil
-}
 
 // IsValueName reports whether a value can have this name.
 func IsValueName(name string) bool {
@@ -128,10 +72,10 @@ func (c *SetConditions) apply(b *batch) Result {
 		return failed(roleNotFound.with(c.Role))
 	}
 	role := *old
-	if role.conditions, err = parseConditions(c.Conditions); err != nil {
+	if role.conditions, err = parseConditions(c.Conditions, b.state.Level); err != nil {
 		return failed(err)
 	}
-	if len(role.conditions) > 0 {
+	if len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
 		if including := p.including(role.number); including != nil {
 			return failed(b.hideRole(o, p, conditionIncluded.with(role.Name, including.Name), "including_role", role.Name))
 		}
@@ -143,12 +87,12 @@ func (c *SetConditions) apply(b *batch) Result {
 }
 
 // parseConditions reads the conditions of one role.
-func parseConditions(texts []string) (all []eval.Condition, err *Error) {
+func parseConditions(texts []string, level uint32) (all []eval.Condition, err *Error) {
 	if len(texts) > MaxConditions {
 		return nil, tooManyConditions.with(len(texts), MaxConditions)
 	}
 	for _, text := range texts {
-		c, err := parseCondition(text)
+		c, err := parseCondition(text, level)
 		if err != nil {
 			return nil, err
 		}
@@ -170,8 +114,8 @@ func (r *Role) conditionTexts() (all []string) {
 
 // Meets reports whether the subject's values meet all conditions, given as text. They do not meet one that is invalid.
 func (s *Subject) Meets(conditions []string) bool {
-	all, err := parseConditions(conditions)
-	return err == nil && eval.AllMet(all, s.Values)
+	all, err := parseConditions(conditions, MaxLevel)
+	return err == nil && eval.AllMet(all, s.Values, s.user())
 }
 
 // dropsCondition reports whether a role lacks one of the conditions that it had, as Content has them. Unlike eval.Implies, it compares

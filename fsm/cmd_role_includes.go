@@ -29,14 +29,20 @@ func (w *roleWalk) isComplete() bool { return w.composed <= MaxComposedRoles }
 // flatten is roleNumbers for commands. If the role includes too many, it returns some of the permissions.
 func (p *Project) flatten(r *Role) (all []number, isComplete bool) {
 	walk := roleWalk{project: p}
-	all = (&eval.Evaluator{Lookup: walk.lookup}).Flatten(r.rule())
+	all = (&eval.Evaluator{Lookup: walk.lookup, IgnoreConditions: true}).Flatten(r.rule())
 	return all, walk.isComplete()
+}
+
+// flattenUnconditional is flatten without the permissions that depend on the conditions of an included role.
+func (p *Project) flattenUnconditional(r *Role) []number {
+	walk := roleWalk{project: p}
+	return (&eval.Evaluator{Lookup: walk.lookup}).Flatten(r.rule())
 }
 
 // anyRole reports whether a test holds for a role or for one that it includes. If it includes too many, only some are tested.
 func (p *Project) anyRole(r *Role, test func(eval.Role) bool) (holds, isComplete bool) {
 	walk := roleWalk{project: p}
-	holds = (&eval.Evaluator{Lookup: walk.lookup}).AnyRole(r.rule(), test)
+	holds = (&eval.Evaluator{Lookup: walk.lookup, IgnoreConditions: true}).AnyRole(r.rule(), test)
 	return holds, walk.isComplete()
 }
 
@@ -67,7 +73,7 @@ func (r *Role) swept(isGone func(number) bool) *Role {
 // compose validates a role, and sets its permissions and included roles. The old role may be nil.
 //
 // A client that knows nothing of included roles sends all permissions that it was shown. So those that come from an
-// included role do not become the role's own.
+// included role do not become the role's own. If they come on conditions, a client that names the included roles can make them so.
 func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, permissions []ID, includes *IncludedRoles) *Error {
 	if err := role.validate(b.state.Level); err != nil {
 		return err
@@ -92,9 +98,13 @@ func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, 
 		return err
 	}
 	inherited, _ := d.flatten(&Role{includes: role.includes})
+	ignored := inherited
+	if includes != nil && d.HasConditions() {
+		ignored = d.flattenUnconditional(&Role{includes: role.includes})
+	}
 	slices.Sort(numbers)
 	role.own = union(slices.DeleteFunc(slices.Compact(numbers), func(n number) bool {
-		_, isInherited := slices.BinarySearch(inherited, n)
+		_, isInherited := slices.BinarySearch(ignored, n)
 		return isInherited && !old.rule().Has(n)
 	}), d.deletedButKept(old.own))
 	if err := b.requireIncludersFit(d, role); err != nil {
@@ -121,7 +131,7 @@ func (b *batch) included(d *projectDraft, old *Role, ids []ID) ([]number, *Error
 	slices.Sort(numbers)
 	numbers = slices.Compact(numbers)
 	for _, n := range numbers {
-		if role := must(d.roles.byNumber(n)); len(role.conditions) > 0 {
+		if role := must(d.roles.byNumber(n)); len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
 			return nil, conditionNotIncluded.with(role.Name)
 		}
 	}

@@ -111,8 +111,11 @@ func (p *Project) widens(old, role *Role) bool {
 	}
 	given, _ := p.flatten(role) // which was validated
 	if !dropsCondition(old.content().Conditions, role.content().Conditions) {
-		had, _ := p.flatten(old) // if that is incomplete, too much counts as new
-		given = packed.Without(given, had)
+		had, _ := p.flatten(old)                                   // if that is incomplete, too much counts as new
+		if given = packed.Without(given, had); p.HasConditions() { // a new way can bypass the conditions of an included role
+			added, _ := p.flatten(&Role{own: role.own, includes: packed.Without(role.includes, old.includes)})
+			given = union(given, packed.Without(added, p.flattenUnconditional(old)))
+		}
 	}
 	return p.escalates(given)
 }

@@ -118,17 +118,17 @@ func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, dele
 	}
 	isGone := p.isDeletedForGood()
 	role.number = deleted.Number
-	if role.conditions, err = parseConditions(deleted.Role.Conditions); err != nil {
+	if role.conditions, err = parseConditions(deleted.Role.Conditions, b.state.Level); err != nil {
 		return err
 	}
 	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
 	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
 	for _, n := range role.includes { // one of them may have got conditions since
-		if included, ok := p.roles.byNumber(n); ok && len(included.conditions) > 0 {
+		if included, ok := p.roles.byNumber(n); ok && len(included.conditions) > 0 && b.state.Level < levelOfComparisons {
 			return conditionNotIncluded.with(included.Name)
 		}
 	}
-	if including := p.including(role.number); including != nil && len(role.conditions) > 0 {
+	if including := p.including(role.number); including != nil && len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
 		return conditionIncluded.with(role.Name, including.Name)
 	}
 	switch {

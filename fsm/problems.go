@@ -80,7 +80,17 @@ var (
 // Conditions, actors and stops.
 var (
 	conditionWrong = newProblem("INVALID_CONDITION", CodeInvalidArgument,
-		"invalid condition %q: expected a value name, an operator (=, in, <= or >=) and an operand, as in 'amount <= 500' or 'region in eu, us'", "condition")
+		"invalid condition %q: expected a value name, an operator (=, in, <= or >=) and an operand, as in 'amount <= 500' or 'region in eu, us'; "+
+			"other operators require level 20 on every node", "condition")
+	conditionMalformed = newProblem("INVALID_CONDITION.MALFORMED", CodeInvalidArgument,
+		"invalid condition %q: expected a value name, an operator (=, !=, in, not in, <, <=, >, >=, is or is not) and an operand, "+
+			"as in 'amount <= 500', 'region in eu, us' or 'author is principal'", "condition")
+	operandNoReference = newProblem("INVALID_CONDITION.NO_REFERENCE", CodeInvalidArgument,
+		"invalid condition %q: 'is' compares with the principal or another value, as in 'author is principal' or 'team is not $owner'; "+
+			"to compare with text, use = or !=, as in 'status = published'", "condition")
+	operandIsReference = newProblem("INVALID_CONDITION.REFERENCE", CodeInvalidArgument,
+		"invalid condition %q: != and 'not in' compare with text; to compare with another value or the principal, "+
+			"write 'a is not $b' or 'a is not principal'", "condition")
 	conditionTooLong = newProblem("INVALID_CONDITION.TOO_LONG", CodeInvalidArgument,
 		"condition %q is too long: %s bytes exceeds the limit of %s", "condition", "bytes", "limit")
 	tooManyOperands = newProblem("INVALID_CONDITION.TOO_MANY_VALUES", CodeInvalidArgument,
@@ -90,9 +100,9 @@ var (
 	tooManyConditions = newProblem("TOO_MANY_CONDITIONS", CodeInvalidArgument,
 		"the role has %s conditions, which exceeds the limit of %s: combine some, as in 'region in eu, us'", "count", "limit")
 	conditionIncluded = newProblem("ROLE_INCLUDED", CodeFailedPrecondition,
-		"role %q cannot have conditions because role %q includes it: the conditions of an included role would not apply", "role_name", "including_role")
+		"role %q cannot have conditions because role %q includes it: that requires level 20, so upgrade every node", "role_name", "including_role")
 	conditionNotIncluded = newProblem("ROLE_HAS_CONDITIONS", CodeFailedPrecondition,
-		"role %q has conditions, so other roles cannot include it: grant both roles instead", "role_name")
+		"role %q has conditions, so other roles cannot include it below level 20: upgrade every node, or grant both roles", "role_name")
 	tooManyValues  = newProblem("TOO_MANY_VALUES", CodeInvalidArgument, "the request has %s values, which exceeds the limit of %s", "count", "limit")
 	valueNameWrong = newProblem("INVALID_VALUE.NAME", CodeInvalidArgument,
 		"invalid value name %q: it must start with a letter or '_' and contain only letters, digits, '_', '.' and '-'", "name")

@@ -14,6 +14,8 @@ type Source struct {
 	Grant           // with only that of it which does. It is that of the subject's principal, or of one of its groups
 	Groups []string // through which the subject has it: the principal is in the first, that in the next, and so on
 	Links  []Link   // through which the resource inherits it, if it does not apply by its path
+	// Ways has the result of Project.Ways for each role that has one. It is nil for a stored grant.
+	Ways map[*Role][]Way
 }
 
 // maxNamed is how many permissions and roles Giving names at most, or a few more.
@@ -55,6 +57,7 @@ func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[r
 				}
 				if !r.isRepeated {
 					by.Groups, by.Links = h.path(i), ancestry.Chain(r.ancestor)
+					by.Ways = p.waysOf(&h.who, by.Roles, wanted)
 					named += len(by.Permissions) + len(by.Roles) + len(by.Links)/8
 					p.budget.Spend(len(by.Links))
 				}

@@ -94,6 +94,10 @@ func (b *BothHolding) holding(pair Pair) (Holding, bool) {
 		b.last = pair
 		b.lastHolding, b.lastIsHolding = b.own.OfGrantee(Grantee{Principal: pair.Principal, Grant: pair.Own, InheritedOn: pair.OwnOn})
 	}
+	if users := b.own.users; b.lastIsHolding && users.Class(pair.Principal) != users.Class(b.acting.actsFor) { // the actor meets other conditions
+		b.acting.actsFor = pair.Principal
+		b.actors, b.descendants = b.project.Holdings(b.acting, b.actors.parent, b.actors.wanted), Descendants{}
+	}
 	return b.lastHolding, b.lastIsHolding
 }
 

@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
@@ -28,7 +30,8 @@ type Denial struct {
 	HoldsNothing bool
 }
 
-// An UnmetCondition is one for which a role that was granted on a pattern does not give its permissions.
+// An UnmetCondition is one for which a role that was granted on a pattern does not give a permission. Role has the condition: it is the
+// granted role, or one that this includes.
 type UnmetCondition struct {
 	Condition
 	Role *Role
@@ -93,9 +96,9 @@ func (p *Project) heldOn(who Subject, subtree, uri string, wanted *Permission, m
 func (p *Project) unmet(who Subject, uri string, wanted *Permission, most int) (all []UnmetCondition) {
 	who.OnConditions = true
 	for by := range p.Giving(who, uri, wanted) { // an error comes last, and without roles
-		for _, role := range by.Roles {
+		for _, role := range by.rolesOnWays() {
 			for _, c := range role.Conditions() {
-				if c.IsMetBy(who.Values) {
+				if c.rule().IsMetBy(who.Values, who.user()) {
 					continue
 				}
 				if all = append(all, UnmetCondition{c, role, by.URI}); len(all) >= most {
@@ -105,6 +108,22 @@ func (p *Project) unmet(who Subject, uri string, wanted *Permission, most int) (
 		}
 	}
 	return all
+}
+
+// rolesOnWays returns the granted roles, and the included ones through which they give the permission, each once.
+func (s *Source) rolesOnWays() []*Role {
+	var all []*Role
+	for _, role := range s.Roles {
+		all = append(all, role)
+		for _, way := range s.Ways[role] {
+			all = append(all, way.Included...)
+		}
+	}
+	seen := map[*Role]bool{}
+	return slices.DeleteFunc(all, func(r *Role) (isRepeated bool) {
+		isRepeated, seen[r] = seen[r], true
+		return isRepeated
+	})
 }
 
 func (p *Project) holdsNothing(who Subject, subtree string) bool {

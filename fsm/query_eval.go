@@ -51,8 +51,9 @@ func (c Condition) String() string { return c.rule().String() }
 // ComparesNumbers reports whether the condition is about a number.
 func (c *Condition) ComparesNumbers() bool { return c.rule().ComparesNumbers() }
 
-// IsMetBy reports whether the values of a request meet the condition. Without the value, or with an invalid one, they do not.
-func (c *Condition) IsMetBy(values map[string]string) bool { return c.rule().IsMetBy(values) }
+// IsMetBy reports whether the values of a request meet the condition. Without the value, or with an invalid one, they do not. The
+// request counts as anonymous.
+func (c *Condition) IsMetBy(values map[string]string) bool { return c.rule().IsMetBy(values, "") }
 
 // IsNumber reports whether a text is a number such as -12.50.
 func IsNumber(text string) bool { return eval.IsNumber(text) }
@@ -86,9 +87,12 @@ func (p *Project) WithBudget(b *Budget) *Project {
 // anyCondition is a subject that meets all conditions.
 var anyCondition = Subject{OnConditions: true}
 
+// noCondition is a subject that meets none, since it has no values.
+var noCondition = Subject{}
+
 // evaluator returns what tests the project's grants for a subject. It must be inlined, or a check allocates.
 func (p *Project) evaluator(who *Subject) *eval.Evaluator {
-	return &eval.Evaluator{Lookup: p.lookup, Values: who.Values, IgnoreConditions: who.OnConditions, Budget: p.budget}
+	return &eval.Evaluator{Lookup: p.lookup, Values: who.Values, Principal: who.user(), IgnoreConditions: who.OnConditions, Budget: p.budget}
 }
 
 // lookup sets the fields of its result one by one: copying a whole Role would add 5% to a check.

@@ -34,14 +34,16 @@ type Holdings struct {
 	// isMixed says that some grants count on conditions. These hide none, so it takes a look at each.
 	isMixed  bool
 	asserted map[string]int // the places of the groups that the caller named
+	users    NamedUsers     // what a grant gives depends on the class of the principal
 
 	last      index.Grant   // the last grant that was asked about
+	lastClass string        // of the principal for which it was
 	lastGives bool          // whether it gives the permission
 	holders   *holders      // of the last principal if they are few. Then it is quickest to look at each
 	ancestry  eval.Ancestry // of the last holding
 
 	// What follows is kept up to maxKept entries.
-	givers map[string]givers      // by pattern
+	givers map[[2]string]givers   // by pattern and class
 	first  map[index.Grant]string // what firstOn found for a principal and a pattern
 	kept   int
 }
@@ -71,6 +73,7 @@ func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdi
 	}
 	l.subject.Principal = ""
 	l.isMixed = of.OnConditions && p.conditional.len() > 0
+	l.users = p.NamedUsers(of.Values)
 	l.keep(0)
 	return l
 }
@@ -78,7 +81,7 @@ func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdi
 // keep makes room for more entries.
 func (l *Holdings) keep(entries int) {
 	if l.kept += entries; l.kept > maxKept || l.givers == nil {
-		l.givers, l.first, l.kept = map[string]givers{}, map[index.Grant]string{}, entries
+		l.givers, l.first, l.kept = map[[2]string]givers{}, map[index.Grant]string{}, entries
 	}
 }
 
@@ -86,8 +89,8 @@ func (l *Holdings) keep(entries int) {
 // is on the parent or below it. It is not ok if that is nowhere, or if the grant adds nothing to others. So the holdings
 // by all grants are the smallest list that says it all. Without a permission, or for a role, a grant above hides none.
 func (l *Holdings) Of(principal string, by index.Grant) (h Holding, ok bool) {
-	if by != l.last {
-		l.last, l.lastGives = by, l.project.gives(&l.subject, by, l.parent, true, l.wanted)
+	if class := l.users.Class(principal); by != l.last || class != l.lastClass {
+		l.last, l.lastClass, l.lastGives = by, class, l.project.gives(l.subjectFor(principal), by, l.parent, true, l.wanted)
 	}
 	first := l.first[index.Grant{Principal: principal, Pattern: by.Pattern}]
 	if !l.lastGives || first != "" && first < by.Principal || l.project.IsStopped(principal) {
@@ -119,6 +122,12 @@ func (l *Holdings) Of(principal string, by index.Grant) (h Holding, ok bool) {
 	return h, true
 }
 
+func (l *Holdings) subjectFor(principal string) *Subject {
+	who := l.subject
+	who.Principal = principal
+	return &who
+}
+
 // OfGrantee is Of for a grant that may be inherited through links. Such a grantee needs no grant, and then stands for any that it inherits
 // there. Grants that apply there by their path come first.
 func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
@@ -126,7 +135,7 @@ func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
 		return l.Of(g.Principal, g.Grant)
 	}
 	by, isAny := g.Grant, g.Grant == index.Grant{}
-	if g.Principal == "" || !l.project.budget.Spend(holdingSteps) || !isAny && !l.project.givesOn(&l.subject, by.Principal, by.Pattern, l.wanted) {
+	if g.Principal == "" || !l.project.budget.Spend(holdingSteps) || !isAny && !l.project.givesOn(l.subjectFor(g.Principal), by.Principal, by.Pattern, l.wanted) {
 		return h, false
 	}
 	h.Principal, h.URI = g.Principal, g.InheritedOn
@@ -179,7 +188,7 @@ func (l *Holdings) isAbove(source routedSource, uri string) bool {
 
 // hidesBelow reports whether a source makes the holdings below it redundant.
 func (l *Holdings) hidesBelow(source routedSource) bool {
-	return l.isShortest && (!l.isMixed || !source.isConditional())
+	return l.isShortest && (!l.isMixed || !l.isConditional(&source.Grant))
 }
 
 // isBefore is the order of grants that give the same holding, of which only the first is listed.
@@ -187,9 +196,10 @@ func isBefore(pattern, principal string, other index.Grant) bool {
 	return cmp.Or(strings.Compare(pattern, other.Pattern), strings.Compare(principal, other.Principal)) < 0
 }
 
-// isConditional reports whether all that a grant gives depends on conditions.
-func (g *Grant) isConditional() bool {
-	return len(g.Permissions) == 0 && !slices.ContainsFunc(g.Roles, func(r *Role) bool { return r.conditions == nil })
+// isConditional reports whether a source's grant gives the permission only on conditions.
+func (l *Holdings) isConditional(g *Grant) bool {
+	rules := l.project.evaluator(&noCondition)
+	return len(g.Permissions) == 0 && !slices.ContainsFunc(g.Roles, func(r *Role) bool { return rules.ItemGives(r.number, l.wanted.target()) })
 }
 
 // hides reports whether a holding on the URI by one grant is left out because another one gives it, too.
@@ -247,7 +257,8 @@ func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 
 // giversOn returns the givers on exactly this pattern, or nil if too many groups were granted something there.
 func (l *Holdings) giversOn(pattern string) givers {
-	if g, ok := l.givers[pattern]; ok {
+	key := [2]string{pattern, l.users.Class(l.subject.Principal)}
+	if g, ok := l.givers[key]; ok {
 		return g
 	}
 	p, g, looked := l.project, givers{}, 0
@@ -273,7 +284,7 @@ func (l *Holdings) giversOn(pattern string) givers {
 		}
 	}
 	l.keep(1 + len(g))
-	l.givers[pattern] = g
+	l.givers[key] = g
 	return g
 }
 

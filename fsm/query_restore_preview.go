@@ -124,9 +124,9 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 			l.add(Restriction{RestrictionClosedResource, o.ID, p.Name, uri, ""})
 		}
 	}
-	for n := range old.conditional.all() {
+	for _, n := range old.rolesOnConditions() {
 		was := must(old.roles.byNumber(n))
-		if role, ok := sameRecord(p.roles, was); ok && !eval.Implies(role.conditions, was.conditions) {
+		if role, ok := sameRecord(p.roles, was); ok && (!eval.Implies(role.conditions, was.conditions) || p.bypassesConditions(role, old, was)) {
 			l.add(Restriction{RestrictionRoleConditions, o.ID, p.Name, role.Name, ""})
 		}
 	}
@@ -135,6 +135,36 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, InWords(e.Principal), e.what()})
 		}
 	}
+}
+
+// rolesOnConditions returns the roles with conditions, and then those that include one at any depth.
+func (p *Project) rolesOnConditions() []number {
+	all, seen := slices.Collect(p.conditional.all()), map[number]bool{}
+	for i := 0; i < len(all); i++ {
+		for n := range p.includersOf(all[i]) {
+			if !seen[n] && !p.conditional.has(n) {
+				all, seen[n] = append(all, n), true
+			}
+		}
+	}
+	return all
+}
+
+// bypassesConditions reports whether a role has a new way to a permission that its version in another state has only on the conditions of
+// included roles.
+func (p *Project) bypassesConditions(role *Role, old *Project, was *Role) bool {
+	added := &Role{own: role.own}
+	for _, included := range p.IncludedRoles(role) {
+		if same, ok := sameRecord(old.roles, included); !ok || !slices.Contains(was.includes, same.number) {
+			added.includes = append(added.includes, included.number)
+		}
+	}
+	given, _ := p.flatten(added)
+	had, _ := old.flatten(was)
+	return slices.ContainsFunc(old.permissions.existing(packed.Without(had, old.flattenUnconditional(was))), func(x *Permission) bool {
+		same, ok := sameRecord(p.permissions, x)
+		return ok && p.isAmong(same, given)
+	})
 }
 
 // sameRecord finds a permission or role of another state by its id, or else by its name.

@@ -28,6 +28,20 @@ type Subject struct {
 	WithoutEveryone bool
 	// Parents are links that the request adds to the stored ones.
 	Parents *RequestLinks
+
+	actsFor string // the user, if Principal is an actor
+}
+
+// user returns what conditions call the principal. It is empty for an anonymous request.
+func (s *Subject) user() string {
+	user := s.actsFor
+	if user == "" {
+		user = s.Principal
+	}
+	if user == Everyone {
+		return ""
+	}
+	return user
 }
 
 // Apart returns the principal alone, and who acts for it, as subjects of their own.
@@ -39,12 +53,14 @@ func (s *Subject) Apart() (principal, actor Subject) {
 
 // acting returns who acts for the subject.
 func (s *Subject) acting() Subject {
-	return Subject{Principal: s.Actor, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone, Parents: s.Parents}
+	return Subject{
+		Principal: s.Actor, actsFor: s.Principal, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone, Parents: s.Parents,
+	}
 }
 
 // equal ignores Parents, which nothing that a Checker keeps depends on.
 func (s *Subject) equal(other *Subject) bool {
-	return s.Principal == other.Principal && s.Actor == other.Actor && s.OnConditions == other.OnConditions &&
+	return s.Principal == other.Principal && s.Actor == other.Actor && s.actsFor == other.actsFor && s.OnConditions == other.OnConditions &&
 		s.WithoutGroups == other.WithoutGroups && s.WithoutEveryone == other.WithoutEveryone &&
 		slices.Equal(s.Groups, other.Groups) && maps.Equal(s.Values, other.Values)
 }

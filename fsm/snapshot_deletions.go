@@ -91,7 +91,7 @@ func (r *deletedRole) isPossible(p *Project, level uint32) bool {
 	if level < levelOfTransactions || len(r.Conditions) > 0 && level < levelOfActors || r.Scope != "" && !p.canHaveScope(r.Scope) {
 		return false
 	}
-	if _, err := parseConditions(r.Conditions); err != nil {
+	if _, err := parseConditions(r.Conditions, level); err != nil {
 		return false
 	}
 	for _, list := range [][]number{r.Own, r.Includes} {

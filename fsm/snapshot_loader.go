@@ -309,7 +309,7 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 	if len(r.Conditions) > 0 && b.state.Level < levelOfActors {
 		return fmt.Errorf("level %d does not support roles with conditions", b.state.Level)
 	}
-	conditions, err := parseConditions(r.Conditions)
+	conditions, err := parseConditions(r.Conditions, b.state.Level)
 	if err != nil {
 		return err
 	}

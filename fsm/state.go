@@ -199,8 +199,9 @@ func (p *Project) Permissions(after string) iter.Seq[*Permission] {
 func (p *Project) Roles(after string) iter.Seq[*Role] { return p.roles.after(after) }
 
 // RolePermissions returns the permissions of a role, sorted by name.
+// It leaves out ConditionalPermissions, so that a copy of the result never gives more than the role.
 func (p *Project) RolePermissions(r *Role) []*Permission {
-	all := p.roleNumbers(r)
+	all := p.unconditionalNumbers(r)
 	if !p.budget.Spend(resolveSteps * len(all)) {
 		return nil
 	}

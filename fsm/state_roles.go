@@ -18,8 +18,10 @@ type roleIndexes struct {
 	composed    orderedSet[number] // the roles that include others
 	conditional orderedSet[number] // the roles with conditions
 	inclusions  orderedSet[uint64] // see inclusion; the included role may be deleted
+	userValues  orderedSet[string] // see userValue
 	// flattened has all permissions of each composed role, so that checks need not follow includes. It is nil if the project has more
-	// than MaxComposedRoles of them, and so is a list of more than maxFlattened. Each change makes a new map.
+	// than MaxComposedRoles of them, and so is a list of more than maxFlattened, or of a role that includes one with conditions.
+	// Each change makes a new map.
 	flattened map[number][]number
 }
 
@@ -29,8 +31,11 @@ const maxFlattened = MaxRolePermissions + maxDeletions
 // inclusion returns a key that sorts by the included role.
 func inclusion(included, includer number) uint64 { return uint64(included)<<32 | uint64(includer) }
 
+// userValue returns the key of a value that a role compares with the principal. It sorts by the value's name.
+func userValue(name string, role number) string { return fmt.Sprintf("%s %d", name, role) }
+
 func (x roleIndexes) copy() roleIndexes {
-	return roleIndexes{x.composed.copy(), x.conditional.copy(), x.inclusions.copy(), x.flattened}
+	return roleIndexes{x.composed.copy(), x.conditional.copy(), x.inclusions.copy(), x.userValues.copy(), x.flattened}
 }
 
 // indexRole indexes the new version of a role in place of the old one. Either is empty if there is none.
@@ -40,6 +45,11 @@ func (x *roleIndexes) indexRole(n number, old, role *Role) {
 	}
 	for _, included := range role.includes {
 		x.inclusions.set(inclusion(included, n), true)
+	}
+	for i, c := range slices.Concat(old.conditions, role.conditions) {
+		if c.IsPrincipal {
+			x.userValues.set(userValue(c.Name, n), i >= len(old.conditions))
+		}
 	}
 	x.composed.set(n, len(role.includes) > 0)
 	x.conditional.set(n, len(role.conditions) > 0)
@@ -118,7 +128,7 @@ func (p *Project) flattenAll() {
 	}
 }
 
-// resolve returns all permissions of a role, unless they are too many, and adds the flattened lists that are missing for it.
+// resolve returns all permissions of a role, unless it can have no flattened list, and adds the lists that are missing for it.
 func (p *Project) resolve(n number) (all []number, ok bool) {
 	if all, isKnown := p.flattened[n]; isKnown {
 		return all, all != nil
@@ -132,7 +142,7 @@ func (p *Project) resolve(n number) (all []number, ok bool) {
 	}
 	for _, included := range role.includes {
 		more, ok := p.resolve(included)
-		if all = union(all, more); !ok || len(all) > maxFlattened {
+		if all = union(all, more); !ok || p.conditional.has(included) || len(all) > maxFlattened {
 			all = nil
 			break
 		}
@@ -203,6 +213,26 @@ func (p *Project) roleHas(r *Role, permission number) bool {
 // roleNumbers returns the permissions of a role and of those that it includes, in ascending order. Some may be deleted.
 func (p *Project) roleNumbers(r *Role) []number { return p.evaluator(&anyCondition).Flatten(r.rule()) }
 
+// unconditionalNumbers is roleNumbers without the permissions that depend on the conditions of an included role.
+func (p *Project) unconditionalNumbers(r *Role) []number {
+	return p.evaluator(&noCondition).Flatten(r.rule())
+}
+
+// IncludesConditional reports whether a role includes one with conditions, at any depth.
+func (p *Project) IncludesConditional(r *Role) bool {
+	return p.HasConditions() && p.evaluator(&anyCondition).IncludesConditional(r.rule())
+}
+
+// ConditionalPermissions returns the permissions that a role has only on the conditions of included roles, sorted by name.
+func (p *Project) ConditionalPermissions(r *Role) []*Permission {
+	if !p.IncludesConditional(r) {
+		return nil
+	}
+	all := packed.Without(p.roleNumbers(r), p.unconditionalNumbers(r))
+	p.budget.Spend(resolveSteps * len(all))
+	return p.permissions.existing(all)
+}
+
 // RoleSize is about how many permissions a role has, counting included roles: deleted ones may be among them for a while.
 func (p *Project) RoleSize(r *Role) int { return len(p.roleNumbers(r)) }
 
@@ -212,9 +242,9 @@ func (r *Role) HasOwn(permission *Permission) bool { return r.rule().Has(permiss
 // IncludedRoles returns the roles that a role includes, sorted by name.
 func (p *Project) IncludedRoles(r *Role) []*Role { return p.roles.existing(r.includes) }
 
-// InheritedPermissions returns the permissions that a role has from included roles alone, sorted by name.
+// InheritedPermissions returns those of RolePermissions that a role has from included roles alone, sorted by name.
 func (p *Project) InheritedPermissions(r *Role) []*Permission {
-	return p.permissions.existing(packed.Without(p.roleNumbers(r), r.own))
+	return p.permissions.existing(packed.Without(p.unconditionalNumbers(r), r.own))
 }
 
 // maxInside is how many roles RolesInside returns at most.

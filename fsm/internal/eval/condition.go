@@ -12,8 +12,8 @@ const maxNumberDigits = 60
 // A Condition compares a value of a request with what it has to be, as in "amount <= 500". A role with conditions gives its
 // permissions only to requests that meet them all.
 //
-// All nodes have to agree on what a condition says, so none of this changes at a level. Nothing is converted: = and in compare texts,
-// <= and >= compare decimal numbers of any length.
+// All nodes have to agree on what a condition says, so none of this changes at a level. Nothing is converted: <, <=, > and >= compare
+// decimal numbers of any length, and the other operators compare texts.
 type Condition struct {
 	Name     string // of the value
 	Operator Operator
@@ -39,42 +39,81 @@ const (
 )
 
 func (c Condition) String() string {
-	return c.Name + " " + string(c.Operator) + " " + strings.Join(c.Operands, ", ")
+	operator, right := string(c.Operator), "$"+c.Other
+	switch {
+	case c.hasConstants():
+		right = strings.Join(c.Operands, ", ")
+	case c.Operator == Equal:
+		operator = "is"
+	case c.Operator == NotEqual:
+		operator = "is not"
+	}
+	if c.IsPrincipal {
+		right = "principal"
+	}
+	return c.Name + " " + operator + " " + right
 }
+
+// Equal reports whether two conditions are written alike.
+func (c Condition) Equal(other Condition) bool {
+	return c.hasSidesOf(&other) && c.Operator == other.Operator && slices.Equal(c.Operands, other.Operands)
+}
+
+// hasSidesOf reports whether two conditions differ at most in their operators and constants.
+func (c *Condition) hasSidesOf(other *Condition) bool {
+	return c.Name == other.Name && c.Other == other.Other && c.IsPrincipal == other.IsPrincipal
+}
+
+func (c *Condition) hasConstants() bool { return c.Other == "" && !c.IsPrincipal }
+
+func (c *Condition) excludes() bool { return c.Operator == NotEqual || c.Operator == NotIn }
 
 // ComparesNumbers reports whether the condition is about a number.
 func (c *Condition) ComparesNumbers() bool {
 	return c.Operator == AtMost || c.Operator == AtLeast || c.Operator == Less || c.Operator == Greater
 }
 
-// IsMetBy reports whether the values of a request meet the condition. Without the value, or with an odd one, they do not.
-func (c *Condition) IsMetBy(values map[string]string) bool {
+// IsMetBy reports whether a request meets the condition. It does not if either side is missing or malformed. The principal is empty for an
+// anonymous request.
+func (c *Condition) IsMetBy(values map[string]string, principal string) bool {
 	value, ok := values[c.Name]
 	switch {
 	case !ok:
 		return false
+	case c.IsPrincipal:
+		return principal != "" && c.holds(value, principal)
+	case c.Other != "":
+		other, ok := values[c.Other]
+		return ok && (!c.ComparesNumbers() || IsNumber(other)) && c.holds(value, other)
+	}
+	return c.holds(value, c.Operands...)
+}
+
+// holds applies the operator.
+func (c *Condition) holds(value string, operands ...string) bool {
+	switch {
 	case c.Operator == Equal || c.Operator == In:
-		return slices.Contains(c.Operands, value)
-	case c.Operator == NotEqual || c.Operator == NotIn:
-		return !slices.Contains(c.Operands, value)
+		return slices.Contains(operands, value)
+	case c.excludes():
+		return !slices.Contains(operands, value)
 	case !IsNumber(value):
 		return false
 	case c.Operator == AtMost:
-		return compareDecimals(value, c.Operands[0]) <= 0
+		return compareDecimals(value, operands[0]) <= 0
 	case c.Operator == AtLeast:
-		return compareDecimals(value, c.Operands[0]) >= 0
+		return compareDecimals(value, operands[0]) >= 0
 	case c.Operator == Less:
-		return compareDecimals(value, c.Operands[0]) < 0
+		return compareDecimals(value, operands[0]) < 0
 	case c.Operator == Greater:
-		return compareDecimals(value, c.Operands[0]) > 0
+		return compareDecimals(value, operands[0]) > 0
 	}
 	return false
 }
 
-// AllMet reports whether the values of a request meet all conditions.
-func AllMet(conditions []Condition, values map[string]string) bool {
+// AllMet reports whether a request meets all conditions.
+func AllMet(conditions []Condition, values map[string]string, principal string) bool {
 	for i := range conditions {
-		if !conditions[i].IsMetBy(values) {
+		if !conditions[i].IsMetBy(values, principal) {
 			return false
 		}
 	}
@@ -89,10 +128,30 @@ func Implies(conditions, others []Condition) bool {
 
 // followsFrom reports whether every request that meets another condition meets this one.
 func (c Condition) followsFrom(other Condition) bool {
-	if other.ComparesNumbers() && other.Operator != c.Operator {
+	switch {
+	case !c.hasSidesOf(&other):
 		return false
+	case !c.hasConstants():
+		return c.Operator == other.Operator || c.Operator == other.Operator.orEqual()
+	case other.excludes():
+		return c.excludes() && !slices.ContainsFunc(c.Operands, func(value string) bool { return other.holds(value, other.Operands...) })
+	case other.ComparesNumbers() && other.Operator.orEqual() != c.Operator.orEqual():
+		return false
+	case other.Operator == Less || other.Operator == Greater: // its bound need not meet this one
+		c.Operator = c.Operator.orEqual()
 	}
-	return !slices.ContainsFunc(other.Operands, func(value string) bool { return !c.IsMetBy(map[string]string{other.Name: value}) })
+	return !slices.ContainsFunc(other.Operands, func(value string) bool { return !c.holds(value, c.Operands...) })
+}
+
+// orEqual turns < into <=, and > into >=.
+func (o Operator) orEqual() Operator {
+	switch o {
+	case Less:
+		return AtMost
+	case Greater:
+		return AtLeast
+	}
+	return o
 }
 
 // IsNumber reports whether a text is a number such as -12.50.

@@ -35,12 +35,18 @@ func TestCompareDecimals(t *testing.T) {
 	}
 }
 func TestImplies(t *testing.T) {
-	amount := func(o Operator, operands ...string) []Condition { return []Condition{{"amount", o, operands}} }
+	amount := func(o Operator, operands ...string) []Condition {
+		return []Condition{{Name: "amount", Operator: o, Operands: operands}}
+	}
 	for _, c := range []struct {
 		conditions, others []Condition
 		want               bool
 	}{
 		{inEU, nil, true},
+		{amount(Less, "5"), amount(AtMost, "5"), true},
+		{amount(AtLeast, "6"), amount(Greater, "5"), true},
+		{amount(NotIn, "1", "2"), amount(NotEqual, "1"), true},
+		{amount(Equal, "2"), amount(NotEqual, "1"), true},
 		{nil, inEU, false},
 		{amount(Equal, "eu"), inEU, false},
 		{amount(AtMost, "5"), amount(AtMost, "10"), true},
@@ -54,6 +60,46 @@ func TestImplies(t *testing.T) {
 	} {
 		if got := Implies(c.conditions, c.others); got != c.want {
 			t.Errorf("%q implies %q: got %t", c.conditions, c.others, got)
+		}
+	}
+}
+
+// TestImpliesIsSound searches all pairs of conditions for a request that contradicts Implies.
+func TestImpliesIsSound(t *testing.T) {
+	var all []Condition
+	for _, name := range []string{"a", "b"} {
+		for _, o := range []Operator{Equal, NotEqual, Less, AtMost, Greater, AtLeast} {
+			all = append(all, Condition{Name: name, Operator: o, Other: "a"}, Condition{Name: name, Operator: o, Other: "b"})
+			for _, operand := range []string{"1", "1.0", "2"} {
+				all = append(all, Condition{Name: name, Operator: o, Operands: []string{operand}})
+			}
+		}
+		all = append(all, Condition{Name: name, Operator: Equal, IsPrincipal: true}, Condition{Name: name, Operator: NotEqual, IsPrincipal: true},
+			Condition{Name: name, Operator: In, Operands: []string{"1", "2"}}, Condition{Name: name, Operator: NotIn, Operands: []string{"1", "2"}})
+	}
+	texts := []string{"0", "1", "1.0", "1.5", "2", "3", "anna"}
+	var requests []map[string]string
+	for _, a := range texts {
+		requests = append(requests, map[string]string{"a": a}, map[string]string{"b": a})
+		for _, b := range texts {
+			requests = append(requests, map[string]string{"a": a, "b": b})
+		}
+	}
+	for _, c := range all {
+		for _, other := range all {
+			if !Implies([]Condition{c}, []Condition{other}) {
+				if c.Equal(other) {
+					t.Errorf("%q does not imply itself", c)
+				}
+				continue
+			}
+			for _, values := range requests {
+				for _, principal := range []string{"", "anna", "1"} {
+					if c.IsMetBy(values, principal) && !other.IsMetBy(values, principal) {
+						t.Fatalf("%q does not imply %q for %q with %v", c, other, principal, values)
+					}
+				}
+			}
 		}
 	}
 }

@@ -1,6 +1,6 @@
 // Package eval has the rules of an access decision: which grants apply to a resource (closed.go, ancestors.go), whether a grant gives a
-// permission (grant.go, includes.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go). Checks,
-// explanations, lists and previews all call it. It knows nothing of commands, snapshots or history.
+// permission (grant.go, includes.go, ways.go), whether a request meets a condition (condition.go), and why a check was denied (denial.go).
+// Checks, explanations, lists and previews all call it. It knows nothing of commands, snapshots or history.
 //
 // A check that passes must not allocate. So the types are concrete, and nothing here keeps an argument.
 package eval
@@ -8,6 +8,7 @@ package eval
 import (
 	"cmp"
 	"iter"
+	"math"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -17,7 +18,7 @@ import (
 // A Role is what a decision needs to know of a role.
 type Role struct {
 	Permissions []packed.Number // ascending; some may be deleted
-	Includes    []packed.Number // roles whose permissions it has too; some may be deleted
+	Includes    []packed.Number // roles whose permissions it has too, on their conditions; some may be deleted
 	Conditions  []Condition
 }
 
@@ -47,8 +48,9 @@ const Any Target = -1
 type Evaluator struct {
 	// Lookup reports whether a permission or role exists. For a permission and for a deleted role, it returns the zero Role.
 	Lookup func(packed.Number) (role Role, exists bool)
-	// Values are those of the request. With IgnoreConditions, all conditions count as met.
+	// Values and Principal are those of the request. With IgnoreConditions, all conditions count as met.
 	Values           map[string]string
+	Principal        string
 	IgnoreConditions bool
 	// Budget may be nil. Once it is used up, results are incomplete.
 	Budget *Budget
@@ -56,7 +58,7 @@ type Evaluator struct {
 
 // meets reports whether the request meets the conditions of a role.
 func (e *Evaluator) meets(conditions []Condition) bool {
-	return e.IgnoreConditions || AllMet(conditions, e.Values)
+	return e.IgnoreConditions || AllMet(conditions, e.Values, e.Principal)
 }
 
 func (e *Evaluator) exists(n packed.Number) bool {
@@ -113,8 +115,8 @@ func (e Evaluator) MayGive(wanted packed.Number) index.Wanted {
 	}
 }
 
-// Expand yields what each item of a grant gives, for previews, as a role that includes no others: a permission is a role with just that.
-// Some permissions may be deleted.
+// Expand yields what each item of a grant gives, for previews and filters, as roles that include no others: a permission is a role with just
+// that. Each has all conditions on one way to its permissions, some of which may be deleted.
 func (e *Evaluator) Expand(grant packed.Set) iter.Seq[Role] {
 	return func(yield func(Role) bool) {
 		for _, item := range grant.Numbers() {
@@ -122,7 +124,15 @@ func (e *Evaluator) Expand(grant packed.Set) iter.Seq[Role] {
 			if !item.IsRole() {
 				role.Permissions = []packed.Number{item}
 			}
-			if exists && e.meets(role.Conditions) && !yield(Role{Permissions: e.Flatten(role), Conditions: role.Conditions}) {
+			switch {
+			case !exists || !e.meets(role.Conditions):
+			case e.IncludesConditional(role):
+				for way := range e.Ways(item, math.MaxInt) {
+					if !yield(Role{Permissions: way.Permissions, Conditions: way.Conditions}) {
+						return
+					}
+				}
+			case !yield(Role{Permissions: e.Flatten(role), Conditions: role.Conditions}):
 				return
 			}
 		}

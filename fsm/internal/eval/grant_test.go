@@ -1,6 +1,8 @@
 package eval
 
 import (
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -16,7 +18,9 @@ func evaluatorOf(existing map[packed.Number]Role, values map[string]string, igno
 	}}
 }
 
-var inEU = []Condition{{"region", Equal, []string{"eu"}}}
+var inEU = []Condition{{Name: "region", Operator: Equal, Operands: []string{"eu"}}}
+
+var notInEU = []Condition{{Name: "region", Operator: NotEqual, Operands: []string{"eu"}}}
 
 func TestItemGives(t *testing.T) {
 	const read, write, deletedPermission = 0, 2, 4
@@ -72,7 +76,7 @@ func TestOptimisedForms(t *testing.T) {
 		}
 		for _, n := range some(roles, 4) {
 			includes := slices.DeleteFunc(some(roles, 2), func(other packed.Number) bool { return other >= n })
-			existing[n] = Role{some(permissions, 1), includes, [][]Condition{nil, inEU}[r.IntN(2)]}
+			existing[n] = Role{some(permissions, 1), includes, [][]Condition{nil, inEU, notInEU}[r.IntN(3)]}
 		}
 		e := evaluatorOf(existing, map[string]string{"region": []string{"eu", "us"}[r.IntN(2)]}, r.IntN(4) == 0)
 		unconditional, filters := evaluatorOf(existing, nil, true), map[packed.Number]func(string) bool{}
@@ -104,6 +108,8 @@ func TestOptimisedForms(t *testing.T) {
 				compare("Mark", w.Number, held[w.Place], plain(e, w.Number))
 				hasIt := func(role Role) bool { return role.Has(w.Number) }
 				compare("Expand", w.Number, slices.ContainsFunc(slices.Collect(e.Expand(grant)), hasIt), plain(e, w.Number))
+				isMet := func(role Role) bool { return hasIt(role) && e.meets(role.Conditions) }
+				compare("Expand on any condition", w.Number, slices.ContainsFunc(slices.Collect(unconditional.Expand(grant)), isMet), plain(e, w.Number))
 				if held[w.Place] {
 					count--
 				}
@@ -111,6 +117,28 @@ func TestOptimisedForms(t *testing.T) {
 			if again := e.Mark(grant, want, held); count != 0 || again != 0 {
 				t.Fatalf("Mark of %v counts %d too many, and %d the second time", grant.Numbers(), count, again)
 			}
+		}
+	}
+}
+
+// TestConditionalDiamonds has 2^30 chains of includes to one permission.
+func TestConditionalDiamonds(t *testing.T) {
+	for _, distinct := range []packed.Number{4, 1000} {
+		existing := map[packed.Number]Role{0: {}, 125: {Permissions: []packed.Number{0}}}
+		for n := packed.Number(1); n < 125; n += 2 {
+			condition := Condition{Name: "a", Operator: NotEqual, Operands: []string{fmt.Sprint(n % distinct)}}
+			existing[n] = Role{Includes: []packed.Number{n/4*4 + 5, n/4*4 + 7}, Conditions: []Condition{condition}}
+		}
+		e := evaluatorOf(existing, map[string]string{"a": "x"}, false)
+		e.Budget = NewBudget(1_000_000, func() (int, error) { return 0, errors.New("too much work") })
+		if !e.ItemGives(1, 0) || e.Budget.Used() > 500 {
+			t.Errorf("a check fails, or takes %d steps", e.Budget.Used())
+		}
+		if ways := slices.Collect(e.Ways(1, 10)); e.Budget.Err() != nil {
+			t.Errorf("an explanation fails after %d ways", len(ways))
+		}
+		if all := slices.Collect(e.Expand(packed.Make([]packed.Number{1}))); (e.Budget.Err() == nil) != (distinct == 4) || len(all) > 10_000 {
+			t.Errorf("conditions modulo %d: %d ways, %v", distinct, len(all), e.Budget.Err())
 		}
 	}
 }

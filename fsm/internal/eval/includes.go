@@ -10,7 +10,7 @@ import (
 const fewRoles = 64
 
 // anyIncluded reports whether a test holds for one of these roles, or for one that they include at any depth. It tests each existing role
-// once, nearest first, however many paths lead to it.
+// once, nearest first, however many paths lead to it. It skips a role whose conditions are not met, and does not follow its includes.
 func (e *Evaluator) anyIncluded(roles []packed.Number, test func(Role) bool) bool {
 	var space [fewRoles]packed.Number
 	var isQueued map[packed.Number]bool // once the queue is too long to search
@@ -19,6 +19,9 @@ func (e *Evaluator) anyIncluded(roles []packed.Number, test func(Role) bool) boo
 		role, exists := e.Lookup(queue[i])
 		if !e.Budget.Spend(1 + len(role.Includes)) {
 			return false
+		}
+		if role.Conditions != nil && (!e.Budget.Spend(len(role.Conditions)) || !e.meets(role.Conditions)) {
+			continue
 		}
 		if exists && test(role) {
 			return true
@@ -46,7 +49,13 @@ func (e *Evaluator) AnyRole(role Role, test func(Role) bool) bool {
 	return test(role) || len(role.Includes) > 0 && e.anyIncluded(role.Includes, test)
 }
 
-// Has reports whether a role has a permission, itself or through an included role, whatever its conditions are.
+// IncludesConditional reports whether a role includes one with conditions, at any depth.
+func (e Evaluator) IncludesConditional(role Role) bool {
+	e.IgnoreConditions = true
+	return len(role.Includes) > 0 && e.anyIncluded(role.Includes, func(r Role) bool { return r.Conditions != nil })
+}
+
+// Has reports whether a role has a permission, itself or through an included role, whatever its own conditions are.
 func (e *Evaluator) Has(role Role, permission packed.Number) bool {
 	return role.Has(permission) || len(role.Includes) > 0 && e.anyIncluded(role.Includes, func(r Role) bool { return r.Has(permission) })
 }

@@ -248,8 +248,7 @@ func (l *lostAccess) from(name string) map[link]bool {
 			if !l.who.Meets(convert.ConditionTexts(role)) {
 				links[unmetConditions] = true
 			}
-			isWanted := func(p *fsm.Permission) bool { return l.wanted[p.ID.String()] }
-			if l.project.RoleHas(role, l.current) && !slices.ContainsFunc(l.project.InheritedPermissions(role), isWanted) {
+			if role.HasOwn(l.current) {
 				for id := range l.wanted {
 					links[link{id, ""}] = true
 				}
