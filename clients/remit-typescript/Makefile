@@ -6,7 +6,7 @@ export PRISMA_SCHEMA_ENGINE_BINARY = /bin/false
 DIST ?= .
 bin := node_modules/.bin
 
-.PHONY: install lint format test test-slow package
+.PHONY: install lint format test test-databases test-slow package
 
 install: build/test/puppet.js
 
@@ -34,6 +34,10 @@ format: node_modules/.package-lock.json
 
 test: install
 	node --test --test-reporter=spec --disable-warning=ExperimentalWarning build/test/*.test.js
+
+# The target of the same name at the root starts the databases, and runs this. Optimizing Prisma's WASM would cost more than it saves.
+test-databases: install
+	REMIT_TEST_CASES="$(CASES)" node --liftoff-only --test-reporter=spec build/test/databases/run.js
 
 slow/node_modules/.package-lock.json: slow/package-lock.json
 	cd slow && npm ci --ignore-scripts --loglevel=error

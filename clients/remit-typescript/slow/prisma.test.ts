@@ -3,14 +3,14 @@ import { after, test } from 'node:test';
 
 import { PrismaLibSql } from '@prisma/adapter-libsql';
 import { PrismaPg } from '@prisma/adapter-pg';
-import { ResourceList } from '@remit-io/client';
-import { covered, type Provider } from '@remit-io/client/prisma';
+import { type Expression, ResourceList } from '@remit-io/client';
+import { covered, permitted, permittedSql, type Provider } from '@remit-io/client/prisma';
 import * as sql from '@remit-io/client/sql';
 
 import { coveredIds, padded, Random } from '../test/support/lists.js';
 import { untyped } from '../test/support/nodes.js';
 import { startPostgres } from '../test/support/postgres.js';
-import { PrismaClient as PostgresClient } from './generated/postgresql/client.js';
+import { Prisma, PrismaClient as PostgresClient } from './generated/postgresql/client.js';
 import { PrismaClient as SQLiteClient } from './generated/sqlite/client.js';
 
 const server = await startPostgres();
@@ -55,6 +55,15 @@ for (const [provider, most, prisma, condition] of [
       assert.deepEqual(idsOf(await select[provider](list)), coveredIds(list, rows), JSON.stringify(list));
   });
 
+  test(`with ${provider}, grouping the resources of a long list keeps its rows`, async () => {
+    const random = new Random(4);
+    for (let i = 0; i < 10; i++) {
+      const deep = Array.from({ length: 300 }, () => random.resource()).filter((uri) => uri.split('/').length > 3);
+      const list = new ResourceList([...deep, '/a/\uff21'], []);
+      assert.deepEqual(idsOf(await select[provider](list)), coveredIds(list, rows), JSON.stringify(list));
+    }
+  });
+
   test(`with ${provider}, it takes ${most} resources, and refuses more and wildcards`, async () => {
     const list = new ResourceList(['/a', '/a/A/a'], ['/a/A']);
     assert.deepEqual(idsOf(await select[provider](padded(list, most - 3))), coveredIds(list, rows));
@@ -75,6 +84,44 @@ for (const [provider, most, prisma, condition] of [
     }
   });
 }
+
+test('list filters work with the required, mapped and enum fields of a generated client', async () => {
+  await pg.$executeRaw`CREATE TYPE "Status" AS ENUM ('draft', 'published')`;
+  for (const prisma of [pg, lite]) {
+    await prisma.$executeRaw`CREATE TABLE posts (id int PRIMARY KEY, folder_id bigint, slug text, status "Status")`;
+    await prisma.$executeRaw`INSERT INTO posts VALUES (1, NULL, 'a', 'draft'), (2, 9007199254740993, 'A', 'published'), (3, 9007199254740992, 'a ', 'draft')`;
+  }
+  const id = { name: 'id', type: 'INT' } as const;
+  const folder = { name: 'folderId', type: 'INT' } as const;
+  const status = { name: 'status', type: 'TEXT' } as const;
+  const cases: [Expression, number[]][] = [
+    [{ operator: 'ALWAYS' }, [1, 2, 3]],
+    [{ operator: 'NEVER' }, []],
+    [{ operator: 'NOT_NULL', columns: [id], values: [] }, [1, 2, 3]],
+    [{ operator: 'NOT_NULL', columns: [folder], values: [] }, [2, 3]],
+    [{ operator: 'IN', columns: [id], values: ['1', '99999999999'] }, [1]],
+    [{ operator: 'NOT_IN', columns: [id], values: ['99999999999'] }, [1, 2, 3]],
+    [{ operator: 'NOT_IN', columns: [folder], values: ['9007199254740993'] }, [3]],
+    [{ operator: 'NOT_IN', columns: [id, folder], values: ['2', '9007199254740993'] }, [3]],
+    [{ operator: 'IN', columns: [{ name: 'slug', type: 'TEXT' }], values: ['a'] }, [1]],
+    [{ operator: 'IN', columns: [status], values: ['published'] }, [2]],
+    [{ operator: 'NOT_IN', columns: [status], values: ['published'] }, [1, 3]],
+  ];
+  for (const [expression, expected] of cases) {
+    const [filter, page, exactText] = [
+      { expression },
+      { select: { id: true }, orderBy: { id: 'asc' } },
+      ['slug'],
+    ] as const;
+    const raw = permittedSql(filter, Prisma, 'postgresql', { columns: { folderId: 'folder_id' } });
+    for (const query of [
+      pg.post.findMany({ where: permitted(filter, pg.post, 'postgresql', { exactText }), ...page }),
+      lite.post.findMany({ where: { OR: [permitted(filter, lite.post, 'sqlite', { exactText })] }, ...page }),
+      pg.$queryRaw<{ id: number }[]>`SELECT id FROM posts WHERE id > ${0} AND ${raw} ORDER BY id`,
+    ])
+      assert.deepEqual(idsOf(await query), expected, JSON.stringify(expression));
+  }
+});
 
 test('other databases are refused', () => {
   assert.throws(() => covered(new ResourceList([], []), 'path', untyped('mysql')), { reason: 'UNSUPPORTED_DATABASE' });

@@ -10,8 +10,16 @@ import {
   parentsField,
   type ResourceDescription,
 } from './links.js';
+import { type ListFilter, parseExpression, type TableDescription, tableFields } from './list-filter.js';
 import { ResourceList } from './list.js';
-import type { FilterOptions, QuestionOptions, ReadOptions, WhereOptions, WriteOptions } from './options.js';
+import type {
+  FilterOptions,
+  ListFilterOptions,
+  QuestionOptions,
+  ReadOptions,
+  WhereOptions,
+  WriteOptions,
+} from './options.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
 import { Session } from './session.js';
@@ -107,6 +115,35 @@ export class Remit {
     );
     const allowed = await this.#session.decide(isPerItem ? batchCheck : filter, questions, options);
     return asked.filter((_, i) => allowed[i]);
+  }
+
+  /**
+   * Returns a filter that selects the rows of a table on which the subject has the permission. The API key must be
+   * allowed to read grants.
+   *
+   * @example await remit.listFilter(user, 'doc.read', { resource: '/doc/{id:int}', parents: ['/folder/{folderId:int}'] })
+   */
+  async listFilter(
+    subject: Subject,
+    permission: string,
+    table: TableDescription,
+    options: ListFilterOptions = {},
+  ): Promise<Required<ListFilter>> {
+    if ('parents' in options)
+      throw invalid('INVALID_LINK', 'parents is not an option: set it in the table description');
+    const request = {
+      ...subjectFields(subject, options.values),
+      ...tableFields(table),
+      permission: name(permission, 'permission'),
+      below: options.below,
+    };
+    const answer = await this.#session.read(
+      'access-service/v1/list-filter',
+      request,
+      options,
+      this.#session.begin(options),
+    );
+    return { expression: parseExpression(field(answer, 'filter', isObject)), token: field(answer, 'token', isString) };
   }
 
   /**

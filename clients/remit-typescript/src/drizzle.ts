@@ -1,10 +1,41 @@
-import { is, type SQL, sql } from 'drizzle-orm';
+import { Column, getTableColumns, getTableName, is, SQL, sql, StringChunk, Table } from 'drizzle-orm';
+import { MySqlColumn } from 'drizzle-orm/mysql-core';
 import { PgColumn } from 'drizzle-orm/pg-core';
 import { SQLiteColumn } from 'drizzle-orm/sqlite-core';
 
-import * as conditions from './condition.js';
 import { invalid } from './errors.js';
+import type { ListFilter } from './list-filter.js';
 import type { ResourceList } from './list.js';
+import { type Database, filterCondition, listCondition } from './render/condition.js';
+import type { Piece } from './render/dialect.js';
+import { unknownColumn } from './render/names.js';
+
+/** A table, or columns by their names in the templates. */
+export type Columns = Table | Readonly<Record<string, Column>>;
+
+/**
+ * Returns a condition that selects the rows of a list filter, for PostgreSQL, MySQL or SQLite. Never negate it.
+ *
+ * Templates can name a column by its key in the schema or by its name in the database, optionally after its table's
+ * name and a dot. If several of the tables have a name, the first counts.
+ *
+ * @example db.select().from(docs).where(permitted(await remit.listFilter(user, 'doc.read', description), docs))
+ */
+export function permitted(filter: ListFilter, table: Columns, ...joined: Columns[]): SQL {
+  const named = [table, ...joined].flatMap(namesOf);
+  const database = databaseOf(named[0]?.[1]);
+  if (!database)
+    throw invalid(
+      'UNSUPPORTED_DATABASE',
+      'expected a Drizzle table for PostgreSQL, MySQL or SQLite, or an object of its columns',
+    );
+  const columns = new Map(named.toReversed());
+  return build(filterCondition(filter, database), (name) => {
+    const column = columns.get(name);
+    if (!column) throw unknownColumn(name, [...columns.keys()].toSorted());
+    return column;
+  });
+}
 
 /**
  * Returns a filter that selects the rows covered by the list, for PostgreSQL or SQLite.
@@ -12,18 +43,33 @@ import type { ResourceList } from './list.js';
  * @example db.select().from(documents).where(covered(await remit.where(user, 'document.read'), documents.path))
  */
 export function covered(list: ResourceList, column: PgColumn | SQLiteColumn): SQL {
-  const pieces = conditions.condition(list, dialectOf(column)).map((piece) => {
-    if (typeof piece === 'string') return sql.raw(piece);
-    return piece === conditions.column ? column : sql.param(piece.value);
-  });
-  return sql.join(pieces);
-}
-
-function dialectOf(column: unknown): conditions.Dialect {
-  if (is(column, PgColumn)) return conditions.postgres;
-  if (is(column, SQLiteColumn)) return conditions.sqlite;
+  const database = databaseOf(column);
+  if (database && database !== 'mysql') return build(listCondition(list, database), () => column);
   throw invalid(
     'UNSUPPORTED_DATABASE',
-    'the column is not a PostgreSQL or SQLite column: use filter() with other databases',
+    'the column is not a PostgreSQL or SQLite column: use permitted() with MySQL, and filter() with other databases',
   );
+}
+
+function namesOf(table: Columns): [string, Column][] {
+  const byKey = Object.entries(is(table, Table) ? getTableColumns(table) : { ...table }).filter(([, c]) =>
+    is(c, Column),
+  );
+  const plain = [...byKey, ...byKey.map(([, c]): [string, Column] => [c.name, c])];
+  return [...plain, ...plain.map(([name, c]): [string, Column] => [`${getTableName(c.table)}.${name}`, c])];
+}
+
+function build(pieces: readonly Piece[], columnOf: (name: string) => Column): SQL {
+  return new SQL(
+    pieces.map((piece) => {
+      if (typeof piece === 'string') return new StringChunk(piece);
+      return 'column' in piece ? columnOf(piece.column) : sql.param(piece.value);
+    }),
+  );
+}
+
+function databaseOf(column: unknown): Database | undefined {
+  if (is(column, PgColumn)) return 'postgresql';
+  if (is(column, MySqlColumn)) return 'mysql';
+  return is(column, SQLiteColumn) ? 'sqlite' : undefined;
 }

@@ -3,10 +3,12 @@ export { type Question, Remit } from './client.js';
 export { type Code, RemitError } from './errors.js';
 export type { Fetch } from './fetch-transport.js';
 export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
+export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';
 export { ResourceList } from './list.js';
 export type {
   CallOptions,
   FilterOptions,
+  ListFilterOptions,
   QuestionOptions,
   ReadOptions,
   WhereOptions,

@@ -10,6 +10,7 @@ const features = {
     'scoped-groups',
   ],
   links: ['link_resource', 'unlink_resource', 'set_display_name', 'parents', 'resource-descriptions', 'links'],
+  'list filters': ['list-filter'],
 };
 
 /** Rethrows an error, or a clearer one if a node did not recognize a call or a field. */
@@ -19,5 +20,11 @@ export function explainOlderNode(error: unknown): never {
   const [feature] = Object.entries(features).find(([, names]) => names.includes(unknown ?? '')) ?? [];
   if (feature === undefined) throw error;
   const message = `the node runs an older release that does not support ${feature}: upgrade every node`;
-  throw new RemitError('UNIMPLEMENTED', `${feature.toUpperCase()}_UNSUPPORTED`, message, {}, { cause: error });
+  throw new RemitError(
+    'UNIMPLEMENTED',
+    `${feature.toUpperCase().replace(' ', '_')}_UNSUPPORTED`,
+    message,
+    {},
+    { cause: error },
+  );
 }

@@ -35,6 +35,13 @@ export interface WhereOptions extends QuestionOptions {
   below?: string | undefined;
 }
 
+export interface ListFilterOptions extends ReadOptions {
+  /** The condition values that are the same for all rows. */
+  values?: Values | undefined;
+  /** Selects only rows on or below this resource, such as a tenant. */
+  below?: string | undefined;
+}
+
 export interface WriteOptions extends CallOptions {
   /** The reason for the change, recorded in the history. */
   reason?: string | undefined;

@@ -1,23 +1,72 @@
 import { invalid } from './errors.js';
-import { endOf, escapeLike, layersOf, startBelow } from './layers.js';
+import { layersOf } from './layers.js';
+import { expressionOf, type ListFilter, unsupportedFilter } from './list-filter.js';
 import type { ResourceList } from './list.js';
+import { type Database, filterCondition, validDatabase } from './render/condition.js';
+import type { Parameter } from './render/dialect.js';
+import { type ColumnOptions, identifier } from './render/names.js';
+import { anyOf, type Where } from './render/prisma-paths.js';
+import { type FieldReference, PrismaWhere } from './render/prisma-where.js';
 import { quote } from './text.js';
+
+export type { ColumnOptions, Database, Where };
+
+export interface PrismaOptions<Field extends string = string> {
+  /**
+   * The String fields whose columns compare byte for byte, which Prisma cannot tell. That is the default in PostgreSQL
+   * and SQLite. It is not true of citext, char(n), uuid, NOCASE, or MySQL's collations other than utf8mb4_0900_bin and
+   * utf8mb4_nopad_bin.
+   */
+  exactText?: readonly Field[] | undefined;
+}
+
+/**
+ * Returns a `where` object that selects the rows of a list filter, whose templates name the model's fields. Never
+ * negate it.
+ *
+ * @param provider The provider of the `datasource` in your schema.
+ * @throws {RemitError} `UNSUPPORTED_FILTER` if it would not be exact. `permittedSql` takes every filter.
+ * @example prisma.doc.findMany({ where: permitted(filter, prisma.doc, 'postgresql'), take: 50 })
+ */
+export function permitted<Fields extends Record<keyof Fields, FieldReference>>(
+  filter: ListFilter,
+  model: { readonly fields: Fields },
+  provider: Database,
+  { exactText = [] }: PrismaOptions<keyof Fields & string> = {},
+): { AND: object[] } {
+  if (!model?.fields) throw unsupportedFilter(`invalid model (${quote(model)}): expected one such as prisma.document`);
+  const fields = new Map(Object.entries<FieldReference>(model.fields));
+  return { AND: [new PrismaWhere(fields, validDatabase(provider), exactText).render(expressionOf(filter))] };
+}
+
+/**
+ * Returns a condition for `$queryRaw` that selects the rows of a list filter. Never negate it.
+ *
+ * @param namespace `Prisma`, imported from your generated client.
+ * @example prisma.$queryRaw`SELECT * FROM docs WHERE ${permittedSql(filter, Prisma, 'mysql')} LIMIT 50`
+ */
+export function permittedSql<Sql>(
+  filter: ListFilter,
+  namespace: { readonly Sql: new (texts: string[], values: Parameter[]) => Sql },
+  provider: Database,
+  options: ColumnOptions = {},
+): Sql {
+  if (!namespace?.Sql)
+    throw unsupportedFilter('expected the Prisma namespace: import { Prisma } from your generated client');
+  const texts = [''];
+  const values: Parameter[] = [];
+  for (const piece of filterCondition(filter, provider)) {
+    if (typeof piece === 'string') texts[values.length] += piece;
+    else if ('column' in piece) texts[values.length] += identifier(piece.column, provider, options);
+    else texts[values.push(piece.value)] = '';
+  }
+  return new namespace.Sql(texts, values);
+}
 
 /** The databases in which Prisma can compare resource paths exactly. */
 export type Provider = 'postgresql' | 'sqlite';
 
-interface TextFilter {
-  in?: string[];
-  startsWith?: string;
-  gte?: string;
-  lt?: string;
-}
-
-/** A `where` filter on one field of a model. */
-export type Where<Field extends string> =
-  Record<Field, TextFilter> | { OR: Where<Field>[] } | { AND: Where<Field>[] } | { NOT: Where<Field> };
-
-// Prisma sends three arguments for each resource to SQLite, and takes 999 in a query. For PostgreSQL, two and 32,766.
+// Prisma sends three arguments for each resource to SQLite, and takes 999 in a query. For PostgreSQL, fewer and 32,766.
 const maxResources: Record<Provider, number> = { sqlite: 300, postgresql: 10_000 };
 
 /**
@@ -31,19 +80,12 @@ export function covered<Field extends string>(list: ResourceList, field: Field, 
 export function covered(list: ResourceList, field: string, provider: Provider): Where<string> {
   const all = layersOf(list);
   refuseUnsupported(list, provider);
-  const anyOf = (uris: string[]) => ({
-    OR: [{ [field]: { in: uris } }, ...uris.map((uri) => ({ [field]: below(startBelow(uri), provider) }))],
-  });
+  const under = (uris: string[]) => anyOf(field, uris, provider);
   const layers = all.map(({ patterns, closed }) =>
-    closed.length === 0 ? anyOf(patterns) : { AND: [anyOf(patterns), { NOT: anyOf(closed) }] },
+    closed.length === 0 ? under(patterns) : { AND: [under(patterns), { NOT: under(closed) }] },
   );
   // Prisma drops an empty OR from within other filters, and would select all rows.
   return { AND: [layers.length === 0 ? { [field]: { in: [] } } : { OR: layers }] };
-}
-
-function below(start: string, provider: Provider): TextFilter {
-  // startsWith is LIKE, which ignores case in SQLite, and Prisma escapes nothing. Ranges are wrong in most collations of PostgreSQL.
-  return provider === 'sqlite' ? { gte: start, lt: endOf(start) } : { startsWith: escapeLike(start) };
 }
 
 function refuseUnsupported({ resources, closed }: ResourceList, provider: Provider): void {

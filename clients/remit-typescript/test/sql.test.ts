@@ -84,7 +84,7 @@ for (const [seed, [name, select]] of Object.entries(ways).entries()) {
 
   test(`${name} takes thousands of resources`, async () => {
     const random = new Random(seed + 20);
-    for (const count of [390, 390, 401, 401, 401, 401, 401, 5000, 20_000]) {
+    for (const count of [190, 190, 201, 201, 401, 401, 401, 5000, 20_000]) {
       const list = random.list(true);
       await compare(padded(list, count), 'path', list);
     }
@@ -112,6 +112,22 @@ test("SQLite's program for a list with closed resources grows only with the list
   const where = sqlite(padded(new ResourceList(['/a'], ['/a', '/b']), 100), 'path');
   const program = await lite.execute(`EXPLAIN SELECT id FROM documents WHERE id >= 0 AND ${where.text}`, where.values);
   assert.ok(program.rows.length < 10_000, `it has ${program.rows.length} steps`);
+});
+
+test('the first page does not compare each row with each resource', async () => {
+  await pg.query(`CREATE TABLE many AS SELECT id, '/documents/' || id AS path FROM generate_series(1, 50000) id;
+    ALTER TABLE many ADD PRIMARY KEY (id); CREATE INDEX ON many (path text_pattern_ops); ANALYZE many`);
+  for (const length of [390, 401]) {
+    const { text, values: parameters } = postgres(
+      new ResourceList(
+        Array.from({ length }, (_, i) => `/documents/${i * 100}`),
+        [],
+      ),
+      'path',
+    );
+    const plan = await pg.query(`EXPLAIN SELECT id FROM many WHERE ${text} ORDER BY id LIMIT 50`, parameters);
+    assert.doesNotMatch(JSON.stringify(plan.rows), /Join Filter| OR /);
+  }
 });
 
 test('other databases are refused', () => {

@@ -129,6 +129,12 @@ function read(p: Project, path: string, body: Body): object {
       return { resources: resource_uris.map((uri) => describe(p, uri)) };
     case '/access-service/v1/links':
       return { links: linksTo(p, body.resource_uri ?? ''), pagination: { next_cursor: '' } };
+    case '/access-service/v1/list-filter':
+      throw new RemitError(
+        'UNIMPLEMENTED',
+        'LIST_FILTERS_UNSUPPORTED',
+        'the fake does not compute list filters: run this test against a real node (remit serve)',
+      );
     default:
       throw new RemitError('NOT_FOUND', 'UNKNOWN_PATH', `the fake does not support the path ${quote(path)}`, { path });
   }

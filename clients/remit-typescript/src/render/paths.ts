@@ -1,0 +1,59 @@
+// Conditions on a column that holds whole paths.
+import { segments } from '../resource.js';
+import type { Column, Dialect } from './dialect.js';
+import { commonPrefix, groupBy } from './lists.js';
+import { and, or, parenthesized } from './text.js';
+
+/**
+ * Selects the paths on or below one of the patterns. A lookup decides that, at a cost per row that does not depend on
+ * their number. The rest is for an index: a range for each pattern or, if planning those would take too long, for what
+ * they have in common.
+ */
+export function under(d: Dialect, c: Column, patterns: readonly string[]): string {
+  if (patterns.length > d.ranges)
+    return or(byShape(patterns).map((same) => and(d.startsWith(c, commonStart(same), true), isAmong(d, c, same))));
+  d.ranges -= patterns.length;
+  const plain = patterns.filter((pattern) => !pattern.includes('*'));
+  const ranges = [...new Set(patterns.map(prefixBelow))].map((prefix) => d.startsWith(c, prefix, false));
+  if (plain.length > 0) ranges.unshift(d.in(c, plain));
+  // In this order, a scan compares only the selected rows with the ranges.
+  return and(d.recheck(exactlyUnder(d, c, patterns)), or(ranges));
+}
+
+/** The lookup. It can be NULL instead of false. */
+export function exactlyUnder(d: Dialect, c: Column, patterns: readonly string[]): string {
+  return or(byShape(patterns).map((same) => isAmong(d, c, same)));
+}
+
+export function notUnder(d: Dialect, c: Column, patterns: readonly string[]): string {
+  return `${c.sql} IS NOT NULL AND ${parenthesized(exactlyUnder(d, c, patterns))} IS NOT TRUE`;
+}
+
+/** Groups the patterns with the same number of segments, and wildcards at the same positions. */
+function byShape(patterns: readonly string[]): string[][] {
+  return [...groupBy(patterns, (pattern) => pattern.replaceAll(/[^/*]+/g, 'x')).values()];
+}
+
+/** Looks a path up among patterns of one shape. LIKE cannot express a wildcard: its % also matches slashes. */
+function isAmong(d: Dialect, c: Column, patterns: readonly string[]): string {
+  const shape = segments(patterns[0] ?? '/');
+  if (shape.length === 0) return `${c.sql} IS NOT NULL`;
+  const positions = shape.flatMap((segment, i) => (segment === '*' ? [] : [i + 1]));
+  const keys = patterns.map((pattern) => pattern.replaceAll('/*', '').slice(1));
+  return and(
+    positions.length > 0 ? d.segmentsIn(c, positions, keys) : '',
+    shape.at(-1) === '*' ? `${d.segment(c, shape.length)} <> ''` : '',
+  );
+}
+
+/** What all paths below a pattern start with. */
+function prefixBelow(pattern: string): string {
+  const [prefix = ''] = pattern.split('*', 1);
+  return prefix.endsWith('/') ? prefix : `${prefix}/`;
+}
+
+/** What all paths on or below the patterns start with, up to a slash. */
+function commonStart(patterns: readonly string[]): string {
+  const [common = ''] = commonPrefix(patterns).split('*', 1);
+  return common.slice(0, common.lastIndexOf('/') + 1);
+}

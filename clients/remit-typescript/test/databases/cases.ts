@@ -1,0 +1,31 @@
+// The shared cases, which scripts/databases/README.md describes.
+import { readFileSync } from 'node:fs';
+
+import type { ColumnType, Expression } from '@remit-io/client';
+
+export type Dialect = 'postgres' | 'mysql' | 'sqlite';
+
+export interface Table {
+  primary_key: string;
+  columns: { name: string; type: ColumnType; postgres: string }[];
+}
+
+interface Case {
+  name: string;
+  table: string;
+  allowed: number[];
+}
+
+interface Shared {
+  postgres: { host: string; port: number; user: string; database: string };
+  mysql: { socket: string; user: string; database: string };
+  sqlite: { file: string };
+  tables: Record<string, Table>;
+  cases: (Case & { filter: Expression; sql: Record<Dialect, { where: string }> })[];
+  lists: (Case & { column: string; resources: string[]; closed: string[] })[];
+}
+
+const file = process.env.REMIT_TEST_CASES;
+if (!file) throw new Error('REMIT_TEST_CASES is not set: run make test-databases at the root of the repository');
+
+export const shared: Shared = JSON.parse(readFileSync(file, 'utf8'));

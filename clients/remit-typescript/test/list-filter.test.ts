@@ -1,0 +1,129 @@
+// What the shared database cases cannot show about list filters.
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+
+import { Sql } from '@prisma/client/runtime/client';
+import type { ColumnType, Comparison, ListFilter } from '@remit-io/client';
+import * as drizzle from '@remit-io/client/drizzle';
+import * as prisma from '@remit-io/client/prisma';
+import { permitted } from '@remit-io/client/sql';
+import { fake } from '@remit-io/client/testing';
+import { alias, integer, PgDialect, pgTable } from 'drizzle-orm/pg-core';
+
+import { answer, failure, scripted, token, untyped } from './support/nodes.js';
+
+const description = { resource: '/doc/{id:int}' };
+const docs = pgTable('docs', { id: integer(), folderId: integer('folder_id') });
+const field = (name: string, typeName: string) => ({ name, typeName, isList: false });
+const model = { fields: { id: field('id', 'Int'), slug: field('slug', 'String'), price: field('price', 'Decimal') } };
+
+function leaf(name: string, type: ColumnType, operator: Comparison['operator'], values: string[] = []): ListFilter {
+  return { expression: { operator, columns: [{ name, type }], values } };
+}
+
+const seven = (name: string) => leaf(name, 'INT', 'IN', ['7']);
+const ids = (length: number) => Array.from({ length }, (_, i) => String(i));
+
+test('one request has the subject, the table and the options', async (t) => {
+  const { remit, sent } = scripted(t, () => answer({ filter: seven('id').expression }));
+  const filter = await remit.listFilter(
+    { principal: 'anna', actor: 'agent', groups: ['group:a'] },
+    'read',
+    { ...description, parents: ['/f/{f}', { resource: '/f/{f}', parent: '/g/{g}' }], values: { author: '{author}' } },
+    { below: '/doc', values: { limit: 5 }, token: token(1) },
+  );
+  assert.deepEqual(filter, { ...seven('id'), token: token(1) });
+  assert.deepEqual(sent[0]?.body, {
+    project_name: 'production',
+    acting: { principal_id: 'anna', actor_id: 'agent' },
+    groups: ['group:a'],
+    permission: 'read',
+    resource_template: '/doc/{id:int}',
+    parent_templates: [{ parent_uri: '/f/{f}' }, { resource_uri: '/f/{f}', parent_uri: '/g/{g}' }],
+    value_templates: { author: '{author}' },
+    values: { limit: '5' },
+    below: '/doc',
+    consistency: 'AT_LEAST_AS_FRESH',
+    token: token(1),
+  });
+});
+
+test('misplaced arguments are errors', async () => {
+  for (const table of [undefined, '/doc/{id}', { ...description, below: '/ws/1' }])
+    await assert.rejects(fake().listFilter('anna', 'read', untyped(table)), { reason: 'INVALID_TEMPLATE' });
+  await assert.rejects(fake().listFilter('anna', 'read', description, untyped({ parents: [] })), /table description/);
+  assert.throws(() => permitted(untyped(Promise.resolve()), 'sqlite'), /await remit.listFilter/);
+  assert.throws(() => permitted(seven('id'), untyped('oracle')), { reason: 'UNSUPPORTED_DATABASE' });
+});
+
+test('an older node and the fake say what to do', async (t) => {
+  const { remit } = scripted(t, ({ url }) => failure(5, 'UNKNOWN_PATH', { path: url.pathname }));
+  const reason = 'LIST_FILTERS_UNSUPPORTED';
+  await assert.rejects(remit.listFilter('anna', 'read', description), { reason, message: /upgrade every node/ });
+  await assert.rejects(fake().listFilter('anna', 'read', description), { reason, message: /real node/ });
+});
+
+test('no renderer takes an unknown or malformed tree', () => {
+  for (const { expression } of [
+    leaf('id', 'INT', untyped('LIKE'), ['7']),
+    leaf('id', 'INT', untyped('constructor'), ['7']),
+    leaf('id', untyped('DATE'), 'IN', ['7']),
+    leaf('id', 'INT', 'NOT_IN'),
+    leaf('id', 'INT', 'IN', ['007']),
+    leaf('id', 'INT', 'LESS'),
+    leaf('slug', 'TEXT', 'UNDER', ['']),
+    seven('id" OR "id'),
+    { expression: { operator: 'AND', operands: [] } } as const,
+  ]) {
+    const filter: ListFilter = { expression: { operator: 'OR', operands: [seven('id').expression, expression] } };
+    const expected = { reason: 'UNSUPPORTED_FILTER', message: /upgrade|malformed/ };
+    assert.throws(() => permitted(filter, 'mysql'), expected);
+    assert.throws(() => drizzle.permitted(filter, docs), expected);
+    assert.throws(() => prisma.permitted(filter, model, 'sqlite'), expected);
+    assert.throws(() => prisma.permittedSql(filter, { Sql }, 'sqlite'), expected);
+  }
+});
+
+test('plain SQL maps names, and continues the numbering', () => {
+  const options = { first: 3, columns: { folderId: 'd.folder"id' } };
+  assert.deepEqual(permitted(seven('folderId'), 'postgresql', options), {
+    text: '("d"."folder""id" = $3::bigint)',
+    values: ['7'],
+  });
+  assert.equal(prisma.permittedSql(seven('folderId'), { Sql }, 'mysql', options).sql, '(`d`.`folder"id` = ?)');
+  assert.deepEqual(permitted(leaf('a', 'BOOL', 'IN', ['true']), 'postgresql').values, [true]);
+});
+
+test('Drizzle finds columns by key, by name and by table', () => {
+  const tables = [docs, alias(docs, 'other'), { place: docs.folderId }] as const;
+  for (const [name, column] of Object.entries({
+    folderId: '"docs"."folder_id"',
+    folder_id: '"docs"."folder_id"',
+    place: '"docs"."folder_id"',
+    'other.id': '"other"."id"',
+  }))
+    assert.equal(new PgDialect().sqlToQuery(drizzle.permitted(seven(name), ...tables)).sql, `(${column} = $1::bigint)`);
+  assert.throws(() => drizzle.permitted(seven('other.id'), docs), { reason: 'UNKNOWN_COLUMN' });
+});
+
+test('100,000 IDs take a few parameters', () => {
+  for (const database of ['postgresql', 'mysql', 'sqlite'] as const)
+    assert.ok(permitted(leaf('id', 'TEXT', 'IN', ids(100_000)), database).values.length < 5);
+});
+
+test('what a Prisma where object cannot express exactly points to raw SQL', () => {
+  assert.throws(
+    () => prisma.permitted(leaf('slug', 'TEXT', 'IN', ['a']), model, 'postgresql'),
+    /collation of slug.*permittedSql/,
+  );
+  assert.throws(() => prisma.permitted(seven('folder'), model, 'sqlite'), { reason: 'UNKNOWN_COLUMN' });
+  for (const filter of [
+    leaf('id', 'TEXT', 'IN', ['007']),
+    leaf('id', 'INT', 'IN', ids(901)),
+    leaf('id', 'INT', 'IN', ['9007199254740993']),
+    leaf('price', 'DECIMAL', 'LESS', ['0.10000000000000000001']),
+    leaf('slug', 'TEXT', 'UNDER', ['/a/*']),
+    leaf('slug', 'TEXT', 'SEGMENT'),
+  ])
+    assert.throws(() => prisma.permitted(filter, model, 'sqlite', { exactText: ['slug'] }), /permittedSql/);
+});
