@@ -2,7 +2,7 @@ PYTHON ?= python3
 DIST ?= dist
 BIN := .venv/bin
 
-.PHONY: install lint test package
+.PHONY: install lint test test-databases package
 
 install: .venv/installed
 
@@ -19,6 +19,10 @@ lint: install
 
 test: install
 	$(BIN)/pytest --quiet
+
+# The target of the same name in the repository's root starts the servers, and writes the cases.
+test-databases: install
+	REMIT_TEST_CASES="$(CASES)" $(BIN)/pytest --quiet tests/databases.py
 
 package: install
 	$(BIN)/python -m build --no-isolation --outdir "$(DIST)"

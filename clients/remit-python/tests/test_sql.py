@@ -16,7 +16,7 @@ import sqlalchemy as sa
 from django.db import connections, models
 from django.db.models import Value
 from django.db.models.functions import Concat
-from sqlalchemy.dialects import mysql
+from sqlalchemy.dialects import mssql
 
 from remit_client import Where
 from remit_client import django as for_django
@@ -122,7 +122,7 @@ def test_covers():
 
 @pytest.mark.parametrize("max_ranges", [400, 0])
 def test_random_lists(database, max_ranges, monkeypatch):
-    monkeypatch.setattr("remit_client._sql.MAX_RANGES", max_ranges)
+    monkeypatch.setattr("remit_client._sql.dialect.Dialect.ranges", max_ranges)
     draw = random.Random(max_ranges)
     for _ in range(40):
         names = draw.sample(NAMES, 3)
@@ -179,5 +179,5 @@ def test_negation_aliases_and_expressions(database):
 
 
 def test_other_databases_are_refused():
-    with pytest.raises(NotImplementedError, match="not for mysql"):
-        for_sqlalchemy.covered(TABLE.c.path, Where("/a")).compile(dialect=mysql.dialect())
+    with pytest.raises(NotImplementedError, match="not for mssql"):
+        for_sqlalchemy.covered(TABLE.c.path, Where("/a")).compile(dialect=mssql.dialect())

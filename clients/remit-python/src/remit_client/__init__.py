@@ -40,6 +40,7 @@ from ._errors import (
     UnimplementedError,
 )
 from ._links import Link, ResourceDescription
+from ._list_filter import FilterColumn, FilterNode, ListFilter, TableDescription
 from ._questions import EVERYONE, Everyone, Question, Subject
 from ._resources import resource
 from ._scopes import ScopedGroup, ScopedRole, scoped_name
@@ -61,11 +62,14 @@ __all__ = [
     "DeadlineExceededError",
     "Everyone",
     "FailedPreconditionError",
+    "FilterColumn",
+    "FilterNode",
     "Grant",
     "InternalError",
     "InvalidArgumentError",
     "Link",
     "LinkResource",
+    "ListFilter",
     "NotFoundError",
     "OpenResource",
     "OutOfRangeError",
@@ -85,6 +89,7 @@ __all__ = [
     "StartPrincipal",
     "StopPrincipal",
     "Subject",
+    "TableDescription",
     "UnauthenticatedError",
     "UnavailableError",
     "UnimplementedError",

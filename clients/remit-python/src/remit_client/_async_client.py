@@ -12,6 +12,7 @@ from ._cache import Cache
 from ._changes import Change, Grant, LinkResource, Revoke, SetDisplayName, UnlinkResource, Until
 from ._core import Core, WriteOptions
 from ._links import Link, Parents, ResourceDescription
+from ._list_filter import ListFilter, TableDescription
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
 from ._scopes import ScopedGroup, ScopedRole
@@ -124,6 +125,27 @@ class AsyncRemit:
         """
         return await self._run(
             self._core.filter(subject, permission, resources, key, values, token, consistent, timeout, parents)
+        )
+
+    async def list_filter(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        *,
+        below: str = "/",
+        values: Values | None = None,
+        token: str | None = None,
+        consistent: bool = False,
+        timeout: float | None = None,
+    ) -> ListFilter:
+        """Return a filter that selects the rows of a table on which a subject has a permission.
+
+        `below` narrows it to one resource, such as a tenant. `values` are the condition values that all rows share.
+        The API key must be allowed to read grants, for example through the admin role viewer.
+        """
+        return await self._run(
+            self._core.list_filter(subject, permission, table, below, values, token, consistent, timeout)
         )
 
     async def where(

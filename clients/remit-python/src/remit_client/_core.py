@@ -13,6 +13,7 @@ from ._cache import Cache, CachedAnswers
 from ._changes import Change, change_fields
 from ._errors import FailedPreconditionError, InvalidArgumentError, RemitError, error_of
 from ._links import Parents, ResourceDescription, parents_field
+from ._list_filter import ListFilter, TableDescription, node_in, table_fields
 from ._older_nodes import reject_older_node
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
@@ -29,6 +30,7 @@ CHECK = "/permissions-service/v1/permissions/check"
 BATCH_CHECK = "/access-service/v1/batch-check"
 FILTER = "/access-service/v1/filter"
 LIST_RESOURCES = "/access-service/v1/resources"
+LIST_FILTER = "/access-service/v1/list-filter"
 SCOPED_ROLES = "/access-service/v1/scoped-roles"
 SCOPED_GROUPS = "/access-service/v1/scoped-groups"
 DESCRIBE_RESOURCES = "/access-service/v1/resource-descriptions"
@@ -175,6 +177,23 @@ class Core:
                 if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
                     raise
             yield Sleep(FIRST_PAUSE)
+
+    def list_filter(
+        self,
+        subject: Who,
+        permission: str,
+        table: TableDescription,
+        below: str,
+        values: Values | None,
+        token: str | None,
+        consistent: bool,
+        timeout: float | None,
+    ) -> Steps[ListFilter]:
+        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        # To a node, an empty `below` would mean all tenants.
+        fields = {"permission": permission, "below": parse(below or ""), **subject_fields(subject, values)}
+        message = yield from self._read(LIST_FILTER, fields | table_fields(table), freshness, deadline)
+        return ListFilter(table, node_in(field(message, "filter", dict)), str(token_in(message)))
 
     def scoped_roles(
         self, scope: str, token: str | None, consistent: bool, timeout: float | None

@@ -12,6 +12,7 @@ _FEATURES = {
         "scoped-groups",
     ),
     "links": ("link_resource", "unlink_resource", "set_display_name", "parents", "resource-descriptions", "links"),
+    "list filters": ("list-filter",),
 }
 
 
@@ -21,4 +22,4 @@ def reject_older_node(error: RemitError) -> None:
     for feature, names in _FEATURES.items():
         if kind and error.metadata.get(kind, "").rpartition("/")[2] in names:
             message = f"the node runs an older release that does not support {feature}: upgrade every node"
-            raise UnimplementedError(f"{feature.upper()}_UNSUPPORTED", message) from error
+            raise UnimplementedError(f"{feature.upper().replace(' ', '_')}_UNSUPPORTED", message) from error

@@ -8,19 +8,17 @@ from typing import Any, TypeVar
 
 from asgiref.sync import async_to_sync, iscoroutinefunction, sync_to_async
 from django.core.exceptions import BadRequest, PermissionDenied
-from django.db.models import BooleanField, Expression, F, Func
 from django.http import Http404, HttpRequest, HttpResponse
 from django.views import View
 
 from ._async_client import AsyncRemit
 from ._client import Remit
+from ._django_orm import ModelTable, covered
 from ._guard import Template, is_nobody, status_of
 from ._links import Parents
 from ._questions import Values, Who
-from ._sql import condition
-from ._where import Where
 
-__all__ = ["Guard", "covered"]
+__all__ = ["Guard", "ModelTable", "covered"]
 
 _View = TypeVar("_View", bound=Callable[..., Any])
 
@@ -117,33 +115,3 @@ async def _awaited(result: Awaitable[object]) -> object:
 
 def _response(status: HTTPStatus) -> HttpResponse:
     return HttpResponse(status.phrase, status=status.value, content_type="text/plain")
-
-
-def covered(field: str | F | Expression, where: Where) -> Expression:
-    """Return a filter that selects the rows covered by the result of `where`, for PostgreSQL or SQLite.
-
-    The field must hold each row's resource path, such as `/documents/7`:
-
-        Document.objects.filter(covered("path", remit.where("anna", "document.read")))
-    """
-    return _Covered(field, where)
-
-
-class _Covered(Func):
-    def __init__(self, field: str | F | Expression, where: Where) -> None:
-        super().__init__(field, output_field=BooleanField())
-        self.where = where
-
-    def as_sql(self, compiler: Any, connection: Any, *args: Any, **kwargs: Any) -> tuple[str, Any]:
-        column_sql, column_params = compiler.compile(self.get_source_expressions()[0])
-        params: list[object] = []
-
-        def column() -> str:
-            params.extend(column_params)
-            return str(column_sql)
-
-        def bind(argument: str) -> str:
-            params.append(argument)
-            return "%s"
-
-        return condition(self.where, connection.vendor, column, bind), tuple(params)

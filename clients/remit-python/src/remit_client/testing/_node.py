@@ -15,6 +15,7 @@ from .._core import (
     CHECK,
     DESCRIBE_RESOURCES,
     FILTER,
+    LIST_FILTER,
     LIST_LINKS,
     LIST_RESOURCES,
     SCOPED_GROUPS,
@@ -79,6 +80,9 @@ class Node:
             return {"resources": [_links.describe(self._project, parse(uri)) for uri in fields["resource_uris"]]}
         if path == LIST_LINKS:
             return {"links": _links.links_to(self._project, fields["resource_uri"]), "pagination": {}}
+        if path == LIST_FILTER:
+            message = "the fake does not compute list filters: run this test against a real node"
+            raise UnimplementedError("LIST_FILTERS_UNSUPPORTED", message)
         raise UnimplementedError("UNKNOWN_METHOD", f"the fake does not support {path}")
 
     def _filter(self, question: Json, resources: list[str]) -> list[str]:

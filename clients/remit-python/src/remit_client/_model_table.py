@@ -1,0 +1,85 @@
+"""What the ORM integrations share: templates whose column types come from a model."""
+
+import re
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass
+
+from ._links import Link, Parents
+from ._list_filter import FilterNode, ListFilter, TableDescription, table_fields
+
+TEXT_TYPES = ("text", "escaped", "path")
+
+# The node reports malformed templates.
+_PLACEHOLDER = re.compile(r"\{\{|\}\}|\{([^{}:]*)(?::([^{}]*))?\}")
+
+
+@dataclass(frozen=True)
+class ModelType:
+    """What a model says about a column."""
+
+    name: str
+    fitting: tuple[str, ...] = ()
+    """The types that a template can declare. The first is inferred."""
+    doubt: str = ""
+    """Why none is inferred."""
+
+    def choose(self, column: str, declared: str | None) -> str:
+        about = f"the column {column!r} is {self.name} in the model"
+        if not self.fitting:
+            raise ValueError(f"{about}, which cannot be compared exactly: pass a cast to another type in columns")
+        choices = " or ".join(f"{{{column}:{kind}}}" for kind in self.fitting)
+        if declared is None and self.doubt:
+            raise ValueError(f"{about}, {self.doubt}: if your checks use the stored value, write {choices}")
+        if declared is not None and declared not in self.fitting:
+            raise ValueError(f"{about}, but a template declares it as {declared!r}: write {choices}")
+        return declared or self.fitting[0]
+
+
+class TypedTable(TableDescription):
+    def __init__(
+        self, resource: str, parents: Parents, values: Mapping[str, str] | None, type_of: Callable[[str], ModelType]
+    ) -> None:
+        given = TableDescription(resource, parents=parents, values=values)
+        declared: dict[str, str | None] = {}
+        for name, kind in _mentions(given):
+            if declared.get(name) is None:
+                declared[name] = kind
+            elif kind not in (None, declared[name]):
+                raise ValueError(f"the column {name!r} is declared as {declared[name]!r} and {kind!r}: choose one")
+        self._types = {name: type_of(name).choose(name, kind) for name, kind in declared.items()}
+
+        def typed(template: str) -> str:
+            return _PLACEHOLDER.sub(lambda m: f"{{{m[1]}:{self._types[m[1]]}}}" if m[1] else m[0], template)
+
+        super().__init__(
+            typed(resource),
+            parents=[
+                typed(p) if isinstance(p, str) else Link(typed(p.resource), typed(p.parent)) for p in given.parents
+            ],
+            values={name: typed(template) for name, template in given.values.items()},
+        )
+
+    def _require_mentioned(self, names: Iterable[str]) -> None:
+        # After a typo, the filter would silently use the model's own column.
+        if unused := set(names) - self._types.keys():
+            raise ValueError(f"columns has {min(unused)!r}, which no template uses: use one of {list(self._types)}")
+
+    def _tree_of(self, allowed: ListFilter) -> FilterNode:
+        if not isinstance(allowed, ListFilter):
+            kind = type(allowed).__name__
+            raise TypeError(f"invalid filter of type {kind}: expected the result of list_filter, awaited if async")
+        # Most tables have an id, so the filter of another table would run, and select the wrong rows.
+        if table_fields(allowed.table) != table_fields(self):
+            raise ValueError(f"the filter is for {allowed.table!r}, not {self!r}: pass this table to list_filter")
+        return allowed.tree
+
+
+def _mentions(table: TableDescription) -> Iterator[tuple[str, str | None]]:
+    """Yield the column of each placeholder, and the type that it declares."""
+    paths = [table.resource]
+    for parent in table.parents:
+        paths += [parent] if isinstance(parent, str) else [parent.resource, parent.parent]
+    for template in (*paths, *table.values.values()):
+        for found in _PLACEHOLDER.finditer(template):
+            if found[1]:
+                yield found[1], "path" if found[2] is None and found[0] in paths else found[2]

@@ -1,0 +1,100 @@
+"""PostgreSQL."""
+
+import re
+from collections.abc import Sequence
+from itertools import count
+
+from .dialect import NOT_IN_SEGMENT, Column, Dialect, any_of
+
+_TYPES = {"TEXT": "text", "INT": "bigint", "UUID": "uuid", "BOOL": "boolean", "DECIMAL": "numeric"}
+# From so many values, it matters that PostgreSQL hashes an array.
+_LONG_ARRAY = 50
+
+
+def _compared_as(column: Column) -> str:
+    """Return the type for which an index of the column serves."""
+    if column.type in ("TEXT", "UUID"):
+        match column.storage.sql_type.partition("(")[0].partition(" collate")[0]:
+            case "citext":
+                return "citext"
+            case "char" | "character":
+                return "bpchar"
+            case "text" | "varchar":
+                return "text"
+    return _TYPES[column.type]
+
+
+class PostgreSQL(Dialect):
+    """Binds everything as text, which all drivers send alike. The planner folds the conversions into constants."""
+
+    def _value(self, value: str, sql_type: str = "text") -> str:
+        return f"{self.bind(value)}::text" + ("" if sql_type == "text" else f"::{sql_type}")
+
+    def _array(self, values: Sequence[str], sql_type: str) -> str:
+        # The generic plan of a prepared statement would parse and search the array for each row. This subquery never
+        # runs, and a custom plan drops it, but its estimated cost keeps PostgreSQL from switching to the generic plan.
+        expensive = "(SELECT count(*) FROM generate_series(1, 1000000000000)) > 0"
+        self.hint = self.hint or f"({self._value('custom plan')} IS NOT NULL OR {expensive})"
+        # An array literal will not do: asyncpg rejects it for an array parameter, and a cast from text is not folded.
+        content, separator = "".join(values), ","
+        if separator in content:
+            taken = set(re.findall("<[0-9]+>", content))
+            separator = next(f"<{n}>" for n in count() if f"<{n}>" not in taken)
+        return f"string_to_array({self._value(separator.join(values))}, {self._value(separator)})::{sql_type}[]"
+
+    def _equals_any(self, left: str, values: Sequence[str], sql_type: str) -> str:
+        if len(values) == 1:
+            return f"{left} = {self._value(values[0], sql_type)}"
+        return f"{left} = ANY({self._array(values, sql_type)})"
+
+    def integer(self, value: str) -> str:
+        return self._value(value, "bigint")
+
+    def is_in(self, column: Column, values: Sequence[str]) -> str:
+        if column.type != "INT" or len(values) < _LONG_ARRAY:
+            sql_type = _compared_as(column)
+            left = f"{column.sql}::text" if sql_type == "text" else column.sql  # it may be an enum
+            return self._equals_any(left, column.as_texts(values) if column.storage.is_hex else values, sql_type)
+        # An array is hashed only if it has the column's type, which may be integer or bigint. CASE converts it to that.
+        small: list[str] = []
+        large: list[str] = []
+        for value in values:
+            (small if len(value) < 10 or -(2**31) <= int(value) < 2**31 else large).append(value)
+        parts = [self._equals_any(column.sql, large, "bigint")] if large else []
+        if small:
+            array = self._array(small, "integer")
+            parts.append(f"{column.sql} = ANY(CASE WHEN false THEN ARRAY[{column.sql}] ELSE {array} END)")
+        return any_of(*parts)
+
+    def recheck(self, condition: str) -> str:
+        return f"COALESCE({condition}, false)"
+
+    def text(self, column: Column) -> str:
+        text = f'{column.sql}::text COLLATE "C"'
+        return f"replace(lower({text}), '-', '')" if column.type == "UUID" else text
+
+    def joined(self, texts: Sequence[str]) -> str:
+        return " || chr(31) || ".join(texts)
+
+    def text_in(self, text: str, values: Sequence[str]) -> str:
+        return self._equals_any(text, values, "text")
+
+    def is_segment(self, column: Column) -> str:
+        return f"{self.text(column)} !~ {self._value(NOT_IN_SEGMENT)}"
+
+    def number(self, column: Column) -> str:
+        # This reads a float as it is printed. Otherwise, the bound would be rounded to a float.
+        return column.sql if column.type == "INT" else f"{column.sql}::text::numeric"
+
+    def compare_decimal(self, column: Column, sign: str, bound: str) -> str:
+        return f"{self.number(column)} {sign} {self._value(bound, 'numeric')}"
+
+    def starts_with(self, path: Column, prefix: str, *, is_broad: bool) -> str:
+        # A range is wrong in most collations.
+        return f"{self.text(path)} LIKE " + self.bind(re.sub(r"[\\%_]", r"\\\g<0>", prefix) + "%")
+
+    def segment(self, path: Column, position: int) -> str:
+        return f"split_part({self.text(path)}, '/', {position + 1})"
+
+    def segments_in(self, path: Column, positions: Sequence[int], keys: Sequence[str]) -> str:
+        return self.text_in(" || '/' || ".join(self.segment(path, n) for n in positions), keys)

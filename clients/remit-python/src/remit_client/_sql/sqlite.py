@@ -1,0 +1,74 @@
+"""SQLite."""
+
+from collections.abc import Sequence
+
+from .bounds import for_floats, for_places
+from .dialect import SHORT_LIST, Column, Dialect, all_of, canonical
+
+
+def _extract(path: Column, *positions: int) -> str:
+    """Return a segment or NULL. For several positions, return a JSON array, for which the path is parsed once."""
+    selectors = ", ".join(f"'$[{n}]'" for n in positions)
+    return f"""json_extract('[' || replace(json_quote({path.sql}), '/', '","') || ']', {selectors})"""
+
+
+class SQLite(Dialect):
+    is_untyped = True
+
+    def is_in(self, column: Column, values: Sequence[str]) -> str:
+        stored = column.as_stored(values)
+        if len(stored) == 1:
+            return f"{column.sql} = {self.bind(stored[0])}"
+        if len(stored) <= SHORT_LIST:
+            return f"{column.sql} IN ({', '.join(map(self.bind, stored))})"
+        # With +, the column's affinity applies, as in a list.
+        return f"{column.sql} IN (SELECT +value FROM json_each({self.bind_json(stored)}))"
+
+    def candidates(self, columns: Sequence[Column], lists: Sequence[Sequence[str]]) -> str:
+        if len(columns) == 1:
+            return self.is_in(columns[0], lists[0])
+        # With a list for each column, SQLite would look up every combination.
+        rows = list(zip(*(c.as_stored(values) for c, values in zip(columns, lists, strict=True)), strict=True))
+        fields = ", ".join(f"json_extract(value, '$[{i}]')" for i in range(len(columns)))
+        return f"({', '.join(c.sql for c in columns)}) IN (SELECT {fields} FROM json_each({self.bind_json(rows)}))"
+
+    def recheck(self, condition: str) -> str:
+        return f"({condition}) IS TRUE"
+
+    def text(self, column: Column) -> str:
+        return f"CAST({canonical(column)} AS TEXT) COLLATE BINARY"
+
+    def joined(self, texts: Sequence[str]) -> str:
+        return " || char(31) || ".join(texts)
+
+    def is_segment(self, column: Column) -> str:
+        forbidden = "'*[' || char(42, 47, 1, 45, 31, 127, 45, 159) || ']*'"
+        return f"{column.sql} NOT GLOB {forbidden} AND instr({column.sql}, char(0)) = 0"  # GLOB stops at NUL
+
+    def number(self, column: Column) -> str:
+        return f"+{column.sql}"  # without the column's affinity, text is greater than every number
+
+    def compare_decimal(self, column: Column, sign: str, bound: str) -> str:
+        float_sign, nearest = for_floats(sign, bound)
+        int_sign, whole = for_places(sign, bound, 0)
+        int_bound = int(whole) if -(2**63) <= int(whole) < 2**63 else 2 * nearest  # beyond all integers
+        return (
+            f"CASE typeof({column.sql}) WHEN 'integer' THEN {column.sql} {int_sign} {self.bind(int_bound)} "
+            f"ELSE {column.sql} {float_sign} {self.bind(nearest)} END"
+        )
+
+    def starts_with(self, path: Column, prefix: str, *, is_broad: bool) -> str:
+        # LIKE ignores case, and uses no index for an argument. The character after '/' is '0'.
+        ends = f"{path.sql} >= {self.bind(prefix)}", f"{path.sql} < {self.bind(prefix[:-1] + '0')}"
+        # Without likely, SQLite would read and sort the whole range for the first page.
+        return all_of(*(f"likely({end})" if is_broad else end for end in ends))
+
+    def segment(self, path: Column, position: int) -> str:
+        return f"coalesce({_extract(path, position)}, '')"
+
+    def segments_in(self, path: Column, positions: Sequence[int], keys: Sequence[str]) -> str:
+        extracted = _extract(path, *positions)
+        if len(positions) == 1:
+            return f"{self.text_in(extracted, keys)} AND {self.segment(path, positions[0])} <> ''"  # not NULL
+        escaped = (key.replace("\\", "\\\\").replace('"', '\\"').replace("/", '","') for key in keys)
+        return self.text_in(extracted, [f'["{key}"]' for key in escaped])
