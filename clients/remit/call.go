@@ -32,6 +32,7 @@ type call struct {
 	deadline        time.Time
 	slow            time.Duration // what a healthy node may need beyond patience
 	requestID       string        // of a write
+	options         []grpc.CallOption
 
 	sent    time.Time // the last attempt
 	last    *Error    // of the attempts so far: that of a node, if there is one
@@ -99,10 +100,8 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 func (c *call) attempt(ctx context.Context, node *node, limit time.Duration) *Error {
 	ctx, cancel := context.WithDeadline(ctx, c.sent.Add(limit))
 	defer cancel()
-	var (
-		options []grpc.CallOption
-		reached *peer.Peer
-	)
+	options := c.options
+	var reached *peer.Peer
 	if c.requestID != "" {
 		reached = new(peer.Peer)
 		options = append(options, grpc.Peer(reached))

@@ -50,6 +50,9 @@ const (
 // LinksUnsupported is the reason if a node is too old for links and display names. It has changed nothing.
 const LinksUnsupported = "LINKS_UNSUPPORTED"
 
+// ListFiltersUnsupported is the reason if [Client.ListFilter] reaches an older node, or the fake.
+const ListFiltersUnsupported = "LIST_FILTERS_UNSUPPORTED"
+
 func (e *Error) Error() string { return "remit: " + e.Message }
 
 // Unwrap returns the context's error if the call was canceled or its deadline passed.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/clients/remit/internal/token"
@@ -39,6 +40,7 @@ type reading struct {
 	token      *token.Token // nil if any state will do
 	isGiven    bool         // the token is the caller's
 	consistent bool
+	options    []grpc.CallOption
 }
 
 func (c *Client) reading(o *questionOptions) reading {
@@ -68,7 +70,7 @@ func (r *reading) ask(ctx context.Context, method string, request proto.Message,
 	if r.deadline.IsZero() {
 		r.deadline = time.Now().Add(r.client.timeout)
 	}
-	call := call{method: method, request: request, answer: answer, deadline: r.deadline}
+	call := call{method: method, request: request, answer: answer, deadline: r.deadline, options: r.options}
 	if !r.consistent {
 		if r.token != nil {
 			*text = r.token.Text

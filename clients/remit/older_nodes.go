@@ -14,6 +14,11 @@ func linksUnsupported() *Error {
 		Message: "the node runs an older release that does not support links or display names: upgrade every node"}
 }
 
+func listFiltersUnsupported() *Error {
+	return &Error{Code: codes.Unimplemented, Reason: ListFiltersUnsupported,
+		Message: "the node runs an older release that does not support list filters: upgrade every node"}
+}
+
 func scopesUnsupported() *Error {
 	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported,
 		Message: "the node runs an older release that does not support scopes: upgrade every node"}

@@ -79,7 +79,7 @@ func Values(values map[string]string) QuestionOption {
 	return func(o *questionOptions) { o.values = values }
 }
 
-// Below limits the result of [Client.Where] to a resource and its descendants.
+// Below limits the result of [Client.ListFilter] or [Client.Where] to a resource and its descendants.
 func Below(resource string) QuestionOption { return func(o *questionOptions) { o.below = resource } }
 
 var noOptions questionOptions

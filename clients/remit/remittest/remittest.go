@@ -114,6 +114,8 @@ func (d *double) Invoke(ctx context.Context, method string, request, answer any,
 	case *accessv1.ListLinksRequest:
 		links, wrong := d.state.linksTo(r.ResourceUri)
 		result, err = &accessv1.ListLinksResponse{Links: links, Token: d.token()}, wrong
+	case *accessv1.GetListFilterRequest:
+		err = refuse(codes.Unimplemented, remit.ListFiltersUnsupported, "the fake does not compute list filters: test list queries against remit serve --dev")
 	case *changesv1.ApplyRequest:
 		headers, _ := metadata.FromOutgoingContext(ctx)
 		result, err = d.apply(r, headers.Get("remit-request-id")[0])
