@@ -27,7 +27,7 @@ var layouts = [][]string{
 }
 
 // roles each have the permission read, or else include others.
-var roles = [][]string{{"a"}, {"b"}, {"c"}}
+var roles = [][]string{{"a"}, {"b"}, {"c"}, {"ab", "a", "b"}, {"outer", "ab"}}
 
 var bounds = append([]string{
 	"0.1" + strings.Repeat("0", 56) + "1", "0.0" + strings.Repeat("9", 57), "6." + strings.Repeat("9", 40), "0.3", "-0", "007.0", "9007199254740992.5",
@@ -130,14 +130,6 @@ func (p *project) drawRoles() {
 }
 
 func (p *project) condition() string {
-	for {
-		c := p.anyCondition()
-		if o := strings.Fields(c)[1]; !strings.Contains(c, "$") && (o == "=" || o == "in" || o == "<=" || o == ">=") {
-			return c
-		}
-	}
-}
-func (p *project) anyCondition() string {
 	numbers := []string{"amount", "budget"}
 	if p.isTyped {
 		numbers = append(numbers, "id", "size")
