@@ -18,6 +18,7 @@ func NewWhereCommand(c *api.Connection) *cobra.Command {
 		list  api.Listing
 		below cli.Resource
 		known exceptions
+		table listFilter
 	)
 	cmd := &cobra.Command{
 		Use:   "where PRINCIPAL [PERMISSION]",
@@ -32,24 +33,40 @@ Without PERMISSION, it lists all resources on which the principal has any permis
 Requires permission to read grants, which the viewer admin role has.` + questionText + `
 
 A resource that inherits access through links is listed under its own path. --parent CHILD=PARENT
-supplies a link that remit does not store.`,
+supplies a link that remit does not store.` + listFilterText,
 		Example: `  remit where usr_123
   remit where usr_123 document.read
   remit where usr_123 document.read --below /project/456
-  remit where --everyone`,
+  remit where --everyone
+  remit where usr_123 document.read --resource '/doc/{id:int}' --parent '/folder/{folder_id:int}' --sql postgres`,
 		Args: asked.args(cli.LastOptional, "PERMISSION"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			permission := ""
 			if args = asked.take(args); len(args) > 0 {
 				permission = args[0]
 			}
-			if bare := asked.parents.withoutChild(); len(bare) > 0 {
+			isFilter, err := table.isWanted(cmd, permission)
+			if err != nil {
+				return err
+			}
+			if bare := asked.parents.withoutChild(); len(bare) > 0 && !isFilter {
 				return cli.Usagef("--parent %s has no child: this command takes CHILD=PARENT", cli.Name(bare[0]))
 			}
 			if below == "" {
 				c.TenantFlag = "--below"
 			}
 			principal, everyone, acting := asked.who()
+			if isFilter {
+				response, err := client.GetListFilter(cmd.Context(), &accessv1.GetListFilterRequest{
+					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
+					Permission: permission, Below: string(below), Consistency: list.Consistency, Token: list.Token,
+					ResourceTemplate: table.resource, ParentTemplates: asked.parents, ValueTemplates: table.columns,
+				})
+				if err != nil {
+					return err
+				}
+				return table.print(c, cmd, response)
+			}
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{
 				ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
 				Permission: permission, Below: c.Resource(cmp.Or(string(below), "/")), IncludeSources: true, AcceptClosedResources: known.accepted(c),
@@ -78,8 +95,8 @@ supplies a link that remit does not store.`,
 	}
 	c.AddFlags(cmd)
 	asked.addFlags(c, cmd, "list the resources for an anonymous user instead of PRINCIPAL")
-	if flag := cmd.Flag("parent"); flag != nil {
-		flag.Usage = "`link` for this request only, as CHILD=PARENT; can be repeated"
+	if !c.Admin {
+		table.addFlags(cmd, &asked.parents)
 	}
 	cmd.Flags().Var(&below, "below", "list only this resource and those below it")
 	known.addFlag(cmd, "closed_resources")

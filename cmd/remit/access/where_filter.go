@@ -1,0 +1,150 @@
+package access
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/index/sqlfilter"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+const listFilterText = `
+
+With --resource, it prints a filter that selects the rows of your table on which the principal has
+PERMISSION. --resource, --parent and --column are then templates, in which {column} or {column:type}
+stands for a column's value. The types are text (the default), escaped, int, uuid, bool, decimal and
+path. Declare int and uuid columns, so that PostgreSQL can use their indexes. The filter is an
+expression tree or, with --sql, a condition followed by its parameters.`
+
+// listFilter has the flags with which where describes a table.
+type listFilter struct {
+	resource string
+	columns  values
+	dialect  sqlDialect
+}
+
+func (f *listFilter) addFlags(cmd *cobra.Command, links *parents) {
+	cmd.Flags().StringVar(&f.resource, "resource", "", "print a filter for a table whose rows have this resource `template`, such as '/doc/{id:int}'")
+	cmd.Flags().Var(&f.columns, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
+	cmd.Flags().Var(&f.dialect, "sql", "print the filter in this SQL `dialect`: postgres, mysql or sqlite")
+	parent := cmd.Flag("parent")
+	parent.Value = parentTemplates{links}
+	parent.Usage = "`link` for this request only, as CHILD=PARENT, or with --resource as [CHILD=]TEMPLATE; can be repeated"
+}
+
+// isWanted reports whether the command line asks for a filter, and rejects flags that would have no effect.
+func (f *listFilter) isWanted(cmd *cobra.Command, permission string) (bool, error) {
+	isSet := cmd.Flags().Changed
+	switch {
+	case !isSet("resource") && !isSet("column") && !isSet("sql"):
+		return false, nil
+	case f.resource == "":
+		return false, cli.Usagef("a filter requires --resource with a template, such as '/doc/{id:int}'")
+	case permission == "":
+		return false, cli.Usagef("--resource requires a PERMISSION, such as document.read")
+	case isSet("limit") || isSet("cursor"):
+		return false, cli.Usagef("--limit and --cursor cannot be combined with --resource: a filter is always complete")
+	}
+	return true, nil
+}
+
+func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *accessv1.GetListFilterResponse) error {
+	if f.dialect == "" {
+		return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, treeLines(response.GetFilter(), "")) })
+	}
+	where, args, err := sqlRenderers[f.dialect](sqlfilter.Filter{Tree: response.GetFilter()})
+	if err != nil {
+		return err
+	}
+	if c.Output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), map[string]any{"sql": where, "parameters": append([]any{}, args...), "token": response.GetToken()})
+	}
+	lines, sign := []string{where}, "?"
+	if f.dialect == "postgres" {
+		sign = "$"
+	}
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			arg = cli.Name(text)
+		}
+		lines = append(lines, fmt.Sprintf("-- %s%d = %v", sign, i+1, arg))
+	}
+	return cli.WriteLines(cmd, lines)
+}
+
+// treeLines has a line for each node, with operands indented below their operator.
+func treeLines(e *accessv1.Expression, indent string) []string {
+	var left, right []string
+	for _, column := range e.GetColumns() {
+		left = append(left, cli.Name(column.GetName()))
+	}
+	if len(left) > 0 {
+		for values := range slices.Chunk(slices.Clone(e.Values), len(left)) {
+			for i, value := range values {
+				if values[i] = cli.Name(value); e.Columns[i].GetType() == accessv1.ColumnType_TEXT {
+					values[i] = strconv.Quote(value)
+				}
+			}
+			right = append(right, tuple(values))
+		}
+		if len(right) == 0 {
+			left, right = left[:1], left[1:]
+		}
+	}
+	lines := []string{indent + strings.TrimSpace(fmt.Sprintf("%s %v %s", tuple(left), e.GetOperator(), strings.Join(right, ", ")))}
+	for _, operand := range e.GetOperands() {
+		lines = append(lines, treeLines(operand, indent+"  ")...)
+	}
+	return lines
+}
+
+func tuple(items []string) string {
+	if len(items) > 1 {
+		return "(" + strings.Join(items, ", ") + ")"
+	}
+	return strings.Join(items, "")
+}
+
+// sqlDialect is the value of --sql.
+type sqlDialect string
+
+var sqlRenderers = map[sqlDialect]func(sqlfilter.Filter) (string, []any, error){
+	"postgres": func(f sqlfilter.Filter) (string, []any, error) { return f.Postgres("$1") },
+	"mysql":    sqlfilter.Filter.MySQL,
+	"sqlite":   func(f sqlfilter.Filter) (string, []any, error) { return f.SQLite("?") },
+}
+
+func (d *sqlDialect) String() string { return string(*d) }
+
+func (d *sqlDialect) Type() string { return "string" }
+
+func (d *sqlDialect) Set(name string) error {
+	if sqlRenderers[sqlDialect(name)] == nil {
+		return errors.New("expected postgres, mysql (also for MariaDB) or sqlite")
+	}
+	*d = sqlDialect(name)
+	return nil
+}
+
+// parentTemplates also accepts a path column at either end of a link. Every other template is a valid path.
+type parentTemplates struct{ *parents }
+
+func (p parentTemplates) Set(text string) error {
+	at := strings.Index(text, "=/")
+	switch {
+	case at < 0 && strings.HasSuffix(text, ":path}"):
+		at = strings.LastIndex(text, "={")
+	case !strings.HasPrefix(text, "{"):
+		return p.parents.Set(text)
+	}
+	*p.parents = append(*p.parents, &permissionsv1.Link{ResourceUri: text[:max(at, 0)], ParentUri: text[at+1:]})
+	return nil
+}
