@@ -2,6 +2,7 @@ package sqlfilter
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -50,7 +51,10 @@ func (p postgres) array(sqlType string, values []string) string {
 		// drops it, but its estimated cost keeps PostgreSQL from switching to the generic plan.
 		p.hint = "(" + p.cast("custom plan", "text") + " IS NOT NULL OR (SELECT count(*) FROM generate_series(1, 1000000000000)) > 0)"
 	}
-	return p.cast(`{"`+strings.Join(each(values, arrayEscapes.Replace), `","`)+`"}`, sqlType+"[]")
+	if slices.ContainsFunc(values, func(value string) bool { return strings.Contains(value, `"`) || strings.Contains(value, `\`) }) {
+		values = each(values, arrayEscapes.Replace)
+	}
+	return p.cast(`{"`+strings.Join(values, `","`)+`"}`, sqlType+"[]")
 }
 
 func (p postgres) equalsAny(left string, kind accessv1.ColumnType, values []string) string {

@@ -51,7 +51,7 @@ var nondeterministic = []string{"time", "math/rand", "crypto/rand", "net", "os",
 var rooms = []room{
 	// The benchmarks measure the index against other people's trees.
 	{folder: "index", testModules: []string{btree, "github.com/hashicorp/go-immutable-radix"}},
-	{folder: "index/sqlfilter", rooms: []string{"index", "proto"}},
+	{folder: "index/sqlfilter", rooms: []string{"index", "proto"}, testModules: []string{protobuf}},
 	{
 		folder:  "fsm",
 		rooms:   []string{"fsm/history", "fsm/internal/codec", "fsm/internal/eval", "fsm/internal/packed", "fsm/internal/visible", "index"},

@@ -1,6 +1,7 @@
 package remittest_test
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -31,5 +32,12 @@ func TestAccessEnds(t *testing.T) {
 func TestTheRootIsNotRemoved(t *testing.T) {
 	if _, err := remittest.New(t).RemoveResource(t.Context(), "/"); remit.Reason(err) != "INVALID_RESOURCE_URI" {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestListFilterNeedsARealNode(t *testing.T) {
+	_, err := remittest.New(t).ListFilter(t.Context(), remit.Principal("anna"), "read", remit.Table{Resource: "/doc/{id}"})
+	if remit.Reason(err) != remit.ListFiltersUnsupported || !strings.Contains(err.Error(), "the fake") {
+		t.Error(err)
 	}
 }
