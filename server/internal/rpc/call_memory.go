@@ -183,6 +183,7 @@ func (m *callMemory) hold(c *Call, bytes int64) (release func(), err error) {
 		return nil, nil
 	}
 	responses := m.Of(BudgetOf{ID: c.Caller.Organisation.ID, Responses: true}, m.Most)
+	bytes = min(bytes, m.Most) // or the largest list filters could never be sent
 	if !responses.TryAcquire(bytes) {
 		return nil, problem.ResponsesBusy.With()
 	}
