@@ -180,6 +180,8 @@ func (r *modelRun) move() {
 func (r *modelRun) moveBetween(from, to string) {
 	switch next := r.project.State.Move(from, to); {
 	case model.Overlap(from, to):
+	case r.project.State.HasLinks(from) || r.project.State.HasLinks(to):
+		r.cover("move of links")
 	case r.project.State.HasScopes(from):
 		r.cover("move of a scope")
 	case !next.InScope():

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -121,14 +122,20 @@ func (r *modelRun) applyPolicy() {
 			items = items.Set(mark, model.Never-items[mark])
 		}
 	}
-	file := model.Policy{Owns: owns, Items: r.edited(items, owns, items)}
+	if r.links {
+		items = r.withEditedLinks(items, owns)
+	}
+	file := model.Policy{Owns: owns, Items: r.edited(items, owns, items), HasLinks: r.links}
 	r.diffAndApply(r.writePolicy(file), file, !r.oneIn(3))
 }
 
 // findDrift compares the project with an export from some commands ago, and applies that. Then it exports it for the next time.
 func (r *modelRun) findDrift() {
 	if then := r.export.state; then != nil && len(then.Only(model.Role).Without(r.project.State.Has)) == 0 {
-		file := model.Policy{Owns: "/", Items: then.Only(model.Role, model.Group, model.Member, model.Grant, model.Closed)}
+		file := model.Policy{Owns: "/", Items: then.Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Link)}
+		text, err := os.ReadFile(r.export.path)
+		r.must(err)
+		file.HasLinks = strings.Contains(string(text), "\nlinks:")
 		if r.diffAndApply(r.export.path, file, true) {
 			r.cover("diff finds drift")
 		}
@@ -162,7 +169,7 @@ func (r *modelRun) copyProject() {
 	s, format, on := r.project.State, oneOf(r, []string{"csv", "jsonl", "yaml"}), r.somePart()
 	args := fmt.Sprintf("--format %s --on %s", format, on)
 	if r.backup.path != "" && r.oneIn(3) {
-		s = r.backup.state.At(r.project.Now).Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Stop).
+		s = r.backup.state.At(r.project.Now).Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Link, model.Stop).
 			Add(s.Only(model.Provisioned, model.ProvisionedMember, model.Deactivated))
 		args += " --backup " + r.backup.path
 		r.cover("copy from a backup")
@@ -182,11 +189,18 @@ func (r *modelRun) copyProject() {
 		if exported.stdout != "" { // an empty file is an error
 			r.run(cli.ExitOK, "import %s --project %s", path, project)
 		}
+		if slices.ContainsFunc(s.Items(model.Link), func(l model.Item) bool { return model.Below(l.Path, on) }) {
+			if !strings.Contains(exported.stderr, "--links") {
+				r.failf("the table omits links, and the export does not say so:\n%s", exported.stderr)
+			}
+			r.run(cli.ExitOK, "import %s --project %s", r.write(format, r.run(cli.ExitOK, "export --links %s", args).stdout), project)
+			r.cover("copy of links")
+		}
 	}
 	r.cover("copy as " + format)
 
 	want := s.Without(func(i model.Item) bool {
-		return i.Kind == model.Grant && !model.Below(i.Path, on) || i.Kind == model.Closed && !model.Overlap(i.Path, on)
+		return (i.Kind == model.Grant || i.Kind == model.Link) && !model.Below(i.Path, on) || i.Kind == model.Closed && !model.Overlap(i.Path, on)
 	})
 	copied := r.stored(project)
 	want = r.withoutDropped(want, copied, on, exported.stderr)
@@ -194,7 +208,7 @@ func (r *modelRun) copyProject() {
 		r.compare(project, want)
 	} else {
 		r.cover("copy of a part")
-		if differing := copied.Only(model.Grant, model.Closed).Differing(want.Only(model.Grant, model.Closed)); len(differing) > 0 {
+		if differing := copied.Only(model.Grant, model.Closed, model.Link).Differing(want.Only(model.Grant, model.Closed, model.Link)); len(differing) > 0 {
 			r.failf("the copy differs in %v", differing)
 		}
 		r.compareChecks(project, want, modelChecks(want))
@@ -285,6 +299,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 		scopes[scope][section][strings.TrimSuffix(name, "@"+scope)] = definition
 	}
 	everyone, grants := map[string][]object{}, map[string]map[string][]object{}
+	links := map[string][]string{}
 	for _, p := range model.Permissions {
 		permissions[p] = ""
 	}
@@ -310,6 +325,8 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 				}
 			}
 			define("groups", groups, i.Who, object{"members": members})
+		case i.Kind == model.Link:
+			links[i.Path] = append(links[i.Path], i.What)
 		case i.Kind == model.Closed:
 			closed = append(closed, i.Path)
 		case i.Kind == model.Grant && i.Who == model.Everyone:
@@ -323,6 +340,9 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 	}
 	text := fmt.Sprintf("owns: %s\npermissions: %s\nroles: %s\ngroups: %s\nclosed: %s\ngrants: %s\neveryone: %s\n",
 		r.json(owns), r.json(permissions), r.json(roles), r.json(groups), r.json(closed), r.json(grants), r.json(everyone))
+	if file.HasLinks {
+		text += "links: " + r.json(links) + "\n"
+	}
 	if r.scopes {
 		text += "scopes: " + r.json(scopes) + "\n"
 	}

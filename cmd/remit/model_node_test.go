@@ -39,7 +39,7 @@ type modelNode struct {
 }
 
 func startModelRun(t *testing.T, seed uint64) *modelRun {
-	r := &modelRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, seed: seed, scopes: seed%10 >= 6, covered: map[string]int{}}
+	r := &modelRun{Rand: rand.New(rand.NewPCG(seed, 0)), t: t, seed: seed, scopes: seed%10 >= 6, links: seed%10 == 0 || seed%10 == 8, covered: map[string]int{}}
 	r.dir, r.testNode = t.TempDir(), startEmptyNode(t)
 
 	secret := regexp.MustCompile(`remit_\S+`)
@@ -187,6 +187,9 @@ func (r *modelRun) readDefinitions(s model.State, d *changesv1.Definitions) {
 	for _, group := range d.GetGroups() {
 		s[model.Item{Kind: model.Group, Who: group.Name}] = model.Never
 	}
+	for _, link := range d.GetLinks() {
+		s[model.Item{Kind: model.Link, Path: link.ResourceUri, What: link.ParentUri}] = model.Never
+	}
 	for _, path := range d.GetClosedResources() {
 		s[model.Item{Kind: model.Closed, Path: path}] = model.Never
 	}
@@ -194,7 +197,7 @@ func (r *modelRun) readDefinitions(s model.State, d *changesv1.Definitions) {
 
 // storedDifferences returns a line for each item that a project does not store as a state says.
 func (r *modelRun) storedDifferences(project string, want model.State) (lines []string) {
-	got, want := r.stored(project), want.Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Stop)
+	got, want := r.stored(project), want.Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Link, model.Stop)
 	for _, i := range got.Differing(want) {
 		lines = append(lines, fmt.Sprintf("%v: expiry %v, want %v", i, got[i], want[i]))
 	}

@@ -40,9 +40,10 @@ var modelCoverage = []string{
 }
 
 // TestModel_Long runs random commands against a real node, and after each compares what is stored and all checks with a naive model.
-// REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes.
+// REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes, and
+// those that end in 0 or 8 use links.
 func TestModel_Long(t *testing.T) {
-	first, seeds := uint64(1), uint64(7)
+	first, seeds := uint64(0), uint64(9)
 	if os.Getenv("REMIT_NIGHTLY") != "" {
 		first, seeds = rand.Uint64N(1e9), 150
 	}
@@ -60,7 +61,7 @@ func TestModel_Long(t *testing.T) {
 	var mu sync.Mutex
 	covered := map[string]int{}
 	t.Cleanup(func() { // after the parallel runs
-		wanted := slices.Concat(modelCoverage, modelScopeCoverage)
+		wanted := slices.Concat(modelCoverage, modelScopeCoverage, modelLinkCoverage)
 		for _, outcome := range model.Outcomes {
 			wanted = append(wanted, string(outcome))
 		}
@@ -95,6 +96,7 @@ type modelRun struct {
 	t         *testing.T
 	seed      uint64
 	scopes    bool // whether the project uses them
+	links     bool // likewise
 	project   model.Project
 	changes   []modelChange // those that can be undone
 	names     int           // the last number of a command, a role or a copy
@@ -116,6 +118,9 @@ func (r *modelRun) step() {
 	steps, total := modelSteps, 0
 	if r.scopes {
 		steps = slices.Concat(steps, modelScopeSteps)
+	}
+	if r.links {
+		steps = slices.Concat(steps, modelLinkSteps)
 	}
 	for _, s := range steps {
 		total += s.weight

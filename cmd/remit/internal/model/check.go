@@ -35,12 +35,14 @@ type Check struct {
 
 // Allowed answers checks.
 func (s State) Allowed(checks []Check) []bool {
-	grants, closed := map[string][]Item{}, s.Items(Closed)
+	grants, closed, links := map[string][]Item{}, s.Items(Closed), s.Items(Link)
 	may := func(who string, c Check) bool {
 		if _, known := grants[who]; !known {
 			grants[who] = s.grantsOf(who).Items()
 		}
-		return !s.isBlocked(who) && slices.ContainsFunc(grants[who], func(g Item) bool { return gives(g.What, c) && counts(g.Path, c.Path, closed) })
+		return !s.isBlocked(who) && slices.ContainsFunc(ancestors(c.Path, links, closed), func(path string) bool {
+			return slices.ContainsFunc(grants[who], func(g Item) bool { return gives(g.What, c) && counts(g.Path, path, closed) })
+		})
 	}
 	allowed := make([]bool, len(checks))
 	for n, c := range checks {

@@ -62,8 +62,15 @@ func (s State) Delete(definition Item) State {
 
 // Keep returns the grants that remit resource close --keep makes for a principal, and whether it has anything there at all.
 func (s State) Keep(who, resource string) (kept State, found bool) {
-	kept, closed := State{}, s.Items(Closed)
+	kept, closed, links := State{}, s.Items(Closed), s.Items(Link)
 	for grant, expiry := range s.grantsOf(who) {
+		inherits := func(child string) bool {
+			return slices.ContainsFunc(ancestors(child, links, closed)[1:], func(parent string) bool { return counts(grant.Path, parent, closed) })
+		}
+		if own := (Item{Kind: Grant, Who: who, What: grant.What, Path: resource}); inherits(resource) {
+			found, kept[own] = true, max(kept[own], expiry)
+		}
+		found = found || slices.ContainsFunc(links, func(l Item) bool { return Below(l.Path, resource) && inherits(l.Path) })
 		pattern, inside := segments(grant.Path), segments(resource)
 		path := "/" + strings.Join(slices.Concat(inside, pattern[min(len(inside), len(pattern)):]), "/")
 		if !counts(grant.Path, path, closed) {
@@ -104,18 +111,20 @@ func (s State) Defines(rows State) bool {
 
 // A Policy is a policy file.
 type Policy struct {
-	Owns  string // a resource. It also owns the roles and groups that are scoped there, and with the root the unscoped ones
-	Items State
+	Owns     string // a resource. It also owns the roles and groups that are scoped there, and with the root the unscoped ones
+	Items    State
+	HasLinks bool // without that section, it leaves links alone
 }
 
 // Apply is remit apply.
 func (s State) Apply(file Policy, prune bool, now Expiry) State {
 	named := func(i Item) bool {
 		return i.Kind == Member && file.Items.Has(Item{Kind: Group, Who: i.What}) ||
+			i.Kind == Link && slices.ContainsFunc(file.Items.Items(Link), func(l Item) bool { return l.Path == i.Path }) ||
 			i.Kind == Grant && slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
 	}
 	owned := func(i Item) bool {
 		return Below(i.Path, file.Owns) || Below(i.Scope(), file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
 	}
-	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) }).Add(file.Items.At(now))
+	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) && (i.Kind != Link || file.HasLinks) }).Add(file.Items.At(now))
 }

@@ -36,9 +36,9 @@ func (i Item) InScope() bool {
 	return true
 }
 
-// isOn reports whether an item belongs to a resource: it is a grant on or below it, or has its scope there.
+// isOn reports whether an item belongs to a resource: it is a grant on or below it, or has its scope or an end of its link there.
 func (i Item) isOn(resource string) bool {
-	return GrantsBelow(resource)(i) || Below(i.Scope(), resource)
+	return GrantsBelow(resource)(i) || Below(i.Scope(), resource) || i.Kind == Link && (Below(i.Path, resource) || Below(i.What, resource))
 }
 
 // HasScopes reports whether a role or group has its scope on a resource or below it.

@@ -22,6 +22,7 @@ const (
 	Member Kind = "member" // Who is in the group What
 	Grant  Kind = "grant"  // Who has What, a role or a permission, on Path
 	Closed Kind = "closed" // Path
+	Link   Kind = "link"   // Path inherits from the parent What
 	Stop   Kind = "stop"   // Who
 )
 

@@ -52,6 +52,7 @@ type Undo struct {
 	//   - A scoped group was created again, and that is to be undone too, but cannot be.
 	//   - A role was restored or deleted again after the step was undone.
 	//   - Something has happened to a grant that was deleted with its role.
+	//   - Links would form a cycle, several commands changed the parents of one resource, or a move between parents is only partly in effect.
 	Unspecified bool
 	change      int
 	undone      []int
@@ -62,6 +63,7 @@ type Undo struct {
 func (p *Project) Undo(change int, undone []int) *Undo {
 	u := &Undo{Project: Project{p.State, p.Now, slices.Clone(p.steps)}, change: change, undone: undone}
 	inverted, conflicting := map[int]bool{}, map[int]bool{} // by command
+	var removals []int
 	for place, s := range slices.Backward(p.steps) {
 		conflicts, steps := len(u.Conflicts), len(u.steps)
 		switch {
@@ -70,10 +72,10 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 			u.Unspecified = u.Unspecified || s.item.Kind == Role && s.before[s.item] != u.State[s.item]
 		case s.Verb == Moved:
 			u.move(place, s)
-		case s.item == Item{}: // a removal, or its inverse. It comes after the edits that it made, and stands unless these are undone
-			if inverted[s.change] && !conflicting[s.change] {
-				u.invert(place, step{}, u.State)
-			}
+		case s.item == Item{}: // a removal, or its inverse. It stands unless the edits of its command are undone
+			removals = append(removals, place)
+		case s.item.Kind == Link:
+			u.link(place, s, p.State)
 		case s.item.Kind == Role || s.item.Kind == Group:
 			u.definition(place, s)
 		default:
@@ -81,10 +83,20 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		}
 		inverted[s.change] = inverted[s.change] || len(u.steps) > steps
 		conflicting[s.change] = conflicting[s.change] || len(u.Conflicts) > conflicts
+		if place == 0 || p.steps[place-1].change != s.change {
+			for _, removal := range removals {
+				if inverted[s.change] && !conflicting[s.change] {
+					u.invert(removal, step{}, u.State)
+				}
+			}
+			removals = nil
+		}
 	}
 	for n := len(p.steps); n < len(u.steps); n++ {
 		u.steps[n].partial = conflicting[u.steps[*u.steps[n].inverts].change]
 	}
+	u.joinLinks(len(p.steps), p.State)
+	u.Unspecified = u.Unspecified || u.State.HasCycle()
 	return u
 }
 
@@ -140,7 +152,7 @@ func (u *Undo) edit(place int, s step) {
 			item = next
 			continue
 		}
-		if takes && later.mergesInto(item) && u.isLater(later) {
+		if s.after.Has(s.item) && later.mergesInto(item) && u.isLater(later) {
 			// Whether the moved one is undone too is not worked out here.
 			u.Unspecified = u.Unspecified || later.inverts != nil || slices.ContainsFunc(u.steps[:n], func(other step) bool {
 				return slices.Contains(u.undone, other.change) && other.item != s.item && other.item.Kind == item.Kind && other.item.What == item.What
@@ -159,6 +171,7 @@ func (u *Undo) edit(place int, s step) {
 		}
 		switch was, is := later.before[item], later.after[item]; {
 		case was == is || later.isEdit() && later.item != item || !later.isEdit() && later.follow(item) == item && was > is:
+		case Absent < is && is < was && u.isTakenBack(place, n):
 		case takes && Absent < is && is < was:
 			met = append(met, RevokedShorter)
 		default:
@@ -199,6 +212,18 @@ func (u *Undo) edit(place int, s step) {
 		u.note(append(met, Inverted)...)
 		u.invert(place, step{item: item}, u.State.Set(item, want))
 	}
+}
+
+// isTakenBack reports whether the item that a step has shortened was made after a place, and that was undone since. An undo of the
+// step at that place does not count as making it.
+func (u *Undo) isTakenBack(place, shortening int) bool {
+	for n := shortening + 1; n < len(u.steps); n++ {
+		if s := u.steps[n]; s.item == u.steps[shortening].item && s.inverts != nil && place < *s.inverts && *s.inverts < shortening && !u.isUndone(n) {
+			undoes := u.steps[*s.inverts].inverts
+			return undoes == nil || *undoes != place
+		}
+	}
+	return false
 }
 
 // mergesInto reports whether a move or a rename has brought an identical item to one that was there.
@@ -266,7 +291,7 @@ func (s step) touches(path string) bool {
 	case RemovedResource:
 		return Overlap(s.From, path)
 	}
-	return Below(s.item.Path, path)
+	return Below(s.item.Path, path) || s.item.Kind == Link && s.item.isOn(path)
 }
 
 // definition undoes the creation or deletion of a role or group. Grants to the name of a group need no group, and stay.
