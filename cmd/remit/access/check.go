@@ -174,6 +174,11 @@ func hintAtNames(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 			HintAtAlike(c, cmd, principal)
 		}
 	}
+	for _, link := range asked.parents {
+		if strings.Contains(link.ParentUri, ",/") {
+			hint("%s is treated as one parent: repeat --parent to supply several", cli.Name(link.ParentUri))
+		}
+	}
 	var missing []string
 	for _, m := range decision.GetMissingPermissions() {
 		if strings.Contains(m.GetResourceUri(), ",/") {

@@ -40,6 +40,7 @@ does not have to be unique, and does not affect access. Use --remove instead of 
 			preview.Deed = "remove the display name of " + resource
 			changed, unchanged := "removed the display name of "+resource, resource+" has no display name"
 			if !remove {
+				warnOfPaths(c, cmd, args[0])
 				request.DisplayName = args[1]
 				preview.Deed = fmt.Sprintf("set the display name of %s to %s", resource, cli.Name(args[1]))
 				changed, unchanged = preview.Deed, resource+" already has this display name"

@@ -2,12 +2,13 @@ package access
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -27,16 +28,21 @@ that is not a parent. Paths and grants stay as they are. In a terminal, the comm
 confirmation if anyone would lose access.`,
 		Example: `  remit resource link /ws/1/folder/3 --to /ws/1/folder/2
   remit resource link /ws/1/folder/3 --to /ws/1/folder/5 --from /ws/1/folder/2 --dry-run`,
-		Args: cli.ExactArgs("RESOURCE"),
+		Args: childArg("--to"),
 		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
 			if to == "" {
 				return cli.Usagef("--to is required: specify the parent")
 			}
-			request := &changesv1.LinkResourceRequest{ProjectName: c.Project, ResourceUri: args[0], ParentUri: string(to), PreviousParentUri: api.Given(string(from))}
+			uri, err := index.ParseURI(args[0])
+			if err != nil {
+				return err
+			}
+			warnOfPaths(c, cmd, uri, string(to))
+			request := &changesv1.LinkResourceRequest{ProjectName: c.Project, ResourceUri: uri, ParentUri: string(to), PreviousParentUri: api.Given(string(from))}
 			change := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: request}}
 			if done, err := flags.review(c, cmd, change, from != ""); done || err != nil {
-				if err == nil && isClosed(c, cmd, args[0]) {
-					warnOfClosedLink(cmd, args[0])
+				if err == nil && peekAt(c, cmd, uri).GetClosed() { // the response to a dry run does not say
+					warnOfClosedLink(cmd, uri)
 				}
 				return err
 			}
@@ -45,9 +51,11 @@ confirmation if anyone would lose access.`,
 				return err
 			}
 			if linked.GetClosed() {
-				warnOfClosedLink(cmd, args[0])
+				warnOfClosedLink(cmd, uri)
+			} else if linked.GetChanged() {
+				warnOfPublicParent(c, cmd, uri, string(to))
 			}
-			child, parent := cli.Name(args[0]), cli.Name(string(to))
+			child, parent := cli.Name(uri), cli.Name(string(to))
 			switch {
 			case linked.Changed != nil && !*linked.Changed:
 				return c.Say(cmd, linked, "%s is already linked to %s: nothing changed", child, parent)
@@ -78,23 +86,34 @@ exist is not an error.
 In a terminal, the command asks for confirmation if anyone would lose access.`,
 		Example: `  remit resource unlink /ws/1/folder/3 --from /ws/1/folder/2 --dry-run
   remit resource unlink /ws/1/folder/3 --from /ws/1/folder/2 --everywhere`,
-		Args: cli.ExactArgs("RESOURCE"),
+		Args: childArg("--from"),
 		RunE: api.Dialled(c, changesv1.NewChangesServiceClient, api.OfProject(c, func(cmd *cobra.Command, client changesv1.ChangesServiceClient, args []string) error {
 			if from == "" {
 				return cli.Usagef("--from is required: specify the parent")
 			}
-			change := &changesv1.Change{Change: &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{
-				ProjectName: c.Project, ResourceUri: args[0], ParentUri: string(from),
-			}}}
-			if done, err := flags.review(c, cmd, change, true); done || err != nil {
+			uri, err := index.ParseURI(args[0])
+			if err != nil {
 				return err
+			}
+			change := &changesv1.Change{Change: &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{
+				ProjectName: c.Project, ResourceUri: uri, ParentUri: string(from),
+			}}}
+			if done, err := flags.review(c, cmd, change, true); err != nil {
+				return err
+			} else if done {
+				if r := peekAt(c, cmd, uri); r != nil && !slices.Contains(r.GetParentUris(), string(from)) {
+					cmd.PrintErrf("warning: %s is not linked to %s\n", cli.Name(uri), cli.Name(string(from)))
+					hintAtMissingLink(c, cmd, uri, string(from))
+				}
+				return nil
 			}
 			unlinked, err := unlink(c, cmd, client, change)
 			if err != nil {
 				return err
 			}
-			child, parent := cli.Name(args[0]), cli.Name(string(from))
+			child, parent := cli.Name(uri), cli.Name(string(from))
 			if unlinked.Changed != nil && !*unlinked.Changed {
+				defer hintAtMissingLink(c, cmd, uri, string(from))
 				return c.Say(cmd, unlinked, "%s is not linked to %s: nothing changed. To see its parents: %s", child, parent, c.Command("resource show", args))
 			}
 			defer api.HintAtUndo(c, cmd, unlinked.GetToken())
@@ -104,6 +123,16 @@ In a terminal, the command asks for confirmation if anyone would lose access.`,
 	cmd.Flags().Var(&from, "from", "parent to unlink")
 	flags.add(c, cmd)
 	return cmd
+}
+
+// childArg accepts one resource. A second one is probably the parent without its flag.
+func childArg(flag string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 {
+			return cli.Usagef("unexpected argument %q: specify one resource, and its parent with %s", args[1], flag)
+		}
+		return cli.ExactArgs("RESOURCE")(cmd, args)
+	}
 }
 
 // linkFlags are the flags that link and unlink share.
@@ -145,16 +174,4 @@ func unlink(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServi
 	}
 	result, err := c.ApplyUntil(cmd, cli.End{}, change)
 	return cmp.Or(result.GetUnlinkResource(), &changesv1.UnlinkResourceResponse{}), err
-}
-
-func warnOfClosedLink(cmd *cobra.Command, uri string) {
-	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you open it with remit resource open\n", cli.Name(uri))
-}
-
-// isClosed reports whether a resource is closed, as far as the key may see. The response to a dry run does not say.
-func isClosed(c *api.Connection, cmd *cobra.Command, uri string) bool {
-	ctx, cancel := api.Aside(cmd.Context())
-	defer cancel()
-	found, _ := accessOf(c).DescribeResources(ctx, &accessv1.DescribeResourcesRequest{ProjectName: c.Project, ResourceUris: []string{uri}})
-	return len(found.GetResources()) > 0 && found.Resources[0].GetClosed()
 }

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -76,19 +77,32 @@ func printMismatches(c *api.Connection, cmd *cobra.Command, answer *usagev1.GetM
 	header, rows := []string{"CHECKS", "PERMISSION", "EXPECTED", "WHY", "FOR EXAMPLE"}, [][]string(nil)
 	for _, m := range answer.GetMismatches() {
 		example := m.GetExamples()[0]
-		rows = append(rows, []string{strconv.FormatInt(m.GetCount(), 10), cli.Cell(m.GetPermission()), word(m.GetExpected()), cause(c, m),
-			cli.Principal(example, cli.Name) + " on " + cli.Name(shown(c, example.GetResourceUris()[0]))})
+		text := cli.Principal(example, cli.Name) + " on " + cli.Name(shown(c, example.GetResourceUris()[0]))
+		if supplied := suppliedParents(example); len(supplied) == 1 {
+			text += " with parent " + cli.Name(supplied[0])
+		} else if len(supplied) > 1 {
+			text += " with parents " + cli.NameList(supplied)
+		}
+		rows = append(rows, []string{strconv.FormatInt(m.GetCount(), 10), cli.Cell(m.GetPermission()), word(m.GetExpected()), cause(c, m), text})
 	}
 	if len(answer.GetChecks()) > 0 {
 		header = []string{"CHECKS", "PRINCIPAL", "PERMISSIONS", "RESOURCES", "EXPECTED", "LAST"}
+	}
+	hasParents := slices.ContainsFunc(answer.GetChecks(), func(check *usagev1.ComparedCheck) bool { return len(check.GetParents()) > 0 })
+	if hasParents {
+		header = append(header, "PARENTS")
 	}
 	for _, check := range answer.GetChecks() {
 		var resources []string
 		for _, uri := range check.GetResourceUris() {
 			resources = append(resources, shown(c, uri))
 		}
-		rows = append(rows, []string{strconv.FormatInt(check.GetCount(), 10), cli.Principal(check, cli.Cell), cli.CellList(check.GetPermissions()),
-			cli.CellList(resources), word(check.GetExpected()), cli.Instant(check.GetLastTime())})
+		row := []string{strconv.FormatInt(check.GetCount(), 10), cli.Principal(check, cli.Cell), cli.CellList(check.GetPermissions()),
+			cli.CellList(resources), word(check.GetExpected()), cli.Instant(check.GetLastTime())}
+		if hasParents {
+			row = append(row, cli.CellList(suppliedParents(check)))
+		}
+		rows = append(rows, row)
 	}
 	if len(rows) > 0 {
 		if err := cli.WriteTable(cmd.OutOrStdout(), header, rows); err != nil {
@@ -106,6 +120,18 @@ func printMismatches(c *api.Connection, cmd *cobra.Command, answer *usagev1.GetM
 		cmd.PrintErrln()
 	}
 	return nil
+}
+
+// suppliedParents returns the parents of a check as values of --parent, so that the check can be repeated.
+func suppliedParents(check *usagev1.ComparedCheck) (values []string) {
+	for _, link := range check.GetParents() {
+		if child := link.GetResourceUri(); child == "" || slices.Equal(check.GetResourceUris(), []string{child}) {
+			values = append(values, link.GetParentUri())
+		} else {
+			values = append(values, child+"="+link.GetParentUri())
+		}
+	}
+	return values
 }
 
 // word says what a check came to.

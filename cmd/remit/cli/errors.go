@@ -108,10 +108,25 @@ func CommandGroup(cmd *cobra.Command, members ...*cobra.Command) *cobra.Command 
 			nearest := slices.MinFunc(near, func(a, b string) int { return cmp.Compare(distance(a), distance(b)) })
 			return Usagef("%s has no command %q: did you mean %q?", cmd.CommandPath(), args[0], nearest)
 		}
+		if nested := nestedCommands(cmd, args[0]); len(nested) == 1 {
+			return Usagef("%s has no command %q: did you mean %q?", cmd.CommandPath(), args[0], nested[0])
+		}
 		return Usagef("%s has no command %q", cmd.CommandPath(), args[0])
 	}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 	return cmd
+}
+
+// nestedCommands returns the commands of a name that are one level further down, such as "resource link".
+func nestedCommands(cmd *cobra.Command, name string) (found []string) {
+	for _, group := range cmd.Commands() {
+		for _, member := range group.Commands() {
+			if member.Name() == name && !group.Hidden && !member.Hidden {
+				found = append(found, group.Name()+" "+name)
+			}
+		}
+	}
+	return found
 }
 
 // editDistance is how many letters must be added, removed or changed to turn one text into the

@@ -1,6 +1,8 @@
 package definitions
 
 import (
+	"strings"
+
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -82,6 +84,9 @@ func (r *reader) requestParents(n *yaml.Node) (all []fsm.Link) {
 		} else if parent, ok := r.name(item, "a parent resource"); ok {
 			if _, err := index.ParseURI(parent.text); err != nil {
 				r.add(parent.at, "%v", err)
+			}
+			if strings.Contains(parent.text, "=/") && !isQuoted(item) { // the syntax of --parent, with which a "may not" test would always pass
+				r.doubt(parent, cli.Name(parent.text)+" is treated as one parent: write a link as {CHILD: PARENT}. If it is one path, quote it")
 			}
 			all = append(all, fsm.Link{Parent: parent.text})
 		}

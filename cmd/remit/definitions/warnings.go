@@ -65,7 +65,7 @@ func (n name) mention() access.Mention {
 	return access.Mention{Name: n.text, Line: n.at.line, Column: n.at.column}
 }
 
-// newUses returns the memberships, closed resources and grants that the project does not have yet.
+// newUses returns the memberships, closed resources, links and grants that the project does not have yet.
 func (f *file) newUses(now *project, today time.Time) (all []access.Use) {
 	for _, g := range f.groups {
 		for _, m := range g.members {
@@ -78,6 +78,13 @@ func (f *file) newUses(now *project, today time.Time) (all []access.Use) {
 		isGiven := slices.ContainsFunc(g.rights, func(r right) bool { return !isOver(r.until, today) })
 		if isGiven && len(now.grants[grantKey{g.principal.text, g.resource.text}]) == 0 {
 			all = append(all, access.Use{Principal: g.principal.mention(), Resource: g.resource.mention()})
+		}
+	}
+	for _, l := range f.links {
+		for _, parent := range l.parents {
+			if !slices.Contains(now.parents[l.text], parent.text) {
+				all = append(all, access.Use{Resource: l.mention()}, access.Use{Resource: parent.mention()})
+			}
 		}
 	}
 	for _, c := range f.closed {

@@ -12,12 +12,19 @@ import (
 
 // lookAlikes returns what remit grant and remit group add would warn about. Groups that the definitions create count as existing.
 func lookAlikes(
-	ctx context.Context, c *api.Connection, client clients, place string, entries []entry, definitions ...[]*changesv1.Change,
+	ctx context.Context, c *api.Connection, client clients, place string, entries, links []entry, definitions ...[]*changesv1.Change,
 ) (warnings []string) {
 	file := access.File{Place: place, Everyone: "true in the everyone column", Uses: func(yield func(access.Use) bool) {
 		for _, e := range entries {
 			if !yield(access.Use{Principal: access.Mention{Name: e.principal, Line: e.line}, Resource: access.Mention{Name: e.resource, Line: e.line}}) {
 				return
+			}
+		}
+		for _, e := range links {
+			for _, uri := range []string{e.resource, e.parent} {
+				if !yield(access.Use{Resource: access.Mention{Name: uri, Line: e.line}}) {
+					return
+				}
 			}
 		}
 	}}

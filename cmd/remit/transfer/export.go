@@ -219,6 +219,10 @@ func write(cmd *cobra.Command, format, below string, links bool, all pages, name
 	if err != nil {
 		return err
 	}
+	if left.padded != "" && format != asYAML {
+		notes = append(notes, fmt.Sprintf("remit import trims the whitespace around names such as %s, which can change access: --format yaml preserves it",
+			cli.Name(left.padded)))
+	}
 	for _, note := range append(notes, left.notes(below, maxPlaces)...) {
 		cmd.PrintErrln("note: " + note)
 	}

@@ -229,7 +229,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if err := source.warnOfUnscoped(cmd); err != nil {
 		return err
 	}
-	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, source.definitions...) {
+	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, source.links.linked, source.definitions...) {
 		cmd.PrintErrln("warning: " + warning)
 	}
 	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], place: source.place, bar: &bar{cmd: cmd}}

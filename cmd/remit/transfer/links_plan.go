@@ -1,9 +1,11 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"path"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -20,15 +22,25 @@ type linkPlan struct {
 	hasLinks, hasNames bool   // what the file is about: only that is replaced
 	stored             storedLinks
 	graph              linkgraph.Graph
-	kept               map[fsm.Link]bool // stored links that the file has too
-	names              map[string]string // of the file
-	wantsAny           bool              // whether the file has anything in the replaced subtree
+	kept               map[fsm.Link]bool  // stored links that the file has too
+	names              map[string]string  // of the file
+	resources          map[string]listing // of the file
+	wantsAny           bool               // whether the file has anything in the replaced subtree
 
 	unlinked, linked, unnamed, named []entry
 }
 
+// A listing sums up the rows about one resource.
+type listing struct {
+	line      int // of the first
+	hasParent bool
+}
+
 func newLinkPlan(below string, hasLinks, hasNames bool) linkPlan {
-	return linkPlan{below: below, hasLinks: hasLinks, hasNames: hasNames, kept: map[fsm.Link]bool{}, names: map[string]string{}}
+	return linkPlan{
+		below: below, hasLinks: hasLinks, hasNames: hasNames,
+		kept: map[fsm.Link]bool{}, names: map[string]string{}, resources: map[string]listing{},
+	}
 }
 
 func (p *linkPlan) replaces(uri string) bool { return p.below != "" && api.IsBelow(uri, p.below) }
@@ -54,6 +66,8 @@ func (p *linkPlan) add(row linkRow) error {
 	if err != nil {
 		return fmt.Errorf("%w; remove one of these links", err)
 	}
+	listed := p.resources[row.resource]
+	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
 	for _, uri := range added {
 		if slices.Contains(p.stored.parents[row.resource], uri) {
@@ -95,6 +109,10 @@ func (o *options) withLinks(cmd *cobra.Command, s *source, others []entry) ([]en
 	}
 	p.prune()
 	p.warn(cmd, s.place)
+	p.warnOfEmptyParents(cmd, s.place)
+	if len(o.columns.templates[parent].columns()) > 0 {
+		p.noteUnknownParents(cmd, s.place)
+	}
 	if len(p.unlinked)+len(p.unnamed) > 0 && !o.dryRun && (o.columns.ofLinks && !p.wantsAny || cli.IsTerminal(cmd.InOrStdin())) {
 		deed := fmt.Sprintf("removes %s and %s on %s and below it, which are not in the file",
 			cli.Count(len(p.unlinked), "link"), cli.Count(len(p.unnamed), "display name"), cli.Name(p.below))
@@ -123,6 +141,37 @@ func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 	if len(shared) > 0 {
 		cmd.PrintErrf("note: %s: the resource also keeps its current parents; --replace-below removes those that are not in the file\n",
 			places(place, slices.Compact(shared)))
+	}
+}
+
+// warnOfEmptyParents names the resources that are private according to the file, but stay linked.
+func (p *linkPlan) warnOfEmptyParents(cmd *cobra.Command, place string) {
+	var lines []int
+	for uri, listed := range p.resources {
+		if p.hasLinks && !listed.hasParent && len(p.stored.parents[uri]) > 0 && !p.replaces(uri) {
+			lines = append(lines, listed.line)
+		}
+	}
+	if slices.Sort(lines); len(lines) > 0 {
+		cmd.PrintErrf("warning: %s: the parent is empty, but the resource keeps its current parents; --replace-below or remit resource unlink removes them\n",
+			places(place, lines))
+	}
+}
+
+// noteUnknownParents names the parent IDs that refer to nothing, such as 0 for "none", or 1.0 from a data frame. A table may also
+// link one kind of resource to another, so only siblings count.
+func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
+	var lines []int
+	var example string
+	for _, e := range p.linked {
+		_, isListed := p.resources[e.parent]
+		if !isListed && path.Dir(e.parent) == path.Dir(e.resource) && len(p.stored.parents[e.parent]) == 0 && p.stored.names[e.parent] == "" {
+			lines, example = append(lines, e.line), cmp.Or(example, e.parent)
+		}
+	}
+	if len(lines) > 0 {
+		cmd.PrintErrf("note: %s: the parent, such as %s, is not among the imported resources: check its ID, or leave it empty for no parent\n",
+			places(place, slices.Compact(lines)), cli.Name(example))
 	}
 }
 

@@ -3,6 +3,7 @@ package transfer
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,6 +18,7 @@ type dropped struct {
 	restrictions   *changesv1.Restrictions // nil if the node is too old to report them
 	granted        map[string]bool         // for each role with conditions, whether a row has it
 	scoped         string                  // the first scoped role or group that a row names
+	padded         string                  // the first name with surrounding whitespace, which an import trims
 	omitsLinks     bool
 	below, outside string // the exported resource, and the first linked parent outside it
 }
@@ -35,7 +37,14 @@ func (d *dropped) of(all pages) pages {
 
 func (d *dropped) add(page *changesv1.ExportResponse) {
 	d.omitsLinks = d.omitsLinks || page.GetOmitsLinks()
+	for _, row := range page.GetRows() {
+		d.findPadded(row.PrincipalId, row.ResourceUri)
+	}
+	for _, r := range page.GetDefinitions().GetDisplayNames() {
+		d.findPadded(r.ResourceUri, r.DisplayName)
+	}
 	for _, link := range page.GetDefinitions().GetLinks() {
+		d.findPadded(link.ResourceUri, link.ParentUri)
 		if d.outside == "" && !index.Covers(d.below, link.ParentUri) {
 			d.outside = link.ParentUri
 		}
@@ -60,6 +69,14 @@ func (d *dropped) add(page *changesv1.ExportResponse) {
 			if _, isConditional := d.granted[role]; isConditional {
 				d.granted[role] = true
 			}
+		}
+	}
+}
+
+func (d *dropped) findPadded(names ...string) {
+	for _, name := range names {
+		if d.padded == "" && strings.TrimSpace(name) != name {
+			d.padded = name
 		}
 	}
 }
