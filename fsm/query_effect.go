@@ -63,6 +63,7 @@ type side struct {
 	places *Project
 	// inherited caches inherits. relinked has, by pattern, the places on which its grants are compared too: see addInherited.
 	inherited, relinked map[string][]string
+	readable            map[string][]string // by resource, the inherited patterns that are not redacted
 }
 
 // limited is a permission, maybe on conditions.
@@ -88,7 +89,7 @@ func newSide(p *Project) side {
 	return side{
 		project: p, places: p, above: p.aboveIn(&Subject{}),
 		gives: map[string][]limited{}, items: map[packed.Set][]limited{}, groups: map[string]*grantList{},
-		inherited: map[string][]string{}, relinked: map[string][]string{},
+		inherited: map[string][]string{}, relinked: map[string][]string{}, readable: map[string][]string{},
 	}
 }
 

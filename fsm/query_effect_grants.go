@@ -22,10 +22,16 @@ func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
 		if there, ok := s.report(pattern); ok {
 			places = e.appendPlaces(places, s, there)
 		}
+		var redacted []string
 		for _, there := range s.relinked[pattern] {
-			places = e.appendPlaces(places, s, there)
+			if s.isRedacted(pattern, there) {
+				redacted = e.appendPlaces(redacted, s, there)
+			} else {
+				places = e.appendPlaces(places, s, there)
+			}
 		}
-		if len(places) == 0 {
+		readable := len(places)
+		if places = append(places, redacted...); len(places) == 0 {
 			continue
 		}
 		add := func(value string, until int64) {
@@ -33,9 +39,11 @@ func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
 			if !s.project.budget.Spend(len(places) * len(given)) {
 				return
 			}
-			for _, place := range places {
+			for i, place := range places {
 				for _, g := range given {
-					all = append(all, granted{g, place, until})
+					if one := (granted{g, place, until}); i < readable || !one.isRestricted() {
+						all = append(all, one)
+					}
 				}
 			}
 		}

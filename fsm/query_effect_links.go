@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 )
@@ -33,13 +34,37 @@ func (s *side) applies(pattern, place string) bool {
 
 // near is grantList.near with the grants that apply through links.
 func (s *side) near(list *grantList, g granted) []int {
-	places := list.near(g, s.project.budget)
-	for _, pattern := range s.inherits(g.pattern) {
+	places, inherited := list.near(g, s.project.budget), s.inherits(g.pattern)
+	if len(inherited) == 0 {
+		return places
+	}
+	for _, pattern := range inherited {
 		if s.project.budget.Spend(resourceSteps) {
 			places = list.appendOn(places, g.permission, pattern)
 		}
 	}
-	return places
+	return slices.DeleteFunc(places, func(i int) bool {
+		_, isInherited := slices.BinarySearch(inherited, list.all[i].pattern)
+		return isInherited && list.all[i].isRestricted() && s.isRedacted(list.all[i].pattern, g.pattern)
+	})
+}
+
+// isRestricted reports whether a grant has conditions or an expiry. A difference would show them, so a redacted one does not count.
+func (g granted) isRestricted() bool { return g.limit != 0 || g.until != noExpiry }
+
+// isRedacted reports whether the caller may not read a pattern that a place inherits from through links.
+func (s *side) isRedacted(pattern, place string) bool {
+	_, ok := slices.BinarySearch(s.readableOn(cmp.Or(s.within, place)), pattern)
+	return !ok
+}
+
+func (s *side) readableOn(uri string) []string {
+	all, known := s.readable[uri]
+	if !known {
+		all = s.project.inheritedPatterns(uri, nil)
+		s.readable[uri] = all
+	}
+	return all
 }
 
 // addRelinked adds the grants that a resource inherits through links on one side only.
@@ -51,13 +76,13 @@ func (s *effectSearch) addRelinked(uri string) {
 }
 
 // addInherited compares some of the grants that a resource inherits through links as if they were granted on a place. The holders of
-// redacted grants are left out, but those grants still count for principals who are concerned anyway.
+// redacted grants are left out, but those grants still count for principals who are concerned anyway, unless they are restricted.
 func (s *effectSearch) addInherited(side *side, uri, place string, differs func(pattern string) bool) {
 	p := side.project
 	if p.links == nil {
 		return
 	}
-	readable := p.inheritedPatterns(uri, nil)
+	readable := side.readableOn(uri)
 	for _, pattern := range p.WithRedaction(nil).inheritedPatterns(uri, nil) {
 		if !differs(pattern) {
 			continue

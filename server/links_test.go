@@ -140,3 +140,21 @@ func TestLinksWithManyGroupsAndPages(t *testing.T) {
 		t.Errorf("a chain of 150 links is explained with %d, truncated: %t", len(source.Links), source.GetMoreLinks())
 	}
 }
+
+func TestPreviewsHideConditionsAndExpiriesOfOtherTenants(t *testing.T) {
+	t.Parallel()
+	w := newSharedWorld(t)
+	w.setUpIn(project, "", `{"grant": {"userId": "eve", "resourceUri": "/ws/10/inbox", "roles": ["secret-role@/ws/10"]}},
+		{"grant": {"userId": "eve", "resourceUri": "/ws/10/inbox", "permissions": ["read"]}, "until": "30d"},
+		{"grant": {"userId": "eve", "resourceUri": "/ws/1/a/b", "permissions": ["read"]}}`)
+	for _, changes := range []string{
+		`{"grant": {"userId": "eve", "resourceUri": "/ws/1/shared", "permissions": ["read", "write"]}}`,
+		`{"grant": {"userId": "eve", "resourceUri": "/ws/1/shared", "permissions": ["read"]}},
+			{"unlinkResource": {"resourceUri": "/ws/1/shared", "parentUri": "/ws/10/inbox"}}`,
+		`{"moveResource": {"resourceUri": "/ws/1/a", "newResourceUri": "/ws/1/shared/a"}}`,
+	} {
+		request := `"dryRun": true, "changes": [` + changes + `]`
+		w.shows(w.key, "ChangesService/Apply", request, `"redacted":true`, "!secret", "!Until")
+		w.shows(w.ctx, "ChangesService/Apply", request, "secret<=1", "Until")
+	}
+}
