@@ -97,15 +97,22 @@ func (b *batch) linkableProject(scope Scope) (*organisationDraft, *projectDraft,
 	return o, p, err
 }
 
-func parseLink(child, parent string) (link Link, _ *Error) {
+func parseLink(child, parent string) (Link, *Error) {
+	uri, err := index.ParseURI(child)
+	if err != nil {
+		return Link{}, invalidURI(err)
+	}
+	return parseParent(uri, parent)
+}
+
+// parseParent is parseLink for a canonical child.
+func parseParent(child, parent string) (Link, *Error) {
+	link := Link{Child: child}
 	if parent == "" {
 		return link, parentNotNamed.with(excerpt(child))
 	}
 	var err error
-	if link.Child, err = index.ParseURI(child); err == nil {
-		link.Parent, err = index.ParseURI(parent)
-	}
-	if err != nil {
+	if link.Parent, err = index.ParseURI(parent); err != nil {
 		return link, invalidURI(err)
 	}
 	if link.Child == "/" || link.Parent == "/" {

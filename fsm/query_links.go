@@ -23,21 +23,34 @@ type RequestLinks struct{ sorted []Link }
 // ParseRequestLinks validates the links of a request. One without a child is a parent of each of the request's resources.
 func ParseRequestLinks(links []Link, resources ...string) (*RequestLinks, error) {
 	var all []Link
+	var first []Link // from the resources to their first parent; validating a long path again for each parent could take seconds
 	for _, l := range links {
-		children := resources
-		if l.Child != "" {
-			children = []string{l.Child}
-		} else if len(resources) == 0 {
-			return nil, childNotNamed.with(excerpt(l.Parent))
+		var link Link
+		var err *Error
+		switch {
+		case l.Child != "":
+			link, err = parseLink(l.Child, l.Parent)
+			all = append(all, link)
+		case len(resources) == 0:
+			err = childNotNamed.with(excerpt(l.Parent))
+		case first == nil:
+			start := len(all)
+			for i := 0; i < len(resources) && err == nil && len(all) <= MaxRequestLinks; i++ {
+				link, err = parseLink(resources[i], l.Parent)
+				all = append(all, link)
+			}
+			first = all[start:]
+		default:
+			link, err = parseParent(first[0].Child, l.Parent)
+			for _, other := range first {
+				all = append(all, Link{Child: other.Child, Parent: link.Parent})
+			}
 		}
-		for _, child := range children {
-			link, err := parseLink(child, l.Parent)
-			if err != nil {
-				return nil, err
-			}
-			if all = append(all, link); len(all) > MaxRequestLinks {
-				return nil, tooManyRequestLinks.with(MaxRequestLinks)
-			}
+		if err != nil {
+			return nil, err
+		}
+		if len(all) > MaxRequestLinks {
+			return nil, tooManyRequestLinks.with(MaxRequestLinks)
 		}
 	}
 	if len(all) == 0 {

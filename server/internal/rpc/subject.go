@@ -82,7 +82,13 @@ func ActorAndValues(who fsm.Subject) (text string) {
 		text = fmt.Sprintf("\n%q %q", who.Actor, who.Values) // in the order of their names
 	}
 	if who.Parents != nil {
-		text += fmt.Sprintf("\n%q", who.Parents.All())
+		links := slices.Clone(who.Parents.All())
+		for i := len(links) - 1; i > 0; i-- {
+			if links[i].Child == links[i-1].Child { // a long path with many parents would take far more memory than the request
+				links[i].Child = ""
+			}
+		}
+		text += fmt.Sprintf("\n%q", links)
 	}
 	if who.OnConditions {
 		text += "\non conditions"
