@@ -241,8 +241,9 @@ type isCondition_Condition interface {
 type Condition_UnchangedSince struct {
 	// The revision token of the read on which the changes are based, for optimistic concurrency
 	// control. The precondition fails if anything that the transaction touches has changed since: a
-	// permission, role, group or key that it changes or grants, or the access of a principal whose
-	// grants or memberships it changes.
+	// permission, role, group or key that it changes or grants, the access of a principal whose
+	// grants or memberships it changes, the parents or closed state of a resource that it links,
+	// unlinks, closes or opens, or a display name that it changes.
 	UnchangedSince string `protobuf:"bytes,1,opt,name=unchanged_since,json=unchangedSince,proto3,oneof"`
 }
 
@@ -260,6 +261,8 @@ type Condition_EffectUnchangedSince struct {
 	// Like unchanged_since, for changes whose effect was reviewed. It also fails if the same
 	// changes would now result in different access: a resource that they affect was opened, closed
 	// or moved, a role that they grant was widened, or a group that they grant to gained members.
+	// Links count too: it fails if a new link passes on what they grant, or if a resource that they
+	// link or open would now inherit from further grants or parents.
 	// Writes to other projects are ignored. Older nodes reject this field.
 	EffectUnchangedSince string `protobuf:"bytes,4,opt,name=effect_unchanged_since,json=effectUnchangedSince,proto3,oneof"`
 }
