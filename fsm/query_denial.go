@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
@@ -26,6 +28,14 @@ type Denial struct {
 	HeldOn    []string // where the subject has the permission
 	// HoldsNothing says that neither the principal nor one of its groups has a grant. Those to everyone do not count.
 	HoldsNothing bool
+	// ClosedParent is like ClosedOff, for a grant that is blocked beyond a link, and not on the resource's own path.
+	ClosedParent *ClosedParent
+}
+
+// A ClosedParent is a closed resource on or above a linked ancestor, with a grant that it blocks.
+type ClosedParent struct {
+	URI    string
+	Source Source
 }
 
 // An UnmetCondition is one for which a role that was granted on a pattern does not give its permissions.
@@ -51,19 +61,46 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 		return Denial{Reason: DeniedStopped}
 	}
 	d.Unmet, d.HoldsNothing = p.unmet(who, uri, wanted, maxUnmet), p.holdsNothing(who, subtree)
-	if p.ClosedAbove(uri) != "" {
-		for by, err := range p.AllOpen().Giving(who, uri, wanted) {
-			if err == nil {
-				d.ClosedOff = &by
-			}
-			break
-		}
-	}
+	d.ClosedOff, d.ClosedParent = p.closedOff(who, uri, wanted)
 	if maxHeldOn > 0 {
 		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
 	}
 	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn) > 0)
 	return d
+}
+
+// closedOff returns grants that would give the permission if no resource was closed, by where they are blocked.
+func (p *Project) closedOff(who Subject, uri string, wanted *Permission) (own *Source, parent *ClosedParent) {
+	isClosed := func(uri string) bool { return p.ClosedAbove(uri) != "" }
+	if p.closed == nil || !isClosed(uri) && !slices.ContainsFunc(p.Ancestors(uri, who.Parents), isClosed) {
+		return nil, nil
+	}
+	for by, err := range p.AllOpen().Giving(who, uri, wanted) {
+		if err != nil {
+			break
+		}
+		switch at := p.blockedAt(uri, by); {
+		case at == uri:
+			return &by, parent
+		case at != "" && parent == nil && !p.redaction.hides(at):
+			parent = &ClosedParent{p.ClosedAbove(at), by}
+		}
+	}
+	return nil, parent
+}
+
+// blockedAt follows the links of a source from the canonical URI, and returns the first resource at which a closed one blocks it, if any.
+func (p *Project) blockedAt(uri string, by Source) string {
+	for _, link := range by.Links {
+		if len(link.Child) <= len(p.ClosedAbove(uri)) {
+			return uri
+		}
+		uri = link.Parent
+	}
+	if p.Applies(by.URI, uri) {
+		return ""
+	}
+	return uri
 }
 
 // heldOn returns some resources on which the subject has a permission. Within a scope, it leaves out what other tenants have granted to

@@ -161,6 +161,9 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 			lines[len(lines)-1] += ": " + source(c, d.GetClosedOff()) + " does not apply there"
 		}
 	}
+	if closed := d.GetClosedParent(); closed != nil {
+		lines = append(lines, cli.Name(shown(c, closed.GetResourceUri()))+" is closed, which blocks "+source(c, closed.GetSource()))
+	}
 	if event := d.GetRevoked(); event != nil {
 		deed := "revoked"
 		for _, change := range event.GetChanges() {

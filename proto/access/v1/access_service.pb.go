@@ -1082,8 +1082,11 @@ type Denial struct {
 	ClosedOff *Source `protobuf:"bytes,7,opt,name=closed_off,json=closedOff,proto3,oneof" json:"closed_off,omitempty"`
 	// Up to 10 grants that would provide the permission if their conditions were met.
 	UnmetConditions []*UnmetCondition `protobuf:"bytes,8,rep,name=unmet_conditions,json=unmetConditions,proto3" json:"unmet_conditions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A closed resource that keeps a parent, stored or in the request, from inheriting the
+	// permission. Unset if the caller cannot read the grants there. May be unset if closed_off is set.
+	ClosedParent  *ClosedParent `protobuf:"bytes,9,opt,name=closed_parent,json=closedParent,proto3,oneof" json:"closed_parent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Denial) Reset() {
@@ -1172,6 +1175,69 @@ func (x *Denial) GetUnmetConditions() []*UnmetCondition {
 	return nil
 }
 
+func (x *Denial) GetClosedParent() *ClosedParent {
+	if x != nil {
+		return x.ClosedParent
+	}
+	return nil
+}
+
+// ClosedParent is a closed resource that blocks inheritance through links.
+type ClosedParent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The closed resource, which is on or above one of the parents in the source's links. If several
+	// block the source, it is the first in the chain.
+	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// A grant that would provide the permission if no resource were closed.
+	Source        *Source `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClosedParent) Reset() {
+	*x = ClosedParent{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClosedParent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClosedParent) ProtoMessage() {}
+
+func (x *ClosedParent) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClosedParent.ProtoReflect.Descriptor instead.
+func (*ClosedParent) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ClosedParent) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *ClosedParent) GetSource() *Source {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
 // UnmetCondition is a condition that prevents a grant from applying.
 type UnmetCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1191,7 +1257,7 @@ type UnmetCondition struct {
 
 func (x *UnmetCondition) Reset() {
 	*x = UnmetCondition{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1203,7 +1269,7 @@ func (x *UnmetCondition) String() string {
 func (*UnmetCondition) ProtoMessage() {}
 
 func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1216,7 +1282,7 @@ func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmetCondition.ProtoReflect.Descriptor instead.
 func (*UnmetCondition) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UnmetCondition) GetRole() *v11.NamedRecord {
@@ -1308,7 +1374,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1320,7 +1386,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1333,7 +1399,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListHoldersRequest) GetProjectName() string {
@@ -1490,7 +1556,7 @@ type ListHoldersResponse struct {
 
 func (x *ListHoldersResponse) Reset() {
 	*x = ListHoldersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1502,7 +1568,7 @@ func (x *ListHoldersResponse) String() string {
 func (*ListHoldersResponse) ProtoMessage() {}
 
 func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1515,7 +1581,7 @@ func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersResponse.ProtoReflect.Descriptor instead.
 func (*ListHoldersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListHoldersResponse) GetHolders() []*Holder {
@@ -1612,7 +1678,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1624,7 +1690,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1637,7 +1703,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Holder) GetPrincipalId() string {
@@ -1740,7 +1806,7 @@ type ListResourcesRequest struct {
 
 func (x *ListResourcesRequest) Reset() {
 	*x = ListResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1752,7 +1818,7 @@ func (x *ListResourcesRequest) String() string {
 func (*ListResourcesRequest) ProtoMessage() {}
 
 func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1765,7 +1831,7 @@ func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListResourcesRequest) GetProjectName() string {
@@ -1923,7 +1989,7 @@ type ListResourcesResponse struct {
 
 func (x *ListResourcesResponse) Reset() {
 	*x = ListResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1935,7 +2001,7 @@ func (x *ListResourcesResponse) String() string {
 func (*ListResourcesResponse) ProtoMessage() {}
 
 func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1948,7 +2014,7 @@ func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListResourcesResponse) GetResourceUris() []string {
@@ -2042,7 +2108,7 @@ type ListHeldPermissionsRequest struct {
 
 func (x *ListHeldPermissionsRequest) Reset() {
 	*x = ListHeldPermissionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2120,7 @@ func (x *ListHeldPermissionsRequest) String() string {
 func (*ListHeldPermissionsRequest) ProtoMessage() {}
 
 func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2133,7 @@ func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListHeldPermissionsRequest) GetProjectName() string {
@@ -2162,7 +2228,7 @@ type ListHeldPermissionsResponse struct {
 
 func (x *ListHeldPermissionsResponse) Reset() {
 	*x = ListHeldPermissionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2174,7 +2240,7 @@ func (x *ListHeldPermissionsResponse) String() string {
 func (*ListHeldPermissionsResponse) ProtoMessage() {}
 
 func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2187,7 +2253,7 @@ func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsResponse.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListHeldPermissionsResponse) GetPermissions() []string {
@@ -2228,7 +2294,7 @@ type DescribeGrantsRequest struct {
 
 func (x *DescribeGrantsRequest) Reset() {
 	*x = DescribeGrantsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2240,7 +2306,7 @@ func (x *DescribeGrantsRequest) String() string {
 func (*DescribeGrantsRequest) ProtoMessage() {}
 
 func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2253,7 +2319,7 @@ func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DescribeGrantsRequest) GetProjectName() string {
@@ -2302,7 +2368,7 @@ type GrantName struct {
 
 func (x *GrantName) Reset() {
 	*x = GrantName{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2314,7 +2380,7 @@ func (x *GrantName) String() string {
 func (*GrantName) ProtoMessage() {}
 
 func (x *GrantName) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2327,7 +2393,7 @@ func (x *GrantName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantName.ProtoReflect.Descriptor instead.
 func (*GrantName) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GrantName) GetPrincipalId() string {
@@ -2379,7 +2445,7 @@ type DescribeGrantsResponse struct {
 
 func (x *DescribeGrantsResponse) Reset() {
 	*x = DescribeGrantsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2391,7 +2457,7 @@ func (x *DescribeGrantsResponse) String() string {
 func (*DescribeGrantsResponse) ProtoMessage() {}
 
 func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2404,7 +2470,7 @@ func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DescribeGrantsResponse) GetGrants() []*GrantDescription {
@@ -2459,7 +2525,7 @@ type GrantDescription struct {
 
 func (x *GrantDescription) Reset() {
 	*x = GrantDescription{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2471,7 +2537,7 @@ func (x *GrantDescription) String() string {
 func (*GrantDescription) ProtoMessage() {}
 
 func (x *GrantDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2484,7 +2550,7 @@ func (x *GrantDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantDescription.ProtoReflect.Descriptor instead.
 func (*GrantDescription) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GrantDescription) GetGranted() *v11.Event {
@@ -2526,7 +2592,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2538,7 +2604,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2551,7 +2617,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SearchRequest) GetProjectName() string {
@@ -2613,7 +2679,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2625,7 +2691,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2638,7 +2704,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SearchResponse) GetPrincipals() []string {
@@ -2733,7 +2799,7 @@ type ListChildResourcesRequest struct {
 
 func (x *ListChildResourcesRequest) Reset() {
 	*x = ListChildResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2745,7 +2811,7 @@ func (x *ListChildResourcesRequest) String() string {
 func (*ListChildResourcesRequest) ProtoMessage() {}
 
 func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2758,7 +2824,7 @@ func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListChildResourcesRequest) GetProjectName() string {
@@ -2818,7 +2884,7 @@ type ListChildResourcesResponse struct {
 
 func (x *ListChildResourcesResponse) Reset() {
 	*x = ListChildResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2830,7 +2896,7 @@ func (x *ListChildResourcesResponse) String() string {
 func (*ListChildResourcesResponse) ProtoMessage() {}
 
 func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2843,7 +2909,7 @@ func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListChildResourcesResponse) GetResourceUris() []string {
@@ -2887,7 +2953,7 @@ type ListEndingsRequest struct {
 
 func (x *ListEndingsRequest) Reset() {
 	*x = ListEndingsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +2965,7 @@ func (x *ListEndingsRequest) String() string {
 func (*ListEndingsRequest) ProtoMessage() {}
 
 func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +2978,7 @@ func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsRequest.ProtoReflect.Descriptor instead.
 func (*ListEndingsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListEndingsRequest) GetProjectName() string {
@@ -2965,7 +3031,7 @@ type ListEndingsResponse struct {
 
 func (x *ListEndingsResponse) Reset() {
 	*x = ListEndingsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2977,7 +3043,7 @@ func (x *ListEndingsResponse) String() string {
 func (*ListEndingsResponse) ProtoMessage() {}
 
 func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2990,7 +3056,7 @@ func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsResponse.ProtoReflect.Descriptor instead.
 func (*ListEndingsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListEndingsResponse) GetEndings() []*Ending {
@@ -3039,7 +3105,7 @@ type Ending struct {
 
 func (x *Ending) Reset() {
 	*x = Ending{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3051,7 +3117,7 @@ func (x *Ending) String() string {
 func (*Ending) ProtoMessage() {}
 
 func (x *Ending) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3064,7 +3130,7 @@ func (x *Ending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ending.ProtoReflect.Descriptor instead.
 func (*Ending) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Ending) GetUntil() *timestamppb.Timestamp {
@@ -3148,7 +3214,7 @@ type SignReviewRequest struct {
 
 func (x *SignReviewRequest) Reset() {
 	*x = SignReviewRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3160,7 +3226,7 @@ func (x *SignReviewRequest) String() string {
 func (*SignReviewRequest) ProtoMessage() {}
 
 func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3173,7 +3239,7 @@ func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewRequest.ProtoReflect.Descriptor instead.
 func (*SignReviewRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SignReviewRequest) GetProjectName() string {
@@ -3236,7 +3302,7 @@ type SignReviewResponse struct {
 
 func (x *SignReviewResponse) Reset() {
 	*x = SignReviewResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3248,7 +3314,7 @@ func (x *SignReviewResponse) String() string {
 func (*SignReviewResponse) ProtoMessage() {}
 
 func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3261,7 +3327,7 @@ func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewResponse.ProtoReflect.Descriptor instead.
 func (*SignReviewResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SignReviewResponse) GetToken() string {
@@ -3289,7 +3355,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3367,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3380,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Group) GetName() string {
@@ -3364,7 +3430,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3376,7 +3442,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3389,7 +3455,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateGroupRequest) GetProjectName() string {
@@ -3440,7 +3506,7 @@ type CreateGroupResponse struct {
 
 func (x *CreateGroupResponse) Reset() {
 	*x = CreateGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3452,7 +3518,7 @@ func (x *CreateGroupResponse) String() string {
 func (*CreateGroupResponse) ProtoMessage() {}
 
 func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3465,7 +3531,7 @@ func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateGroupResponse) GetGroup() *Group {
@@ -3499,7 +3565,7 @@ type GetGroupRequest struct {
 
 func (x *GetGroupRequest) Reset() {
 	*x = GetGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3511,7 +3577,7 @@ func (x *GetGroupRequest) String() string {
 func (*GetGroupRequest) ProtoMessage() {}
 
 func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3524,7 +3590,7 @@ func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupRequest.ProtoReflect.Descriptor instead.
 func (*GetGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetGroupRequest) GetProjectName() string {
@@ -3568,7 +3634,7 @@ type GetGroupResponse struct {
 
 func (x *GetGroupResponse) Reset() {
 	*x = GetGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3580,7 +3646,7 @@ func (x *GetGroupResponse) String() string {
 func (*GetGroupResponse) ProtoMessage() {}
 
 func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3593,7 +3659,7 @@ func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupResponse.ProtoReflect.Descriptor instead.
 func (*GetGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetGroupResponse) GetGroup() *Group {
@@ -3627,7 +3693,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3639,7 +3705,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3652,7 +3718,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeleteGroupRequest) GetProjectName() string {
@@ -3694,7 +3760,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3706,7 +3772,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3719,7 +3785,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DeleteGroupResponse) GetToken() string {
@@ -3749,7 +3815,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3761,7 +3827,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3774,7 +3840,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListGroupsRequest) GetProjectName() string {
@@ -3827,7 +3893,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3839,7 +3905,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3852,7 +3918,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*Group {
@@ -3896,7 +3962,7 @@ type AddGroupMembersRequest struct {
 
 func (x *AddGroupMembersRequest) Reset() {
 	*x = AddGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3908,7 +3974,7 @@ func (x *AddGroupMembersRequest) String() string {
 func (*AddGroupMembersRequest) ProtoMessage() {}
 
 func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3921,7 +3987,7 @@ func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AddGroupMembersRequest) GetProjectName() string {
@@ -3975,7 +4041,7 @@ type AddGroupMembersResponse struct {
 
 func (x *AddGroupMembersResponse) Reset() {
 	*x = AddGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3987,7 +4053,7 @@ func (x *AddGroupMembersResponse) String() string {
 func (*AddGroupMembersResponse) ProtoMessage() {}
 
 func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4000,7 +4066,7 @@ func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AddGroupMembersResponse) GetAdded() int32 {
@@ -4043,7 +4109,7 @@ type RemoveGroupMembersRequest struct {
 
 func (x *RemoveGroupMembersRequest) Reset() {
 	*x = RemoveGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4055,7 +4121,7 @@ func (x *RemoveGroupMembersRequest) String() string {
 func (*RemoveGroupMembersRequest) ProtoMessage() {}
 
 func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4068,7 +4134,7 @@ func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveGroupMembersRequest) GetProjectName() string {
@@ -4121,7 +4187,7 @@ type RemoveGroupMembersResponse struct {
 
 func (x *RemoveGroupMembersResponse) Reset() {
 	*x = RemoveGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4133,7 +4199,7 @@ func (x *RemoveGroupMembersResponse) String() string {
 func (*RemoveGroupMembersResponse) ProtoMessage() {}
 
 func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4146,7 +4212,7 @@ func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveGroupMembersResponse) GetRemoved() int32 {
@@ -4191,7 +4257,7 @@ type ListGroupMembersRequest struct {
 
 func (x *ListGroupMembersRequest) Reset() {
 	*x = ListGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4203,7 +4269,7 @@ func (x *ListGroupMembersRequest) String() string {
 func (*ListGroupMembersRequest) ProtoMessage() {}
 
 func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4216,7 +4282,7 @@ func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListGroupMembersRequest) GetProjectName() string {
@@ -4276,7 +4342,7 @@ type ListGroupMembersResponse struct {
 
 func (x *ListGroupMembersResponse) Reset() {
 	*x = ListGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4288,7 +4354,7 @@ func (x *ListGroupMembersResponse) String() string {
 func (*ListGroupMembersResponse) ProtoMessage() {}
 
 func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4301,7 +4367,7 @@ func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListGroupMembersResponse) GetMembers() []*Membership {
@@ -4340,7 +4406,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4352,7 +4418,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4365,7 +4431,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Membership) GetPrincipalId() string {
@@ -4412,7 +4478,7 @@ type SetRoleConditionsRequest struct {
 
 func (x *SetRoleConditionsRequest) Reset() {
 	*x = SetRoleConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4424,7 +4490,7 @@ func (x *SetRoleConditionsRequest) String() string {
 func (*SetRoleConditionsRequest) ProtoMessage() {}
 
 func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4437,7 +4503,7 @@ func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetRoleConditionsRequest) GetProjectName() string {
@@ -4495,7 +4561,7 @@ type SetRoleConditionsResponse struct {
 
 func (x *SetRoleConditionsResponse) Reset() {
 	*x = SetRoleConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4507,7 +4573,7 @@ func (x *SetRoleConditionsResponse) String() string {
 func (*SetRoleConditionsResponse) ProtoMessage() {}
 
 func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4520,7 +4586,7 @@ func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetRoleConditionsResponse) GetRole() *v1.Role {
@@ -4555,7 +4621,7 @@ type StopPrincipalRequest struct {
 
 func (x *StopPrincipalRequest) Reset() {
 	*x = StopPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4567,7 +4633,7 @@ func (x *StopPrincipalRequest) String() string {
 func (*StopPrincipalRequest) ProtoMessage() {}
 
 func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4580,7 +4646,7 @@ func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StopPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *StopPrincipalRequest) GetProjectName() string {
@@ -4632,7 +4698,7 @@ type StopPrincipalResponse struct {
 
 func (x *StopPrincipalResponse) Reset() {
 	*x = StopPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4644,7 +4710,7 @@ func (x *StopPrincipalResponse) String() string {
 func (*StopPrincipalResponse) ProtoMessage() {}
 
 func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4657,7 +4723,7 @@ func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StopPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StopPrincipalResponse) GetChanged() bool {
@@ -4713,7 +4779,7 @@ type StopReceipt struct {
 
 func (x *StopReceipt) Reset() {
 	*x = StopReceipt{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4725,7 +4791,7 @@ func (x *StopReceipt) String() string {
 func (*StopReceipt) ProtoMessage() {}
 
 func (x *StopReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4738,7 +4804,7 @@ func (x *StopReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReceipt.ProtoReflect.Descriptor instead.
 func (*StopReceipt) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StopReceipt) GetNodeId() string {
@@ -4779,7 +4845,7 @@ type StartPrincipalRequest struct {
 
 func (x *StartPrincipalRequest) Reset() {
 	*x = StartPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4791,7 +4857,7 @@ func (x *StartPrincipalRequest) String() string {
 func (*StartPrincipalRequest) ProtoMessage() {}
 
 func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4804,7 +4870,7 @@ func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StartPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StartPrincipalRequest) GetProjectName() string {
@@ -4848,7 +4914,7 @@ type StartPrincipalResponse struct {
 
 func (x *StartPrincipalResponse) Reset() {
 	*x = StartPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4860,7 +4926,7 @@ func (x *StartPrincipalResponse) String() string {
 func (*StartPrincipalResponse) ProtoMessage() {}
 
 func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4873,7 +4939,7 @@ func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StartPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StartPrincipalResponse) GetChanged() bool {
@@ -4907,7 +4973,7 @@ type ListStoppedPrincipalsRequest struct {
 
 func (x *ListStoppedPrincipalsRequest) Reset() {
 	*x = ListStoppedPrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4919,7 +4985,7 @@ func (x *ListStoppedPrincipalsRequest) String() string {
 func (*ListStoppedPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4932,7 +4998,7 @@ func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListStoppedPrincipalsRequest) GetProjectName() string {
@@ -4978,7 +5044,7 @@ type ListStoppedPrincipalsResponse struct {
 
 func (x *ListStoppedPrincipalsResponse) Reset() {
 	*x = ListStoppedPrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4990,7 +5056,7 @@ func (x *ListStoppedPrincipalsResponse) String() string {
 func (*ListStoppedPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5003,7 +5069,7 @@ func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListStoppedPrincipalsResponse) GetPrincipalIds() []string {
@@ -5053,7 +5119,7 @@ type CreateScopedRoleRequest struct {
 
 func (x *CreateScopedRoleRequest) Reset() {
 	*x = CreateScopedRoleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5065,7 +5131,7 @@ func (x *CreateScopedRoleRequest) String() string {
 func (*CreateScopedRoleRequest) ProtoMessage() {}
 
 func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5078,7 +5144,7 @@ func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateScopedRoleRequest) GetProjectName() string {
@@ -5150,7 +5216,7 @@ type CreateScopedRoleResponse struct {
 
 func (x *CreateScopedRoleResponse) Reset() {
 	*x = CreateScopedRoleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5162,7 +5228,7 @@ func (x *CreateScopedRoleResponse) String() string {
 func (*CreateScopedRoleResponse) ProtoMessage() {}
 
 func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5175,7 +5241,7 @@ func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
@@ -5213,7 +5279,7 @@ type ListScopedRolesRequest struct {
 
 func (x *ListScopedRolesRequest) Reset() {
 	*x = ListScopedRolesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5225,7 +5291,7 @@ func (x *ListScopedRolesRequest) String() string {
 func (*ListScopedRolesRequest) ProtoMessage() {}
 
 func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5238,7 +5304,7 @@ func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListScopedRolesRequest) GetProjectName() string {
@@ -5298,7 +5364,7 @@ type ListScopedRolesResponse struct {
 
 func (x *ListScopedRolesResponse) Reset() {
 	*x = ListScopedRolesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5310,7 +5376,7 @@ func (x *ListScopedRolesResponse) String() string {
 func (*ListScopedRolesResponse) ProtoMessage() {}
 
 func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5323,7 +5389,7 @@ func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListScopedRolesResponse) GetRoles() []*v1.Role {
@@ -5369,7 +5435,7 @@ type CreateScopedGroupRequest struct {
 
 func (x *CreateScopedGroupRequest) Reset() {
 	*x = CreateScopedGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5381,7 +5447,7 @@ func (x *CreateScopedGroupRequest) String() string {
 func (*CreateScopedGroupRequest) ProtoMessage() {}
 
 func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5394,7 +5460,7 @@ func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CreateScopedGroupRequest) GetProjectName() string {
@@ -5452,7 +5518,7 @@ type CreateScopedGroupResponse struct {
 
 func (x *CreateScopedGroupResponse) Reset() {
 	*x = CreateScopedGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5464,7 +5530,7 @@ func (x *CreateScopedGroupResponse) String() string {
 func (*CreateScopedGroupResponse) ProtoMessage() {}
 
 func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5477,7 +5543,7 @@ func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CreateScopedGroupResponse) GetGroup() *Group {
@@ -5515,7 +5581,7 @@ type ListScopedGroupsRequest struct {
 
 func (x *ListScopedGroupsRequest) Reset() {
 	*x = ListScopedGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5527,7 +5593,7 @@ func (x *ListScopedGroupsRequest) String() string {
 func (*ListScopedGroupsRequest) ProtoMessage() {}
 
 func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5540,7 +5606,7 @@ func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListScopedGroupsRequest) GetProjectName() string {
@@ -5600,7 +5666,7 @@ type ListScopedGroupsResponse struct {
 
 func (x *ListScopedGroupsResponse) Reset() {
 	*x = ListScopedGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5612,7 +5678,7 @@ func (x *ListScopedGroupsResponse) String() string {
 func (*ListScopedGroupsResponse) ProtoMessage() {}
 
 func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5625,7 +5691,7 @@ func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListScopedGroupsResponse) GetGroups() []*Group {
@@ -5666,7 +5732,7 @@ type DescribeResourcesRequest struct {
 
 func (x *DescribeResourcesRequest) Reset() {
 	*x = DescribeResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5678,7 +5744,7 @@ func (x *DescribeResourcesRequest) String() string {
 func (*DescribeResourcesRequest) ProtoMessage() {}
 
 func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5691,7 +5757,7 @@ func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesRequest.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DescribeResourcesRequest) GetProjectName() string {
@@ -5735,7 +5801,7 @@ type DescribeResourcesResponse struct {
 
 func (x *DescribeResourcesResponse) Reset() {
 	*x = DescribeResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5747,7 +5813,7 @@ func (x *DescribeResourcesResponse) String() string {
 func (*DescribeResourcesResponse) ProtoMessage() {}
 
 func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5760,7 +5826,7 @@ func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DescribeResourcesResponse) GetResources() []*Resource {
@@ -5794,7 +5860,7 @@ type Resource struct {
 
 func (x *Resource) Reset() {
 	*x = Resource{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5806,7 +5872,7 @@ func (x *Resource) String() string {
 func (*Resource) ProtoMessage() {}
 
 func (x *Resource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5819,7 +5885,7 @@ func (x *Resource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resource.ProtoReflect.Descriptor instead.
 func (*Resource) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Resource) GetResourceUri() string {
@@ -5874,7 +5940,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5886,7 +5952,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5899,7 +5965,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListLinksRequest) GetProjectName() string {
@@ -5966,7 +6032,7 @@ type ListLinksResponse struct {
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5978,7 +6044,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5991,7 +6057,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListLinksResponse) GetLinks() []*v1.Link {
@@ -6122,7 +6188,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\x9a\x03\n" +
+	"\v_more_links\"\xef\x03\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -6132,8 +6198,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\arevoked\x18\x06 \x01(\v2\x11.history.v1.EventR\arevoked\x125\n" +
 	"\n" +
 	"closed_off\x18\a \x01(\v2\x11.access.v1.SourceH\x00R\tclosedOff\x88\x01\x01\x12D\n" +
-	"\x10unmet_conditions\x18\b \x03(\v2\x19.access.v1.UnmetConditionR\x0funmetConditionsB\r\n" +
-	"\v_closed_off\"\xb7\x01\n" +
+	"\x10unmet_conditions\x18\b \x03(\v2\x19.access.v1.UnmetConditionR\x0funmetConditions\x12A\n" +
+	"\rclosed_parent\x18\t \x01(\v2\x17.access.v1.ClosedParentH\x01R\fclosedParent\x88\x01\x01B\r\n" +
+	"\v_closed_offB\x10\n" +
+	"\x0e_closed_parent\"\\\n" +
+	"\fClosedParent\x12!\n" +
+	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
+	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +
 	"\x0eUnmetCondition\x12+\n" +
 	"\x04role\x18\x01 \x01(\v2\x17.history.v1.NamedRecordR\x04role\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1c\n" +
@@ -6670,7 +6741,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 77)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 78)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(*BatchCheckRequest)(nil),             // 1: access.v1.BatchCheckRequest
@@ -6684,252 +6755,255 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*ExplainResponse)(nil),               // 9: access.v1.ExplainResponse
 	(*Source)(nil),                        // 10: access.v1.Source
 	(*Denial)(nil),                        // 11: access.v1.Denial
-	(*UnmetCondition)(nil),                // 12: access.v1.UnmetCondition
-	(*ListHoldersRequest)(nil),            // 13: access.v1.ListHoldersRequest
-	(*ListHoldersResponse)(nil),           // 14: access.v1.ListHoldersResponse
-	(*Holder)(nil),                        // 15: access.v1.Holder
-	(*ListResourcesRequest)(nil),          // 16: access.v1.ListResourcesRequest
-	(*ListResourcesResponse)(nil),         // 17: access.v1.ListResourcesResponse
-	(*ListHeldPermissionsRequest)(nil),    // 18: access.v1.ListHeldPermissionsRequest
-	(*ListHeldPermissionsResponse)(nil),   // 19: access.v1.ListHeldPermissionsResponse
-	(*DescribeGrantsRequest)(nil),         // 20: access.v1.DescribeGrantsRequest
-	(*GrantName)(nil),                     // 21: access.v1.GrantName
-	(*DescribeGrantsResponse)(nil),        // 22: access.v1.DescribeGrantsResponse
-	(*GrantDescription)(nil),              // 23: access.v1.GrantDescription
-	(*SearchRequest)(nil),                 // 24: access.v1.SearchRequest
-	(*SearchResponse)(nil),                // 25: access.v1.SearchResponse
-	(*ListChildResourcesRequest)(nil),     // 26: access.v1.ListChildResourcesRequest
-	(*ListChildResourcesResponse)(nil),    // 27: access.v1.ListChildResourcesResponse
-	(*ListEndingsRequest)(nil),            // 28: access.v1.ListEndingsRequest
-	(*ListEndingsResponse)(nil),           // 29: access.v1.ListEndingsResponse
-	(*Ending)(nil),                        // 30: access.v1.Ending
-	(*SignReviewRequest)(nil),             // 31: access.v1.SignReviewRequest
-	(*SignReviewResponse)(nil),            // 32: access.v1.SignReviewResponse
-	(*Group)(nil),                         // 33: access.v1.Group
-	(*CreateGroupRequest)(nil),            // 34: access.v1.CreateGroupRequest
-	(*CreateGroupResponse)(nil),           // 35: access.v1.CreateGroupResponse
-	(*GetGroupRequest)(nil),               // 36: access.v1.GetGroupRequest
-	(*GetGroupResponse)(nil),              // 37: access.v1.GetGroupResponse
-	(*DeleteGroupRequest)(nil),            // 38: access.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),           // 39: access.v1.DeleteGroupResponse
-	(*ListGroupsRequest)(nil),             // 40: access.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),            // 41: access.v1.ListGroupsResponse
-	(*AddGroupMembersRequest)(nil),        // 42: access.v1.AddGroupMembersRequest
-	(*AddGroupMembersResponse)(nil),       // 43: access.v1.AddGroupMembersResponse
-	(*RemoveGroupMembersRequest)(nil),     // 44: access.v1.RemoveGroupMembersRequest
-	(*RemoveGroupMembersResponse)(nil),    // 45: access.v1.RemoveGroupMembersResponse
-	(*ListGroupMembersRequest)(nil),       // 46: access.v1.ListGroupMembersRequest
-	(*ListGroupMembersResponse)(nil),      // 47: access.v1.ListGroupMembersResponse
-	(*Membership)(nil),                    // 48: access.v1.Membership
-	(*SetRoleConditionsRequest)(nil),      // 49: access.v1.SetRoleConditionsRequest
-	(*SetRoleConditionsResponse)(nil),     // 50: access.v1.SetRoleConditionsResponse
-	(*StopPrincipalRequest)(nil),          // 51: access.v1.StopPrincipalRequest
-	(*StopPrincipalResponse)(nil),         // 52: access.v1.StopPrincipalResponse
-	(*StopReceipt)(nil),                   // 53: access.v1.StopReceipt
-	(*StartPrincipalRequest)(nil),         // 54: access.v1.StartPrincipalRequest
-	(*StartPrincipalResponse)(nil),        // 55: access.v1.StartPrincipalResponse
-	(*ListStoppedPrincipalsRequest)(nil),  // 56: access.v1.ListStoppedPrincipalsRequest
-	(*ListStoppedPrincipalsResponse)(nil), // 57: access.v1.ListStoppedPrincipalsResponse
-	(*CreateScopedRoleRequest)(nil),       // 58: access.v1.CreateScopedRoleRequest
-	(*CreateScopedRoleResponse)(nil),      // 59: access.v1.CreateScopedRoleResponse
-	(*ListScopedRolesRequest)(nil),        // 60: access.v1.ListScopedRolesRequest
-	(*ListScopedRolesResponse)(nil),       // 61: access.v1.ListScopedRolesResponse
-	(*CreateScopedGroupRequest)(nil),      // 62: access.v1.CreateScopedGroupRequest
-	(*CreateScopedGroupResponse)(nil),     // 63: access.v1.CreateScopedGroupResponse
-	(*ListScopedGroupsRequest)(nil),       // 64: access.v1.ListScopedGroupsRequest
-	(*ListScopedGroupsResponse)(nil),      // 65: access.v1.ListScopedGroupsResponse
-	(*DescribeResourcesRequest)(nil),      // 66: access.v1.DescribeResourcesRequest
-	(*DescribeResourcesResponse)(nil),     // 67: access.v1.DescribeResourcesResponse
-	(*Resource)(nil),                      // 68: access.v1.Resource
-	(*ListLinksRequest)(nil),              // 69: access.v1.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 70: access.v1.ListLinksResponse
-	nil,                                   // 71: access.v1.Question.ValuesEntry
-	nil,                                   // 72: access.v1.Problem.MetadataEntry
-	nil,                                   // 73: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 74: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 75: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 76: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 77: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	(v1.Consistency)(0),                   // 78: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 79: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 80: permissions.v1.Link
-	(*v11.NamedRecord)(nil),               // 81: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 82: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 83: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 84: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 85: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 86: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 87: permissions.v1.IncludedRoles
+	(*ClosedParent)(nil),                  // 12: access.v1.ClosedParent
+	(*UnmetCondition)(nil),                // 13: access.v1.UnmetCondition
+	(*ListHoldersRequest)(nil),            // 14: access.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil),           // 15: access.v1.ListHoldersResponse
+	(*Holder)(nil),                        // 16: access.v1.Holder
+	(*ListResourcesRequest)(nil),          // 17: access.v1.ListResourcesRequest
+	(*ListResourcesResponse)(nil),         // 18: access.v1.ListResourcesResponse
+	(*ListHeldPermissionsRequest)(nil),    // 19: access.v1.ListHeldPermissionsRequest
+	(*ListHeldPermissionsResponse)(nil),   // 20: access.v1.ListHeldPermissionsResponse
+	(*DescribeGrantsRequest)(nil),         // 21: access.v1.DescribeGrantsRequest
+	(*GrantName)(nil),                     // 22: access.v1.GrantName
+	(*DescribeGrantsResponse)(nil),        // 23: access.v1.DescribeGrantsResponse
+	(*GrantDescription)(nil),              // 24: access.v1.GrantDescription
+	(*SearchRequest)(nil),                 // 25: access.v1.SearchRequest
+	(*SearchResponse)(nil),                // 26: access.v1.SearchResponse
+	(*ListChildResourcesRequest)(nil),     // 27: access.v1.ListChildResourcesRequest
+	(*ListChildResourcesResponse)(nil),    // 28: access.v1.ListChildResourcesResponse
+	(*ListEndingsRequest)(nil),            // 29: access.v1.ListEndingsRequest
+	(*ListEndingsResponse)(nil),           // 30: access.v1.ListEndingsResponse
+	(*Ending)(nil),                        // 31: access.v1.Ending
+	(*SignReviewRequest)(nil),             // 32: access.v1.SignReviewRequest
+	(*SignReviewResponse)(nil),            // 33: access.v1.SignReviewResponse
+	(*Group)(nil),                         // 34: access.v1.Group
+	(*CreateGroupRequest)(nil),            // 35: access.v1.CreateGroupRequest
+	(*CreateGroupResponse)(nil),           // 36: access.v1.CreateGroupResponse
+	(*GetGroupRequest)(nil),               // 37: access.v1.GetGroupRequest
+	(*GetGroupResponse)(nil),              // 38: access.v1.GetGroupResponse
+	(*DeleteGroupRequest)(nil),            // 39: access.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),           // 40: access.v1.DeleteGroupResponse
+	(*ListGroupsRequest)(nil),             // 41: access.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),            // 42: access.v1.ListGroupsResponse
+	(*AddGroupMembersRequest)(nil),        // 43: access.v1.AddGroupMembersRequest
+	(*AddGroupMembersResponse)(nil),       // 44: access.v1.AddGroupMembersResponse
+	(*RemoveGroupMembersRequest)(nil),     // 45: access.v1.RemoveGroupMembersRequest
+	(*RemoveGroupMembersResponse)(nil),    // 46: access.v1.RemoveGroupMembersResponse
+	(*ListGroupMembersRequest)(nil),       // 47: access.v1.ListGroupMembersRequest
+	(*ListGroupMembersResponse)(nil),      // 48: access.v1.ListGroupMembersResponse
+	(*Membership)(nil),                    // 49: access.v1.Membership
+	(*SetRoleConditionsRequest)(nil),      // 50: access.v1.SetRoleConditionsRequest
+	(*SetRoleConditionsResponse)(nil),     // 51: access.v1.SetRoleConditionsResponse
+	(*StopPrincipalRequest)(nil),          // 52: access.v1.StopPrincipalRequest
+	(*StopPrincipalResponse)(nil),         // 53: access.v1.StopPrincipalResponse
+	(*StopReceipt)(nil),                   // 54: access.v1.StopReceipt
+	(*StartPrincipalRequest)(nil),         // 55: access.v1.StartPrincipalRequest
+	(*StartPrincipalResponse)(nil),        // 56: access.v1.StartPrincipalResponse
+	(*ListStoppedPrincipalsRequest)(nil),  // 57: access.v1.ListStoppedPrincipalsRequest
+	(*ListStoppedPrincipalsResponse)(nil), // 58: access.v1.ListStoppedPrincipalsResponse
+	(*CreateScopedRoleRequest)(nil),       // 59: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 60: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 61: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 62: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 63: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 64: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 65: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 66: access.v1.ListScopedGroupsResponse
+	(*DescribeResourcesRequest)(nil),      // 67: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 68: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 69: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 70: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 71: access.v1.ListLinksResponse
+	nil,                                   // 72: access.v1.Question.ValuesEntry
+	nil,                                   // 73: access.v1.Problem.MetadataEntry
+	nil,                                   // 74: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 75: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 76: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 77: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 78: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	(v1.Consistency)(0),                   // 79: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 80: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 81: permissions.v1.Link
+	(*v11.NamedRecord)(nil),               // 82: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 83: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 84: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 85: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 86: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 87: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 88: permissions.v1.IncludedRoles
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	2,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	78,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	71,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	80,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	79,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	72,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	81,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	4,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	5,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	72,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	78,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	73,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	80,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	78,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	74,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	80,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	73,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	79,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	74,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	81,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	79,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	75,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	81,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	10,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	11,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	9,   // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	81,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	81,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	82,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
-	81,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	83,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	80,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
+	82,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	82,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	83,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
+	82,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	84,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	81,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 25: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	81,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	82,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
+	82,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	83,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
 	10,  // 28: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	12,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	81,  // 30: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	84,  // 31: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 32: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	75,  // 33: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	80,  // 34: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
-	15,  // 35: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	85,  // 36: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	10,  // 37: access.v1.Holder.sources:type_name -> access.v1.Source
-	84,  // 38: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 39: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 40: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	76,  // 41: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	80,  // 42: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	85,  // 43: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	15,  // 44: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	84,  // 45: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 46: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	79,  // 47: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	77,  // 48: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	80,  // 49: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	85,  // 50: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	21,  // 51: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	78,  // 52: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	23,  // 53: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	83,  // 54: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	82,  // 55: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	83,  // 56: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	78,  // 57: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	68,  // 58: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	84,  // 59: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 60: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 61: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	84,  // 62: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 63: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	30,  // 64: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	85,  // 65: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 66: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	81,  // 67: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	81,  // 68: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	83,  // 69: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	33,  // 70: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	78,  // 71: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 72: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	84,  // 73: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 74: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 75: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	85,  // 76: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 77: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	83,  // 78: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	84,  // 79: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 80: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	48,  // 81: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	85,  // 82: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	83,  // 83: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	86,  // 84: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	53,  // 85: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	83,  // 86: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	84,  // 87: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 88: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	85,  // 89: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	87,  // 90: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	86,  // 91: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	84,  // 92: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 93: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	86,  // 94: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	85,  // 95: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	33,  // 96: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	84,  // 97: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 98: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	33,  // 99: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	85,  // 100: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	78,  // 101: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	68,  // 102: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	84,  // 103: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	78,  // 104: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	80,  // 105: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	85,  // 106: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	1,   // 107: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	6,   // 108: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	8,   // 109: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	13,  // 110: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	16,  // 111: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	18,  // 112: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	20,  // 113: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	24,  // 114: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	26,  // 115: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	28,  // 116: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	31,  // 117: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	34,  // 118: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	36,  // 119: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	38,  // 120: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	40,  // 121: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	42,  // 122: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	44,  // 123: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	46,  // 124: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	49,  // 125: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	51,  // 126: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	54,  // 127: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	56,  // 128: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	58,  // 129: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	60,  // 130: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	62,  // 131: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	64,  // 132: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	66,  // 133: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	69,  // 134: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	3,   // 135: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	7,   // 136: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	9,   // 137: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	14,  // 138: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	17,  // 139: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	19,  // 140: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	22,  // 141: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	25,  // 142: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	27,  // 143: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	29,  // 144: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	32,  // 145: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	35,  // 146: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	37,  // 147: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	39,  // 148: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	41,  // 149: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	43,  // 150: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	45,  // 151: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	47,  // 152: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	50,  // 153: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	52,  // 154: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	55,  // 155: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	57,  // 156: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	59,  // 157: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	61,  // 158: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	63,  // 159: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	65,  // 160: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	67,  // 161: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	70,  // 162: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	135, // [135:163] is the sub-list for method output_type
-	107, // [107:135] is the sub-list for method input_type
-	107, // [107:107] is the sub-list for extension type_name
-	107, // [107:107] is the sub-list for extension extendee
-	0,   // [0:107] is the sub-list for field type_name
+	13,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	12,  // 30: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
+	10,  // 31: access.v1.ClosedParent.source:type_name -> access.v1.Source
+	82,  // 32: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	85,  // 33: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 34: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	76,  // 35: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	81,  // 36: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	16,  // 37: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	86,  // 38: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	10,  // 39: access.v1.Holder.sources:type_name -> access.v1.Source
+	85,  // 40: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 41: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 42: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	77,  // 43: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	81,  // 44: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	86,  // 45: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	16,  // 46: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	85,  // 47: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 48: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	80,  // 49: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	78,  // 50: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	81,  // 51: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	86,  // 52: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	22,  // 53: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	79,  // 54: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	24,  // 55: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	84,  // 56: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	83,  // 57: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	84,  // 58: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	79,  // 59: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	69,  // 60: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	85,  // 61: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 62: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	86,  // 63: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	85,  // 64: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 65: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	31,  // 66: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	86,  // 67: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	84,  // 68: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	82,  // 69: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	82,  // 70: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	84,  // 71: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	34,  // 72: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	79,  // 73: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	34,  // 74: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	85,  // 75: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 76: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	34,  // 77: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	86,  // 78: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	84,  // 79: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	84,  // 80: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	85,  // 81: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 82: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	49,  // 83: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	86,  // 84: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	84,  // 85: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	87,  // 86: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	54,  // 87: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	84,  // 88: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	85,  // 89: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 90: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	86,  // 91: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	88,  // 92: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	87,  // 93: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	85,  // 94: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 95: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	87,  // 96: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	86,  // 97: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	34,  // 98: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	85,  // 99: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 100: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	34,  // 101: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	86,  // 102: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	79,  // 103: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	69,  // 104: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	85,  // 105: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	79,  // 106: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	81,  // 107: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	86,  // 108: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	1,   // 109: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	6,   // 110: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	8,   // 111: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	14,  // 112: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	17,  // 113: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	19,  // 114: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	21,  // 115: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	25,  // 116: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	27,  // 117: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	29,  // 118: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	32,  // 119: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	35,  // 120: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	37,  // 121: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	39,  // 122: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	41,  // 123: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	43,  // 124: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	45,  // 125: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	47,  // 126: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	50,  // 127: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	52,  // 128: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	55,  // 129: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	57,  // 130: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	59,  // 131: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	61,  // 132: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	63,  // 133: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	65,  // 134: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	67,  // 135: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	70,  // 136: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	3,   // 137: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	7,   // 138: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	9,   // 139: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	15,  // 140: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	18,  // 141: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	20,  // 142: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	23,  // 143: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	26,  // 144: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	28,  // 145: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	30,  // 146: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	33,  // 147: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	36,  // 148: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	38,  // 149: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	40,  // 150: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	42,  // 151: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	44,  // 152: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	46,  // 153: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	48,  // 154: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	51,  // 155: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	53,  // 156: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	56,  // 157: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	58,  // 158: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	60,  // 159: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	62,  // 160: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	64,  // 161: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	66,  // 162: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	68,  // 163: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	71,  // 164: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	137, // [137:165] is the sub-list for method output_type
+	109, // [109:137] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -6943,47 +7017,47 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[8].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[10].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[11].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[15].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[17].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[22].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[24].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[25].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[32].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[33].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[40].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[42].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[43].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[45].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[47].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[51].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[48].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[52].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[54].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[53].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[58].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[61].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[68].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[65].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   77,
+			NumMessages:   78,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

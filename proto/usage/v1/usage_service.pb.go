@@ -863,7 +863,7 @@ type Mismatch struct {
 	// Up to three of the most frequent checks.
 	Examples []*ComparedCheck `protobuf:"bytes,9,rep,name=examples,proto3" json:"examples,omitempty"`
 	// The closed resource that causes the denial, because a grant above it would otherwise provide
-	// the permission. Empty if the cause is different.
+	// the permission. It can be on the path of a linked parent. Empty if the cause is different.
 	ClosedResource string `protobuf:"bytes,10,opt,name=closed_resource,json=closedResource,proto3" json:"closed_resource,omitempty"`
 	// The actor, if remit denies the checks because the actor lacks the permission.
 	ActorId       string `protobuf:"bytes,11,opt,name=actor_id,json=actorId,proto3" json:"actor_id,omitempty"`

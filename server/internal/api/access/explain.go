@@ -211,6 +211,9 @@ func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri strin
 	if why.ClosedOff != nil {
 		d.ClosedOff = v.SourceMessage(who.Principal, *why.ClosedOff, wanted)
 	}
+	if closed := why.ClosedParent; closed != nil {
+		d.ClosedParent = &accessv1.ClosedParent{ResourceUri: closed.URI, Source: v.SourceMessage(who.Principal, closed.Source, wanted)}
+	}
 	if why.HoldsNothing && who.Principal != fsm.Everyone && c.MaySee("principal.list") {
 		d.SimilarPrincipals = similar(w, who.Principal, principalsLike(v, who.Principal, uri))
 	}

@@ -213,8 +213,10 @@ func explainMismatch(v convert.View, check *comparison.Mismatch, permission, uri
 		m.DenialReason = convert.DenialReasons[why.Reason]
 		if why.Reason == fsm.DeniedStopped {
 			cause = who.Principal
-		} else if why.ClosedOff != nil && why.Reason != fsm.DeniedConditionNotMet {
-			cause = v.Project.ClosedAbove(uri)
+		} else if (why.ClosedOff != nil || why.ClosedParent != nil) && why.Reason != fsm.DeniedConditionNotMet {
+			if cause = v.Project.ClosedAbove(uri); why.ClosedOff == nil {
+				cause = why.ClosedParent.URI
+			}
 			m.DenialReason, m.ClosedResource = accessv1.DenialReason_NOT_HELD, cause
 		}
 	} else {
