@@ -3,8 +3,11 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
 func benchUUID(kind, n int) string {
@@ -25,6 +28,8 @@ func benchFolder(tenant, n int) string {
 
 func linkedTenants(b *testing.B, tenants int) *machine {
 	m := newFixture(b)
+	var links []Link
+	var all []Body
 	for t := range tenants {
 		root, reader, outsider := "/ws/"+benchUUID(0, t)+"/root", benchUUID(1, t), benchUUID(2, t)
 		bodies := []Body{&PutGrant{m.scope, reader, root, nil, []ID{viewerID}}, &CloseResource{m.scope, benchFolder(t, -1), false}}
@@ -33,7 +38,7 @@ func linkedTenants(b *testing.B, tenants int) *machine {
 			if n%chainLength > 0 {
 				parent = benchFolder(t, n-1)
 			}
-			bodies = append(bodies, &LinkResource{m.scope, benchFolder(t, n), parent, nil})
+			links = append(links, Link{Child: benchFolder(t, n), Parent: parent})
 		}
 		for g := range groupsPerTenant {
 			group := GroupPrefix + benchUUID(3+g, t)
@@ -42,13 +47,25 @@ func linkedTenants(b *testing.B, tenants int) *machine {
 				bodies = append(bodies, &PutGrant{m.scope, group, benchFolder(t, 1000+5*g+n), nil, []ID{viewerID}})
 			}
 		}
-		m.apply(bodies...)
+		if all = append(all, bodies...); t%500 == 0 || t == tenants-1 {
+			m.apply(all...)
+			all = nil
+		}
 	}
+	// The links are loaded as from a snapshot, since a million commands take a minute.
+	var loader eval.LinkLoader
+	for _, link := range slices.SortedFunc(slices.Values(links), Link.Compare) {
+		loader.Add(link)
+	}
+	next := newBatch(m.store.State())
+	_, p, _ := next.project(m.scope)
+	p.links = loader.Links()
+	m.store.publish(next.finish(m.index))
 	return m
 }
 
 // BenchmarkCheckThroughLinks checks folders that are five links below their root, among 1,000,000 links. Each check is for a random
-// tenant, so most memory that it reads is not in the CPU's cache.
+// tenant. With few different requests, what they read stays in the CPU's cache; with many, it does not.
 func BenchmarkCheckThroughLinks(b *testing.B) {
 	tenants := 10_000
 	if testing.Short() {
@@ -65,14 +82,16 @@ func BenchmarkCheckThroughLinks(b *testing.B) {
 			t := r.IntN(tenants)
 			requests[i][0], requests[i][1], _ = strings.Cut(benchUUID(1+kind, t)+" "+benchFolder(t, (1+r.IntN(chainsPerTenant))*chainLength-1), " ")
 		}
-		b.Run(name, func(b *testing.B) {
-			for i := 0; b.Loop(); i++ {
-				q := &requests[i%len(requests)]
-				if d, err := p.Check(q[0], q[1:], permissions); err != nil || d.Passed != (kind == 0) {
-					b.Fatal(d, err)
+		for _, different := range []int{64, len(requests)} {
+			b.Run(fmt.Sprintf("%s/requests=%d", name, different), func(b *testing.B) {
+				for i := 0; b.Loop(); i++ {
+					q := &requests[i%different]
+					if d, err := p.Check(q[0], q[1:], permissions); err != nil || d.Passed != (kind == 0) {
+						b.Fatal(d, err)
+					}
 				}
-			}
-		})
+			})
+		}
 	}
 }
 

@@ -34,6 +34,9 @@ func (c *Checker) markWithLinks(who *Subject, uri string, want []eval.Wanted, he
 		}
 		return count, ok
 	}
+	if _, isIn := c.groups.at(1); isIn {
+		p.grants.Preload(len(c.groups.all)-1, func(i int) string { return c.groups.all[1+i].name })
+	}
 	for i := 1; ok && count < len(held); i++ {
 		group, isIn := c.groups.at(i)
 		if !isIn {

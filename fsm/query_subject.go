@@ -96,14 +96,15 @@ type holders struct {
 	all      []holder
 	expanded int            // of all, whose own groups are in the list
 	places   map[string]int // by name, made when the list is long
-	above    func(member string) iter.Seq[string]
+	space    [8]holder      // for all, without another allocation
 }
 
 // maxScanned is up to which length a search through the list is quicker than a map.
 const maxScanned = 32
 
 func (p *Project) holders(who Subject) *holders {
-	h := &holders{project: p, who: who, all: []holder{{who.Principal, -1}}, above: p.aboveIn(&who)}
+	h := &holders{project: p, who: who}
+	h.all = append(h.space[:0], holder{who.Principal, -1})
 	if p.isStopped(&who) {
 		h.all = nil
 		return h
@@ -157,14 +158,39 @@ func (h *holders) expand(most int) (ok bool) {
 	if !h.project.budget.Spend(membershipSteps) {
 		return false
 	}
-	for group := range h.above(h.all[h.expanded].name) {
-		if len(h.all) > most || !h.project.budget.Spend(1) {
+	p, member := h.project, h.all[h.expanded].name
+	if p.members != nil || p.directoryOf(member) != nil {
+		return h.expandBy(p.aboveIn(&h.who)(member), most)
+	}
+	// This is the same for stored groups alone. It is inlined, whereas each call of an iterator would allocate several times.
+	for group := range p.ownGroupsOf(member, "") {
+		if !h.addNext(group, most) {
 			return false
 		}
-		h.add(group, h.expanded)
+	}
+	if p.toEveryone && !h.who.WithoutEveryone && !IsGroup(member) && !h.addNext(Everyone, most) {
+		return false
 	}
 	h.expanded++
 	return true
+}
+
+func (h *holders) expandBy(groups iter.Seq[string], most int) (ok bool) {
+	for group := range groups {
+		if !h.addNext(group, most) {
+			return false
+		}
+	}
+	h.expanded++
+	return true
+}
+
+// addNext adds a group of the holder that is being expanded.
+func (h *holders) addNext(group string, most int) (ok bool) {
+	if ok = len(h.all) <= most && h.project.budget.Spend(1); ok {
+		h.add(group, h.expanded)
+	}
+	return ok
 }
 
 // membershipSteps is the cost of finding the groups of a principal.

@@ -141,12 +141,16 @@ func (x *Index) Walk(principal, uri string, spend func(steps int) bool) iter.Seq
 	}
 }
 
+// Preload makes the next lookups of the first few of n principals faster. It has no other effect.
+func (x *Index) Preload(n int, principalAt func(i int) string) { x.records.preloadKeys(n, principalAt) }
+
 // WalkEach is Walk for the URIs at positions 0 to n-1, in that order. It finds the principal's grants only once.
 func (x *Index) WalkEach(
 	principal string, n int, uriAt func(i int) string, spend func(steps int) bool, yield func(i int, pattern, value string) bool,
 ) {
 	record, goesOn := x.records.Get(principal)
 	goesOn = spend(placeSteps) && goesOn
+	isWild := strings.Contains(record, Wildcard)
 	for i := 0; i < n && goesOn && spend(1+len(record)/stepBytes); i++ {
 		uri := uriAt(i)
 		if inTree(record) {
@@ -158,7 +162,9 @@ func (x *Index) WalkEach(
 		}
 		for off := 0; off < len(record) && goesOn; {
 			pattern, value, next := entryAt(record, off)
-			goesOn, off = !Covers(pattern, uri) || yield(i, pattern, value), next
+			last := len(pattern) - 1 // paths mostly differ at the end
+			differs := !isWild && (last >= len(uri) || pattern[last] != uri[last])
+			goesOn, off = differs || !Covers(pattern, uri) || yield(i, pattern, value), next
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"hash/maphash"
 	"iter"
 	"math/bits"
+	"runtime"
 	"slices"
 )
 
@@ -113,12 +114,47 @@ func (t *Table) Get(key string) (value string, ok bool) {
 	if word, mark := markOf(hash); b.marks[word]&mark != mark {
 		return "", false
 	}
+	if t.buckets > cachedBuckets {
+		preload(b.page)
+	}
 	start, _, ok := search(b.page, key)
 	if !ok {
 		return "", false
 	}
 	_, value, _ = entryAt(b.page, start)
 	return value, true
+}
+
+// cachedBuckets is up to which size a table tends to stay in the CPU's cache.
+const cachedBuckets = 4096
+
+// preload reads a byte of each cache line, so that the misses overlap. A search has them one after the other, since each entry says where
+// the next one is.
+func preload(p page) {
+	var sum byte
+	for i := 0; i < len(p) && i < 2*bucketBytes; i += 64 {
+		sum += p[i]
+	}
+	runtime.KeepAlive(sum)
+}
+
+// preloadKeys overlaps the cache misses of several lookups that are about to follow.
+func (t *Table) preloadKeys(n int, keyAt func(i int) string) {
+	if t.buckets <= cachedBuckets {
+		return
+	}
+	var numbers [8]int
+	var pages [len(numbers)]page
+	n = min(n, len(numbers))
+	for i := range n {
+		numbers[i] = t.bucket(keyAt(i))
+	}
+	for i, number := range numbers[:n] {
+		pages[i] = t.page(number)
+	}
+	for _, p := range pages[:n] {
+		preload(p[:min(len(p), 1)])
+	}
 }
 
 func (t *Table) setPage(e *Edit, number int, p page) {
