@@ -52,6 +52,13 @@ func TestHistoryFindsLinksAtEitherEnd(t *testing.T) {
 	}
 }
 
+func TestHistoryOfAResourceHasItsAncestors(t *testing.T) {
+	t.Parallel()
+	w := newSharedWorld(t)
+	w.shows(w.ctx, "HistoryService/ListEvents", `"resourceUri": "/ws/1/shared/doc"`, "group:secret-team", "!/ws/10/docs")
+	w.shows(w.key, "HistoryService/ListEvents", `"resourceUri": "/ws/1/shared/doc"`, "/ws/10/inbox", "!secret")
+}
+
 func TestWatchFollowsLinks(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, fsm.MaxLevel)

@@ -25,7 +25,7 @@ type Filter struct {
 	// It hears of the grants of all groups. Questions name groups of which remit does not know the members,
 	// and a principal may have been in a group that it is not in any more.
 	Following bool
-	// Ancestors has, by project, the resources that Resource or something below it inherits from through links. It is for Following.
+	// Ancestors has, by project, what Resource inherits from through links. With Following, it also has that for all below Resource.
 	Ancestors map[fsm.ID][]string
 	// MayAct, if set, reports whether a principal may act for the Principals. Then its grants change answers about them, too.
 	MayAct func(principal string) bool

@@ -67,6 +67,10 @@ func (s *Service) ListEvents(ctx context.Context, req *historyv1.ListEventsReque
 	if f := filter; len(f.Principals) > 0 {
 		f.Held = c.HeldBy(w, viewer, f)
 	}
+	if p, ok := c.Caller.Organisation.Project(filter.Project); ok && filter.Resource != "" && !filter.Reviews {
+		ancestors := p.WithBudget(w.Budget).WithRedaction(c.Redaction(p)).Ancestors(filter.Resource, nil)
+		filter.Ancestors = map[fsm.ID][]string{p.ID: ancestors[:min(len(ancestors), events.MaxAncestors)]}
+	}
 	if req.Since != nil {
 		since = req.Since.AsTime().UnixMilli()
 	}
