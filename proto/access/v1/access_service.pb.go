@@ -1257,8 +1257,11 @@ type Denial struct {
 	ClosedOff *Source `protobuf:"bytes,7,opt,name=closed_off,json=closedOff,proto3,oneof" json:"closed_off,omitempty"`
 	// Up to 10 grants that would provide the permission if their conditions were met.
 	UnmetConditions []*UnmetCondition `protobuf:"bytes,8,rep,name=unmet_conditions,json=unmetConditions,proto3" json:"unmet_conditions,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// A closed resource that keeps a parent, stored or in the request, from inheriting the
+	// permission. Unset if the caller cannot read the grants there. May be unset if closed_off is set.
+	ClosedParent  *ClosedParent `protobuf:"bytes,9,opt,name=closed_parent,json=closedParent,proto3,oneof" json:"closed_parent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Denial) Reset() {
@@ -1347,6 +1350,69 @@ func (x *Denial) GetUnmetConditions() []*UnmetCondition {
 	return nil
 }
 
+func (x *Denial) GetClosedParent() *ClosedParent {
+	if x != nil {
+		return x.ClosedParent
+	}
+	return nil
+}
+
+// ClosedParent is a closed resource that blocks inheritance through links.
+type ClosedParent struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The closed resource, which is on or above one of the parents in the source's links. If several
+	// block the source, it is the first in the chain.
+	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
+	// A grant that would provide the permission if no resource were closed.
+	Source        *Source `protobuf:"bytes,2,opt,name=source,proto3" json:"source,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ClosedParent) Reset() {
+	*x = ClosedParent{}
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ClosedParent) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ClosedParent) ProtoMessage() {}
+
+func (x *ClosedParent) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ClosedParent.ProtoReflect.Descriptor instead.
+func (*ClosedParent) Descriptor() ([]byte, []int) {
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ClosedParent) GetResourceUri() string {
+	if x != nil {
+		return x.ResourceUri
+	}
+	return ""
+}
+
+func (x *ClosedParent) GetSource() *Source {
+	if x != nil {
+		return x.Source
+	}
+	return nil
+}
+
 // UnmetCondition is a condition that prevents a grant from applying.
 type UnmetCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1366,7 +1432,7 @@ type UnmetCondition struct {
 
 func (x *UnmetCondition) Reset() {
 	*x = UnmetCondition{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1378,7 +1444,7 @@ func (x *UnmetCondition) String() string {
 func (*UnmetCondition) ProtoMessage() {}
 
 func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[11]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1391,7 +1457,7 @@ func (x *UnmetCondition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnmetCondition.ProtoReflect.Descriptor instead.
 func (*UnmetCondition) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *UnmetCondition) GetRole() *v11.NamedRecord {
@@ -1483,7 +1549,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1495,7 +1561,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[12]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1508,7 +1574,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListHoldersRequest) GetProjectName() string {
@@ -1665,7 +1731,7 @@ type ListHoldersResponse struct {
 
 func (x *ListHoldersResponse) Reset() {
 	*x = ListHoldersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1677,7 +1743,7 @@ func (x *ListHoldersResponse) String() string {
 func (*ListHoldersResponse) ProtoMessage() {}
 
 func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[13]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1690,7 +1756,7 @@ func (x *ListHoldersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersResponse.ProtoReflect.Descriptor instead.
 func (*ListHoldersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListHoldersResponse) GetHolders() []*Holder {
@@ -1787,7 +1853,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1799,7 +1865,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[14]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1812,7 +1878,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Holder) GetPrincipalId() string {
@@ -1915,7 +1981,7 @@ type ListResourcesRequest struct {
 
 func (x *ListResourcesRequest) Reset() {
 	*x = ListResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +1993,7 @@ func (x *ListResourcesRequest) String() string {
 func (*ListResourcesRequest) ProtoMessage() {}
 
 func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[15]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2006,7 @@ func (x *ListResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListResourcesRequest) GetProjectName() string {
@@ -2098,7 +2164,7 @@ type ListResourcesResponse struct {
 
 func (x *ListResourcesResponse) Reset() {
 	*x = ListResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2110,7 +2176,7 @@ func (x *ListResourcesResponse) String() string {
 func (*ListResourcesResponse) ProtoMessage() {}
 
 func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[16]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2123,7 +2189,7 @@ func (x *ListResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListResourcesResponse) GetResourceUris() []string {
@@ -2217,7 +2283,7 @@ type ListHeldPermissionsRequest struct {
 
 func (x *ListHeldPermissionsRequest) Reset() {
 	*x = ListHeldPermissionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2229,7 +2295,7 @@ func (x *ListHeldPermissionsRequest) String() string {
 func (*ListHeldPermissionsRequest) ProtoMessage() {}
 
 func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[17]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2242,7 +2308,7 @@ func (x *ListHeldPermissionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsRequest.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListHeldPermissionsRequest) GetProjectName() string {
@@ -2337,7 +2403,7 @@ type ListHeldPermissionsResponse struct {
 
 func (x *ListHeldPermissionsResponse) Reset() {
 	*x = ListHeldPermissionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2415,7 @@ func (x *ListHeldPermissionsResponse) String() string {
 func (*ListHeldPermissionsResponse) ProtoMessage() {}
 
 func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[18]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2428,7 @@ func (x *ListHeldPermissionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHeldPermissionsResponse.ProtoReflect.Descriptor instead.
 func (*ListHeldPermissionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListHeldPermissionsResponse) GetPermissions() []string {
@@ -2403,7 +2469,7 @@ type DescribeGrantsRequest struct {
 
 func (x *DescribeGrantsRequest) Reset() {
 	*x = DescribeGrantsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2415,7 +2481,7 @@ func (x *DescribeGrantsRequest) String() string {
 func (*DescribeGrantsRequest) ProtoMessage() {}
 
 func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[19]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2428,7 +2494,7 @@ func (x *DescribeGrantsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsRequest.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *DescribeGrantsRequest) GetProjectName() string {
@@ -2477,7 +2543,7 @@ type GrantName struct {
 
 func (x *GrantName) Reset() {
 	*x = GrantName{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2489,7 +2555,7 @@ func (x *GrantName) String() string {
 func (*GrantName) ProtoMessage() {}
 
 func (x *GrantName) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[20]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2502,7 +2568,7 @@ func (x *GrantName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantName.ProtoReflect.Descriptor instead.
 func (*GrantName) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *GrantName) GetPrincipalId() string {
@@ -2554,7 +2620,7 @@ type DescribeGrantsResponse struct {
 
 func (x *DescribeGrantsResponse) Reset() {
 	*x = DescribeGrantsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2632,7 @@ func (x *DescribeGrantsResponse) String() string {
 func (*DescribeGrantsResponse) ProtoMessage() {}
 
 func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[21]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2645,7 @@ func (x *DescribeGrantsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeGrantsResponse.ProtoReflect.Descriptor instead.
 func (*DescribeGrantsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *DescribeGrantsResponse) GetGrants() []*GrantDescription {
@@ -2634,7 +2700,7 @@ type GrantDescription struct {
 
 func (x *GrantDescription) Reset() {
 	*x = GrantDescription{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2646,7 +2712,7 @@ func (x *GrantDescription) String() string {
 func (*GrantDescription) ProtoMessage() {}
 
 func (x *GrantDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[22]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2659,7 +2725,7 @@ func (x *GrantDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GrantDescription.ProtoReflect.Descriptor instead.
 func (*GrantDescription) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GrantDescription) GetGranted() *v11.Event {
@@ -2701,7 +2767,7 @@ type SearchRequest struct {
 
 func (x *SearchRequest) Reset() {
 	*x = SearchRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2713,7 +2779,7 @@ func (x *SearchRequest) String() string {
 func (*SearchRequest) ProtoMessage() {}
 
 func (x *SearchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[23]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2726,7 +2792,7 @@ func (x *SearchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchRequest.ProtoReflect.Descriptor instead.
 func (*SearchRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SearchRequest) GetProjectName() string {
@@ -2788,7 +2854,7 @@ type SearchResponse struct {
 
 func (x *SearchResponse) Reset() {
 	*x = SearchResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2800,7 +2866,7 @@ func (x *SearchResponse) String() string {
 func (*SearchResponse) ProtoMessage() {}
 
 func (x *SearchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[24]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2813,7 +2879,7 @@ func (x *SearchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchResponse.ProtoReflect.Descriptor instead.
 func (*SearchResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SearchResponse) GetPrincipals() []string {
@@ -2908,7 +2974,7 @@ type ListChildResourcesRequest struct {
 
 func (x *ListChildResourcesRequest) Reset() {
 	*x = ListChildResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +2986,7 @@ func (x *ListChildResourcesRequest) String() string {
 func (*ListChildResourcesRequest) ProtoMessage() {}
 
 func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[25]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +2999,7 @@ func (x *ListChildResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesRequest.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListChildResourcesRequest) GetProjectName() string {
@@ -2993,7 +3059,7 @@ type ListChildResourcesResponse struct {
 
 func (x *ListChildResourcesResponse) Reset() {
 	*x = ListChildResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3005,7 +3071,7 @@ func (x *ListChildResourcesResponse) String() string {
 func (*ListChildResourcesResponse) ProtoMessage() {}
 
 func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[26]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3018,7 +3084,7 @@ func (x *ListChildResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListChildResourcesResponse.ProtoReflect.Descriptor instead.
 func (*ListChildResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListChildResourcesResponse) GetResourceUris() []string {
@@ -3062,7 +3128,7 @@ type ListEndingsRequest struct {
 
 func (x *ListEndingsRequest) Reset() {
 	*x = ListEndingsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3074,7 +3140,7 @@ func (x *ListEndingsRequest) String() string {
 func (*ListEndingsRequest) ProtoMessage() {}
 
 func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[27]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3087,7 +3153,7 @@ func (x *ListEndingsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsRequest.ProtoReflect.Descriptor instead.
 func (*ListEndingsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListEndingsRequest) GetProjectName() string {
@@ -3140,7 +3206,7 @@ type ListEndingsResponse struct {
 
 func (x *ListEndingsResponse) Reset() {
 	*x = ListEndingsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3152,7 +3218,7 @@ func (x *ListEndingsResponse) String() string {
 func (*ListEndingsResponse) ProtoMessage() {}
 
 func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[28]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3165,7 +3231,7 @@ func (x *ListEndingsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListEndingsResponse.ProtoReflect.Descriptor instead.
 func (*ListEndingsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListEndingsResponse) GetEndings() []*Ending {
@@ -3214,7 +3280,7 @@ type Ending struct {
 
 func (x *Ending) Reset() {
 	*x = Ending{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3292,7 @@ func (x *Ending) String() string {
 func (*Ending) ProtoMessage() {}
 
 func (x *Ending) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[29]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3305,7 @@ func (x *Ending) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Ending.ProtoReflect.Descriptor instead.
 func (*Ending) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Ending) GetUntil() *timestamppb.Timestamp {
@@ -3323,7 +3389,7 @@ type SignReviewRequest struct {
 
 func (x *SignReviewRequest) Reset() {
 	*x = SignReviewRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3335,7 +3401,7 @@ func (x *SignReviewRequest) String() string {
 func (*SignReviewRequest) ProtoMessage() {}
 
 func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[30]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3348,7 +3414,7 @@ func (x *SignReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewRequest.ProtoReflect.Descriptor instead.
 func (*SignReviewRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SignReviewRequest) GetProjectName() string {
@@ -3411,7 +3477,7 @@ type SignReviewResponse struct {
 
 func (x *SignReviewResponse) Reset() {
 	*x = SignReviewResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3423,7 +3489,7 @@ func (x *SignReviewResponse) String() string {
 func (*SignReviewResponse) ProtoMessage() {}
 
 func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[31]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3436,7 +3502,7 @@ func (x *SignReviewResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignReviewResponse.ProtoReflect.Descriptor instead.
 func (*SignReviewResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *SignReviewResponse) GetToken() string {
@@ -3464,7 +3530,7 @@ type Group struct {
 
 func (x *Group) Reset() {
 	*x = Group{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3476,7 +3542,7 @@ func (x *Group) String() string {
 func (*Group) ProtoMessage() {}
 
 func (x *Group) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[32]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3489,7 +3555,7 @@ func (x *Group) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Group.ProtoReflect.Descriptor instead.
 func (*Group) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Group) GetName() string {
@@ -3539,7 +3605,7 @@ type CreateGroupRequest struct {
 
 func (x *CreateGroupRequest) Reset() {
 	*x = CreateGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3551,7 +3617,7 @@ func (x *CreateGroupRequest) String() string {
 func (*CreateGroupRequest) ProtoMessage() {}
 
 func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[33]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3564,7 +3630,7 @@ func (x *CreateGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CreateGroupRequest) GetProjectName() string {
@@ -3615,7 +3681,7 @@ type CreateGroupResponse struct {
 
 func (x *CreateGroupResponse) Reset() {
 	*x = CreateGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3627,7 +3693,7 @@ func (x *CreateGroupResponse) String() string {
 func (*CreateGroupResponse) ProtoMessage() {}
 
 func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[34]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3640,7 +3706,7 @@ func (x *CreateGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CreateGroupResponse) GetGroup() *Group {
@@ -3674,7 +3740,7 @@ type GetGroupRequest struct {
 
 func (x *GetGroupRequest) Reset() {
 	*x = GetGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3686,7 +3752,7 @@ func (x *GetGroupRequest) String() string {
 func (*GetGroupRequest) ProtoMessage() {}
 
 func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[35]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3699,7 +3765,7 @@ func (x *GetGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupRequest.ProtoReflect.Descriptor instead.
 func (*GetGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *GetGroupRequest) GetProjectName() string {
@@ -3743,7 +3809,7 @@ type GetGroupResponse struct {
 
 func (x *GetGroupResponse) Reset() {
 	*x = GetGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3755,7 +3821,7 @@ func (x *GetGroupResponse) String() string {
 func (*GetGroupResponse) ProtoMessage() {}
 
 func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[36]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3768,7 +3834,7 @@ func (x *GetGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetGroupResponse.ProtoReflect.Descriptor instead.
 func (*GetGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *GetGroupResponse) GetGroup() *Group {
@@ -3802,7 +3868,7 @@ type DeleteGroupRequest struct {
 
 func (x *DeleteGroupRequest) Reset() {
 	*x = DeleteGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3814,7 +3880,7 @@ func (x *DeleteGroupRequest) String() string {
 func (*DeleteGroupRequest) ProtoMessage() {}
 
 func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[37]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3827,7 +3893,7 @@ func (x *DeleteGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupRequest.ProtoReflect.Descriptor instead.
 func (*DeleteGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *DeleteGroupRequest) GetProjectName() string {
@@ -3869,7 +3935,7 @@ type DeleteGroupResponse struct {
 
 func (x *DeleteGroupResponse) Reset() {
 	*x = DeleteGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3881,7 +3947,7 @@ func (x *DeleteGroupResponse) String() string {
 func (*DeleteGroupResponse) ProtoMessage() {}
 
 func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[38]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3894,7 +3960,7 @@ func (x *DeleteGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteGroupResponse.ProtoReflect.Descriptor instead.
 func (*DeleteGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *DeleteGroupResponse) GetToken() string {
@@ -3924,7 +3990,7 @@ type ListGroupsRequest struct {
 
 func (x *ListGroupsRequest) Reset() {
 	*x = ListGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3936,7 +4002,7 @@ func (x *ListGroupsRequest) String() string {
 func (*ListGroupsRequest) ProtoMessage() {}
 
 func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[39]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3949,7 +4015,7 @@ func (x *ListGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListGroupsRequest) GetProjectName() string {
@@ -4002,7 +4068,7 @@ type ListGroupsResponse struct {
 
 func (x *ListGroupsResponse) Reset() {
 	*x = ListGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4080,7 @@ func (x *ListGroupsResponse) String() string {
 func (*ListGroupsResponse) ProtoMessage() {}
 
 func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[40]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4093,7 @@ func (x *ListGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ListGroupsResponse) GetGroups() []*Group {
@@ -4071,7 +4137,7 @@ type AddGroupMembersRequest struct {
 
 func (x *AddGroupMembersRequest) Reset() {
 	*x = AddGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4083,7 +4149,7 @@ func (x *AddGroupMembersRequest) String() string {
 func (*AddGroupMembersRequest) ProtoMessage() {}
 
 func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[41]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4096,7 +4162,7 @@ func (x *AddGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AddGroupMembersRequest) GetProjectName() string {
@@ -4150,7 +4216,7 @@ type AddGroupMembersResponse struct {
 
 func (x *AddGroupMembersResponse) Reset() {
 	*x = AddGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4162,7 +4228,7 @@ func (x *AddGroupMembersResponse) String() string {
 func (*AddGroupMembersResponse) ProtoMessage() {}
 
 func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[42]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4175,7 +4241,7 @@ func (x *AddGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*AddGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *AddGroupMembersResponse) GetAdded() int32 {
@@ -4218,7 +4284,7 @@ type RemoveGroupMembersRequest struct {
 
 func (x *RemoveGroupMembersRequest) Reset() {
 	*x = RemoveGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4230,7 +4296,7 @@ func (x *RemoveGroupMembersRequest) String() string {
 func (*RemoveGroupMembersRequest) ProtoMessage() {}
 
 func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[43]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4243,7 +4309,7 @@ func (x *RemoveGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *RemoveGroupMembersRequest) GetProjectName() string {
@@ -4296,7 +4362,7 @@ type RemoveGroupMembersResponse struct {
 
 func (x *RemoveGroupMembersResponse) Reset() {
 	*x = RemoveGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4308,7 +4374,7 @@ func (x *RemoveGroupMembersResponse) String() string {
 func (*RemoveGroupMembersResponse) ProtoMessage() {}
 
 func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[44]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4321,7 +4387,7 @@ func (x *RemoveGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*RemoveGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *RemoveGroupMembersResponse) GetRemoved() int32 {
@@ -4366,7 +4432,7 @@ type ListGroupMembersRequest struct {
 
 func (x *ListGroupMembersRequest) Reset() {
 	*x = ListGroupMembersRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4378,7 +4444,7 @@ func (x *ListGroupMembersRequest) String() string {
 func (*ListGroupMembersRequest) ProtoMessage() {}
 
 func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[45]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4391,7 +4457,7 @@ func (x *ListGroupMembersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersRequest.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ListGroupMembersRequest) GetProjectName() string {
@@ -4451,7 +4517,7 @@ type ListGroupMembersResponse struct {
 
 func (x *ListGroupMembersResponse) Reset() {
 	*x = ListGroupMembersResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4463,7 +4529,7 @@ func (x *ListGroupMembersResponse) String() string {
 func (*ListGroupMembersResponse) ProtoMessage() {}
 
 func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[46]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4476,7 +4542,7 @@ func (x *ListGroupMembersResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListGroupMembersResponse.ProtoReflect.Descriptor instead.
 func (*ListGroupMembersResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ListGroupMembersResponse) GetMembers() []*Membership {
@@ -4515,7 +4581,7 @@ type Membership struct {
 
 func (x *Membership) Reset() {
 	*x = Membership{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4527,7 +4593,7 @@ func (x *Membership) String() string {
 func (*Membership) ProtoMessage() {}
 
 func (x *Membership) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[47]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4540,7 +4606,7 @@ func (x *Membership) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Membership.ProtoReflect.Descriptor instead.
 func (*Membership) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Membership) GetPrincipalId() string {
@@ -4587,7 +4653,7 @@ type SetRoleConditionsRequest struct {
 
 func (x *SetRoleConditionsRequest) Reset() {
 	*x = SetRoleConditionsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4599,7 +4665,7 @@ func (x *SetRoleConditionsRequest) String() string {
 func (*SetRoleConditionsRequest) ProtoMessage() {}
 
 func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[48]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4612,7 +4678,7 @@ func (x *SetRoleConditionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsRequest.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *SetRoleConditionsRequest) GetProjectName() string {
@@ -4670,7 +4736,7 @@ type SetRoleConditionsResponse struct {
 
 func (x *SetRoleConditionsResponse) Reset() {
 	*x = SetRoleConditionsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4682,7 +4748,7 @@ func (x *SetRoleConditionsResponse) String() string {
 func (*SetRoleConditionsResponse) ProtoMessage() {}
 
 func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[49]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4695,7 +4761,7 @@ func (x *SetRoleConditionsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetRoleConditionsResponse.ProtoReflect.Descriptor instead.
 func (*SetRoleConditionsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{49}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SetRoleConditionsResponse) GetRole() *v1.Role {
@@ -4730,7 +4796,7 @@ type StopPrincipalRequest struct {
 
 func (x *StopPrincipalRequest) Reset() {
 	*x = StopPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4742,7 +4808,7 @@ func (x *StopPrincipalRequest) String() string {
 func (*StopPrincipalRequest) ProtoMessage() {}
 
 func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[50]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4755,7 +4821,7 @@ func (x *StopPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StopPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{50}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *StopPrincipalRequest) GetProjectName() string {
@@ -4807,7 +4873,7 @@ type StopPrincipalResponse struct {
 
 func (x *StopPrincipalResponse) Reset() {
 	*x = StopPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4819,7 +4885,7 @@ func (x *StopPrincipalResponse) String() string {
 func (*StopPrincipalResponse) ProtoMessage() {}
 
 func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[51]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4832,7 +4898,7 @@ func (x *StopPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StopPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{51}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *StopPrincipalResponse) GetChanged() bool {
@@ -4888,7 +4954,7 @@ type StopReceipt struct {
 
 func (x *StopReceipt) Reset() {
 	*x = StopReceipt{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4900,7 +4966,7 @@ func (x *StopReceipt) String() string {
 func (*StopReceipt) ProtoMessage() {}
 
 func (x *StopReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[52]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4913,7 +4979,7 @@ func (x *StopReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopReceipt.ProtoReflect.Descriptor instead.
 func (*StopReceipt) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{52}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *StopReceipt) GetNodeId() string {
@@ -4954,7 +5020,7 @@ type StartPrincipalRequest struct {
 
 func (x *StartPrincipalRequest) Reset() {
 	*x = StartPrincipalRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4966,7 +5032,7 @@ func (x *StartPrincipalRequest) String() string {
 func (*StartPrincipalRequest) ProtoMessage() {}
 
 func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[53]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4979,7 +5045,7 @@ func (x *StartPrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalRequest.ProtoReflect.Descriptor instead.
 func (*StartPrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{53}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *StartPrincipalRequest) GetProjectName() string {
@@ -5023,7 +5089,7 @@ type StartPrincipalResponse struct {
 
 func (x *StartPrincipalResponse) Reset() {
 	*x = StartPrincipalResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5101,7 @@ func (x *StartPrincipalResponse) String() string {
 func (*StartPrincipalResponse) ProtoMessage() {}
 
 func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[54]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5114,7 @@ func (x *StartPrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartPrincipalResponse.ProtoReflect.Descriptor instead.
 func (*StartPrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{54}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *StartPrincipalResponse) GetChanged() bool {
@@ -5082,7 +5148,7 @@ type ListStoppedPrincipalsRequest struct {
 
 func (x *ListStoppedPrincipalsRequest) Reset() {
 	*x = ListStoppedPrincipalsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5094,7 +5160,7 @@ func (x *ListStoppedPrincipalsRequest) String() string {
 func (*ListStoppedPrincipalsRequest) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[55]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5107,7 +5173,7 @@ func (x *ListStoppedPrincipalsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsRequest.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{55}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *ListStoppedPrincipalsRequest) GetProjectName() string {
@@ -5153,7 +5219,7 @@ type ListStoppedPrincipalsResponse struct {
 
 func (x *ListStoppedPrincipalsResponse) Reset() {
 	*x = ListStoppedPrincipalsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5165,7 +5231,7 @@ func (x *ListStoppedPrincipalsResponse) String() string {
 func (*ListStoppedPrincipalsResponse) ProtoMessage() {}
 
 func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[56]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5178,7 +5244,7 @@ func (x *ListStoppedPrincipalsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStoppedPrincipalsResponse.ProtoReflect.Descriptor instead.
 func (*ListStoppedPrincipalsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{56}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ListStoppedPrincipalsResponse) GetPrincipalIds() []string {
@@ -5228,7 +5294,7 @@ type CreateScopedRoleRequest struct {
 
 func (x *CreateScopedRoleRequest) Reset() {
 	*x = CreateScopedRoleRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5240,7 +5306,7 @@ func (x *CreateScopedRoleRequest) String() string {
 func (*CreateScopedRoleRequest) ProtoMessage() {}
 
 func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[57]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5253,7 +5319,7 @@ func (x *CreateScopedRoleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{57}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *CreateScopedRoleRequest) GetProjectName() string {
@@ -5325,7 +5391,7 @@ type CreateScopedRoleResponse struct {
 
 func (x *CreateScopedRoleResponse) Reset() {
 	*x = CreateScopedRoleResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5337,7 +5403,7 @@ func (x *CreateScopedRoleResponse) String() string {
 func (*CreateScopedRoleResponse) ProtoMessage() {}
 
 func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[58]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5350,7 +5416,7 @@ func (x *CreateScopedRoleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedRoleResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedRoleResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{58}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *CreateScopedRoleResponse) GetRole() *v1.Role {
@@ -5388,7 +5454,7 @@ type ListScopedRolesRequest struct {
 
 func (x *ListScopedRolesRequest) Reset() {
 	*x = ListScopedRolesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5400,7 +5466,7 @@ func (x *ListScopedRolesRequest) String() string {
 func (*ListScopedRolesRequest) ProtoMessage() {}
 
 func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[59]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5413,7 +5479,7 @@ func (x *ListScopedRolesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{59}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ListScopedRolesRequest) GetProjectName() string {
@@ -5473,7 +5539,7 @@ type ListScopedRolesResponse struct {
 
 func (x *ListScopedRolesResponse) Reset() {
 	*x = ListScopedRolesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5485,7 +5551,7 @@ func (x *ListScopedRolesResponse) String() string {
 func (*ListScopedRolesResponse) ProtoMessage() {}
 
 func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[60]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5498,7 +5564,7 @@ func (x *ListScopedRolesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedRolesResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedRolesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{60}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *ListScopedRolesResponse) GetRoles() []*v1.Role {
@@ -5544,7 +5610,7 @@ type CreateScopedGroupRequest struct {
 
 func (x *CreateScopedGroupRequest) Reset() {
 	*x = CreateScopedGroupRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5622,7 @@ func (x *CreateScopedGroupRequest) String() string {
 func (*CreateScopedGroupRequest) ProtoMessage() {}
 
 func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[61]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5635,7 @@ func (x *CreateScopedGroupRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupRequest.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{61}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *CreateScopedGroupRequest) GetProjectName() string {
@@ -5627,7 +5693,7 @@ type CreateScopedGroupResponse struct {
 
 func (x *CreateScopedGroupResponse) Reset() {
 	*x = CreateScopedGroupResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5639,7 +5705,7 @@ func (x *CreateScopedGroupResponse) String() string {
 func (*CreateScopedGroupResponse) ProtoMessage() {}
 
 func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[62]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5652,7 +5718,7 @@ func (x *CreateScopedGroupResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateScopedGroupResponse.ProtoReflect.Descriptor instead.
 func (*CreateScopedGroupResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{62}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CreateScopedGroupResponse) GetGroup() *Group {
@@ -5690,7 +5756,7 @@ type ListScopedGroupsRequest struct {
 
 func (x *ListScopedGroupsRequest) Reset() {
 	*x = ListScopedGroupsRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5702,7 +5768,7 @@ func (x *ListScopedGroupsRequest) String() string {
 func (*ListScopedGroupsRequest) ProtoMessage() {}
 
 func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[63]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5715,7 +5781,7 @@ func (x *ListScopedGroupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsRequest.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{63}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ListScopedGroupsRequest) GetProjectName() string {
@@ -5775,7 +5841,7 @@ type ListScopedGroupsResponse struct {
 
 func (x *ListScopedGroupsResponse) Reset() {
 	*x = ListScopedGroupsResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5787,7 +5853,7 @@ func (x *ListScopedGroupsResponse) String() string {
 func (*ListScopedGroupsResponse) ProtoMessage() {}
 
 func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[64]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5800,7 +5866,7 @@ func (x *ListScopedGroupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListScopedGroupsResponse.ProtoReflect.Descriptor instead.
 func (*ListScopedGroupsResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{64}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ListScopedGroupsResponse) GetGroups() []*Group {
@@ -5841,7 +5907,7 @@ type DescribeResourcesRequest struct {
 
 func (x *DescribeResourcesRequest) Reset() {
 	*x = DescribeResourcesRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5853,7 +5919,7 @@ func (x *DescribeResourcesRequest) String() string {
 func (*DescribeResourcesRequest) ProtoMessage() {}
 
 func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[65]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5866,7 +5932,7 @@ func (x *DescribeResourcesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesRequest.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{65}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *DescribeResourcesRequest) GetProjectName() string {
@@ -5910,7 +5976,7 @@ type DescribeResourcesResponse struct {
 
 func (x *DescribeResourcesResponse) Reset() {
 	*x = DescribeResourcesResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5922,7 +5988,7 @@ func (x *DescribeResourcesResponse) String() string {
 func (*DescribeResourcesResponse) ProtoMessage() {}
 
 func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[66]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5935,7 +6001,7 @@ func (x *DescribeResourcesResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResourcesResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResourcesResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{66}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *DescribeResourcesResponse) GetResources() []*Resource {
@@ -5969,7 +6035,7 @@ type Resource struct {
 
 func (x *Resource) Reset() {
 	*x = Resource{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5981,7 +6047,7 @@ func (x *Resource) String() string {
 func (*Resource) ProtoMessage() {}
 
 func (x *Resource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[67]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5994,7 +6060,7 @@ func (x *Resource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resource.ProtoReflect.Descriptor instead.
 func (*Resource) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{67}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Resource) GetResourceUri() string {
@@ -6049,7 +6115,7 @@ type ListLinksRequest struct {
 
 func (x *ListLinksRequest) Reset() {
 	*x = ListLinksRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6061,7 +6127,7 @@ func (x *ListLinksRequest) String() string {
 func (*ListLinksRequest) ProtoMessage() {}
 
 func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[68]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6074,7 +6140,7 @@ func (x *ListLinksRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksRequest.ProtoReflect.Descriptor instead.
 func (*ListLinksRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{68}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ListLinksRequest) GetProjectName() string {
@@ -6141,7 +6207,7 @@ type ListLinksResponse struct {
 
 func (x *ListLinksResponse) Reset() {
 	*x = ListLinksResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6153,7 +6219,7 @@ func (x *ListLinksResponse) String() string {
 func (*ListLinksResponse) ProtoMessage() {}
 
 func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[69]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6166,7 +6232,7 @@ func (x *ListLinksResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListLinksResponse.ProtoReflect.Descriptor instead.
 func (*ListLinksResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{69}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ListLinksResponse) GetLinks() []*v1.Link {
@@ -6233,7 +6299,7 @@ type GetListFilterRequest struct {
 
 func (x *GetListFilterRequest) Reset() {
 	*x = GetListFilterRequest{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6245,7 +6311,7 @@ func (x *GetListFilterRequest) String() string {
 func (*GetListFilterRequest) ProtoMessage() {}
 
 func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[70]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6258,7 +6324,7 @@ func (x *GetListFilterRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterRequest.ProtoReflect.Descriptor instead.
 func (*GetListFilterRequest) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{70}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *GetListFilterRequest) GetProjectName() string {
@@ -6365,7 +6431,7 @@ type GetListFilterResponse struct {
 
 func (x *GetListFilterResponse) Reset() {
 	*x = GetListFilterResponse{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6377,7 +6443,7 @@ func (x *GetListFilterResponse) String() string {
 func (*GetListFilterResponse) ProtoMessage() {}
 
 func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[71]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6390,7 +6456,7 @@ func (x *GetListFilterResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetListFilterResponse.ProtoReflect.Descriptor instead.
 func (*GetListFilterResponse) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{71}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *GetListFilterResponse) GetFilter() *Expression {
@@ -6425,7 +6491,7 @@ type Expression struct {
 
 func (x *Expression) Reset() {
 	*x = Expression{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6437,7 +6503,7 @@ func (x *Expression) String() string {
 func (*Expression) ProtoMessage() {}
 
 func (x *Expression) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[72]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6450,7 +6516,7 @@ func (x *Expression) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expression.ProtoReflect.Descriptor instead.
 func (*Expression) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{72}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *Expression) GetOperator() Operator {
@@ -6494,7 +6560,7 @@ type Column struct {
 
 func (x *Column) Reset() {
 	*x = Column{}
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6506,7 +6572,7 @@ func (x *Column) String() string {
 func (*Column) ProtoMessage() {}
 
 func (x *Column) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_access_v1_access_service_proto_msgTypes[73]
+	mi := &file_proto_access_v1_access_service_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6519,7 +6585,7 @@ func (x *Column) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Column.ProtoReflect.Descriptor instead.
 func (*Column) Descriptor() ([]byte, []int) {
-	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{73}
+	return file_proto_access_v1_access_service_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *Column) GetName() string {
@@ -6643,7 +6709,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\x9a\x03\n" +
+	"\v_more_links\"\xef\x03\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -6653,8 +6719,13 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\arevoked\x18\x06 \x01(\v2\x11.history.v1.EventR\arevoked\x125\n" +
 	"\n" +
 	"closed_off\x18\a \x01(\v2\x11.access.v1.SourceH\x00R\tclosedOff\x88\x01\x01\x12D\n" +
-	"\x10unmet_conditions\x18\b \x03(\v2\x19.access.v1.UnmetConditionR\x0funmetConditionsB\r\n" +
-	"\v_closed_off\"\xb7\x01\n" +
+	"\x10unmet_conditions\x18\b \x03(\v2\x19.access.v1.UnmetConditionR\x0funmetConditions\x12A\n" +
+	"\rclosed_parent\x18\t \x01(\v2\x17.access.v1.ClosedParentH\x01R\fclosedParent\x88\x01\x01B\r\n" +
+	"\v_closed_offB\x10\n" +
+	"\x0e_closed_parent\"\\\n" +
+	"\fClosedParent\x12!\n" +
+	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
+	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +
 	"\x0eUnmetCondition\x12+\n" +
 	"\x04role\x18\x01 \x01(\v2\x17.history.v1.NamedRecordR\x04role\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12\x1c\n" +
@@ -7257,7 +7328,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 3)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 83)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 84)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -7273,270 +7344,273 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(*ExplainResponse)(nil),               // 11: access.v1.ExplainResponse
 	(*Source)(nil),                        // 12: access.v1.Source
 	(*Denial)(nil),                        // 13: access.v1.Denial
-	(*UnmetCondition)(nil),                // 14: access.v1.UnmetCondition
-	(*ListHoldersRequest)(nil),            // 15: access.v1.ListHoldersRequest
-	(*ListHoldersResponse)(nil),           // 16: access.v1.ListHoldersResponse
-	(*Holder)(nil),                        // 17: access.v1.Holder
-	(*ListResourcesRequest)(nil),          // 18: access.v1.ListResourcesRequest
-	(*ListResourcesResponse)(nil),         // 19: access.v1.ListResourcesResponse
-	(*ListHeldPermissionsRequest)(nil),    // 20: access.v1.ListHeldPermissionsRequest
-	(*ListHeldPermissionsResponse)(nil),   // 21: access.v1.ListHeldPermissionsResponse
-	(*DescribeGrantsRequest)(nil),         // 22: access.v1.DescribeGrantsRequest
-	(*GrantName)(nil),                     // 23: access.v1.GrantName
-	(*DescribeGrantsResponse)(nil),        // 24: access.v1.DescribeGrantsResponse
-	(*GrantDescription)(nil),              // 25: access.v1.GrantDescription
-	(*SearchRequest)(nil),                 // 26: access.v1.SearchRequest
-	(*SearchResponse)(nil),                // 27: access.v1.SearchResponse
-	(*ListChildResourcesRequest)(nil),     // 28: access.v1.ListChildResourcesRequest
-	(*ListChildResourcesResponse)(nil),    // 29: access.v1.ListChildResourcesResponse
-	(*ListEndingsRequest)(nil),            // 30: access.v1.ListEndingsRequest
-	(*ListEndingsResponse)(nil),           // 31: access.v1.ListEndingsResponse
-	(*Ending)(nil),                        // 32: access.v1.Ending
-	(*SignReviewRequest)(nil),             // 33: access.v1.SignReviewRequest
-	(*SignReviewResponse)(nil),            // 34: access.v1.SignReviewResponse
-	(*Group)(nil),                         // 35: access.v1.Group
-	(*CreateGroupRequest)(nil),            // 36: access.v1.CreateGroupRequest
-	(*CreateGroupResponse)(nil),           // 37: access.v1.CreateGroupResponse
-	(*GetGroupRequest)(nil),               // 38: access.v1.GetGroupRequest
-	(*GetGroupResponse)(nil),              // 39: access.v1.GetGroupResponse
-	(*DeleteGroupRequest)(nil),            // 40: access.v1.DeleteGroupRequest
-	(*DeleteGroupResponse)(nil),           // 41: access.v1.DeleteGroupResponse
-	(*ListGroupsRequest)(nil),             // 42: access.v1.ListGroupsRequest
-	(*ListGroupsResponse)(nil),            // 43: access.v1.ListGroupsResponse
-	(*AddGroupMembersRequest)(nil),        // 44: access.v1.AddGroupMembersRequest
-	(*AddGroupMembersResponse)(nil),       // 45: access.v1.AddGroupMembersResponse
-	(*RemoveGroupMembersRequest)(nil),     // 46: access.v1.RemoveGroupMembersRequest
-	(*RemoveGroupMembersResponse)(nil),    // 47: access.v1.RemoveGroupMembersResponse
-	(*ListGroupMembersRequest)(nil),       // 48: access.v1.ListGroupMembersRequest
-	(*ListGroupMembersResponse)(nil),      // 49: access.v1.ListGroupMembersResponse
-	(*Membership)(nil),                    // 50: access.v1.Membership
-	(*SetRoleConditionsRequest)(nil),      // 51: access.v1.SetRoleConditionsRequest
-	(*SetRoleConditionsResponse)(nil),     // 52: access.v1.SetRoleConditionsResponse
-	(*StopPrincipalRequest)(nil),          // 53: access.v1.StopPrincipalRequest
-	(*StopPrincipalResponse)(nil),         // 54: access.v1.StopPrincipalResponse
-	(*StopReceipt)(nil),                   // 55: access.v1.StopReceipt
-	(*StartPrincipalRequest)(nil),         // 56: access.v1.StartPrincipalRequest
-	(*StartPrincipalResponse)(nil),        // 57: access.v1.StartPrincipalResponse
-	(*ListStoppedPrincipalsRequest)(nil),  // 58: access.v1.ListStoppedPrincipalsRequest
-	(*ListStoppedPrincipalsResponse)(nil), // 59: access.v1.ListStoppedPrincipalsResponse
-	(*CreateScopedRoleRequest)(nil),       // 60: access.v1.CreateScopedRoleRequest
-	(*CreateScopedRoleResponse)(nil),      // 61: access.v1.CreateScopedRoleResponse
-	(*ListScopedRolesRequest)(nil),        // 62: access.v1.ListScopedRolesRequest
-	(*ListScopedRolesResponse)(nil),       // 63: access.v1.ListScopedRolesResponse
-	(*CreateScopedGroupRequest)(nil),      // 64: access.v1.CreateScopedGroupRequest
-	(*CreateScopedGroupResponse)(nil),     // 65: access.v1.CreateScopedGroupResponse
-	(*ListScopedGroupsRequest)(nil),       // 66: access.v1.ListScopedGroupsRequest
-	(*ListScopedGroupsResponse)(nil),      // 67: access.v1.ListScopedGroupsResponse
-	(*DescribeResourcesRequest)(nil),      // 68: access.v1.DescribeResourcesRequest
-	(*DescribeResourcesResponse)(nil),     // 69: access.v1.DescribeResourcesResponse
-	(*Resource)(nil),                      // 70: access.v1.Resource
-	(*ListLinksRequest)(nil),              // 71: access.v1.ListLinksRequest
-	(*ListLinksResponse)(nil),             // 72: access.v1.ListLinksResponse
-	(*GetListFilterRequest)(nil),          // 73: access.v1.GetListFilterRequest
-	(*GetListFilterResponse)(nil),         // 74: access.v1.GetListFilterResponse
-	(*Expression)(nil),                    // 75: access.v1.Expression
-	(*Column)(nil),                        // 76: access.v1.Column
-	nil,                                   // 77: access.v1.Question.ValuesEntry
-	nil,                                   // 78: access.v1.Problem.MetadataEntry
-	nil,                                   // 79: access.v1.FilterRequest.ValuesEntry
-	nil,                                   // 80: access.v1.ExplainRequest.ValuesEntry
-	nil,                                   // 81: access.v1.ListHoldersRequest.ValuesEntry
-	nil,                                   // 82: access.v1.ListResourcesRequest.ValuesEntry
-	nil,                                   // 83: access.v1.ListHeldPermissionsRequest.ValuesEntry
-	nil,                                   // 84: access.v1.GetListFilterRequest.ValueTemplatesEntry
-	nil,                                   // 85: access.v1.GetListFilterRequest.ValuesEntry
-	(v1.Consistency)(0),                   // 86: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 87: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 88: permissions.v1.Link
-	(*v11.NamedRecord)(nil),               // 89: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 90: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 91: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 92: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 93: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 94: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 95: permissions.v1.IncludedRoles
+	(*ClosedParent)(nil),                  // 14: access.v1.ClosedParent
+	(*UnmetCondition)(nil),                // 15: access.v1.UnmetCondition
+	(*ListHoldersRequest)(nil),            // 16: access.v1.ListHoldersRequest
+	(*ListHoldersResponse)(nil),           // 17: access.v1.ListHoldersResponse
+	(*Holder)(nil),                        // 18: access.v1.Holder
+	(*ListResourcesRequest)(nil),          // 19: access.v1.ListResourcesRequest
+	(*ListResourcesResponse)(nil),         // 20: access.v1.ListResourcesResponse
+	(*ListHeldPermissionsRequest)(nil),    // 21: access.v1.ListHeldPermissionsRequest
+	(*ListHeldPermissionsResponse)(nil),   // 22: access.v1.ListHeldPermissionsResponse
+	(*DescribeGrantsRequest)(nil),         // 23: access.v1.DescribeGrantsRequest
+	(*GrantName)(nil),                     // 24: access.v1.GrantName
+	(*DescribeGrantsResponse)(nil),        // 25: access.v1.DescribeGrantsResponse
+	(*GrantDescription)(nil),              // 26: access.v1.GrantDescription
+	(*SearchRequest)(nil),                 // 27: access.v1.SearchRequest
+	(*SearchResponse)(nil),                // 28: access.v1.SearchResponse
+	(*ListChildResourcesRequest)(nil),     // 29: access.v1.ListChildResourcesRequest
+	(*ListChildResourcesResponse)(nil),    // 30: access.v1.ListChildResourcesResponse
+	(*ListEndingsRequest)(nil),            // 31: access.v1.ListEndingsRequest
+	(*ListEndingsResponse)(nil),           // 32: access.v1.ListEndingsResponse
+	(*Ending)(nil),                        // 33: access.v1.Ending
+	(*SignReviewRequest)(nil),             // 34: access.v1.SignReviewRequest
+	(*SignReviewResponse)(nil),            // 35: access.v1.SignReviewResponse
+	(*Group)(nil),                         // 36: access.v1.Group
+	(*CreateGroupRequest)(nil),            // 37: access.v1.CreateGroupRequest
+	(*CreateGroupResponse)(nil),           // 38: access.v1.CreateGroupResponse
+	(*GetGroupRequest)(nil),               // 39: access.v1.GetGroupRequest
+	(*GetGroupResponse)(nil),              // 40: access.v1.GetGroupResponse
+	(*DeleteGroupRequest)(nil),            // 41: access.v1.DeleteGroupRequest
+	(*DeleteGroupResponse)(nil),           // 42: access.v1.DeleteGroupResponse
+	(*ListGroupsRequest)(nil),             // 43: access.v1.ListGroupsRequest
+	(*ListGroupsResponse)(nil),            // 44: access.v1.ListGroupsResponse
+	(*AddGroupMembersRequest)(nil),        // 45: access.v1.AddGroupMembersRequest
+	(*AddGroupMembersResponse)(nil),       // 46: access.v1.AddGroupMembersResponse
+	(*RemoveGroupMembersRequest)(nil),     // 47: access.v1.RemoveGroupMembersRequest
+	(*RemoveGroupMembersResponse)(nil),    // 48: access.v1.RemoveGroupMembersResponse
+	(*ListGroupMembersRequest)(nil),       // 49: access.v1.ListGroupMembersRequest
+	(*ListGroupMembersResponse)(nil),      // 50: access.v1.ListGroupMembersResponse
+	(*Membership)(nil),                    // 51: access.v1.Membership
+	(*SetRoleConditionsRequest)(nil),      // 52: access.v1.SetRoleConditionsRequest
+	(*SetRoleConditionsResponse)(nil),     // 53: access.v1.SetRoleConditionsResponse
+	(*StopPrincipalRequest)(nil),          // 54: access.v1.StopPrincipalRequest
+	(*StopPrincipalResponse)(nil),         // 55: access.v1.StopPrincipalResponse
+	(*StopReceipt)(nil),                   // 56: access.v1.StopReceipt
+	(*StartPrincipalRequest)(nil),         // 57: access.v1.StartPrincipalRequest
+	(*StartPrincipalResponse)(nil),        // 58: access.v1.StartPrincipalResponse
+	(*ListStoppedPrincipalsRequest)(nil),  // 59: access.v1.ListStoppedPrincipalsRequest
+	(*ListStoppedPrincipalsResponse)(nil), // 60: access.v1.ListStoppedPrincipalsResponse
+	(*CreateScopedRoleRequest)(nil),       // 61: access.v1.CreateScopedRoleRequest
+	(*CreateScopedRoleResponse)(nil),      // 62: access.v1.CreateScopedRoleResponse
+	(*ListScopedRolesRequest)(nil),        // 63: access.v1.ListScopedRolesRequest
+	(*ListScopedRolesResponse)(nil),       // 64: access.v1.ListScopedRolesResponse
+	(*CreateScopedGroupRequest)(nil),      // 65: access.v1.CreateScopedGroupRequest
+	(*CreateScopedGroupResponse)(nil),     // 66: access.v1.CreateScopedGroupResponse
+	(*ListScopedGroupsRequest)(nil),       // 67: access.v1.ListScopedGroupsRequest
+	(*ListScopedGroupsResponse)(nil),      // 68: access.v1.ListScopedGroupsResponse
+	(*DescribeResourcesRequest)(nil),      // 69: access.v1.DescribeResourcesRequest
+	(*DescribeResourcesResponse)(nil),     // 70: access.v1.DescribeResourcesResponse
+	(*Resource)(nil),                      // 71: access.v1.Resource
+	(*ListLinksRequest)(nil),              // 72: access.v1.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 73: access.v1.ListLinksResponse
+	(*GetListFilterRequest)(nil),          // 74: access.v1.GetListFilterRequest
+	(*GetListFilterResponse)(nil),         // 75: access.v1.GetListFilterResponse
+	(*Expression)(nil),                    // 76: access.v1.Expression
+	(*Column)(nil),                        // 77: access.v1.Column
+	nil,                                   // 78: access.v1.Question.ValuesEntry
+	nil,                                   // 79: access.v1.Problem.MetadataEntry
+	nil,                                   // 80: access.v1.FilterRequest.ValuesEntry
+	nil,                                   // 81: access.v1.ExplainRequest.ValuesEntry
+	nil,                                   // 82: access.v1.ListHoldersRequest.ValuesEntry
+	nil,                                   // 83: access.v1.ListResourcesRequest.ValuesEntry
+	nil,                                   // 84: access.v1.ListHeldPermissionsRequest.ValuesEntry
+	nil,                                   // 85: access.v1.GetListFilterRequest.ValueTemplatesEntry
+	nil,                                   // 86: access.v1.GetListFilterRequest.ValuesEntry
+	(v1.Consistency)(0),                   // 87: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 88: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 89: permissions.v1.Link
+	(*v11.NamedRecord)(nil),               // 90: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 91: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 92: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 93: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 94: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 95: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 96: permissions.v1.IncludedRoles
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	4,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	86,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
-	77,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	88,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	87,  // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	78,  // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
+	89,  // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	6,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	7,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
-	78,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	86,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
-	79,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	88,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	86,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
-	80,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	88,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	79,  // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
+	87,  // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	80,  // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
+	89,  // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	87,  // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	81,  // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
+	89,  // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	12,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	13,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	11,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
-	89,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	89,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	90,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
-	89,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	91,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	88,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
+	90,  // 19: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	90,  // 20: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	91,  // 21: access.v1.Source.granted:type_name -> history.v1.Event
+	90,  // 22: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	92,  // 23: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	89,  // 24: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 25: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	89,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	90,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
+	90,  // 26: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	91,  // 27: access.v1.Denial.revoked:type_name -> history.v1.Event
 	12,  // 28: access.v1.Denial.closed_off:type_name -> access.v1.Source
-	14,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
-	89,  // 30: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	92,  // 31: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 32: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
-	81,  // 33: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	88,  // 34: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
-	17,  // 35: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	93,  // 36: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	12,  // 37: access.v1.Holder.sources:type_name -> access.v1.Source
-	92,  // 38: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 39: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 40: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
-	82,  // 41: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	88,  // 42: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	93,  // 43: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	17,  // 44: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	92,  // 45: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 46: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	87,  // 47: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
-	83,  // 48: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	88,  // 49: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	93,  // 50: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	23,  // 51: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	86,  // 52: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
-	25,  // 53: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	91,  // 54: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	90,  // 55: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	91,  // 56: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	86,  // 57: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
-	70,  // 58: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
-	92,  // 59: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 60: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	93,  // 61: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	92,  // 62: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 63: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
-	32,  // 64: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	93,  // 65: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	91,  // 66: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	89,  // 67: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	89,  // 68: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	91,  // 69: access.v1.Group.until:type_name -> google.protobuf.Timestamp
-	35,  // 70: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	86,  // 71: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
-	35,  // 72: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	92,  // 73: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 74: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	35,  // 75: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	93,  // 76: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	91,  // 77: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	91,  // 78: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	92,  // 79: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 80: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
-	50,  // 81: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	93,  // 82: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	91,  // 83: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	94,  // 84: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
-	55,  // 85: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	91,  // 86: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	92,  // 87: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 88: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	93,  // 89: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	95,  // 90: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	94,  // 91: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	92,  // 92: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 93: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	94,  // 94: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	93,  // 95: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	35,  // 96: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	92,  // 97: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 98: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
-	35,  // 99: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	93,  // 100: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	86,  // 101: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	70,  // 102: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	92,  // 103: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 104: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	88,  // 105: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	93,  // 106: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	88,  // 107: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
-	84,  // 108: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
-	85,  // 109: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	87,  // 110: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	86,  // 111: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	75,  // 112: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
-	1,   // 113: access.v1.Expression.operator:type_name -> access.v1.Operator
-	75,  // 114: access.v1.Expression.operands:type_name -> access.v1.Expression
-	76,  // 115: access.v1.Expression.columns:type_name -> access.v1.Column
-	2,   // 116: access.v1.Column.type:type_name -> access.v1.ColumnType
-	3,   // 117: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	8,   // 118: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	10,  // 119: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	15,  // 120: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	18,  // 121: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	20,  // 122: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	22,  // 123: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	26,  // 124: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	28,  // 125: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	30,  // 126: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	33,  // 127: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	36,  // 128: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	38,  // 129: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	40,  // 130: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	42,  // 131: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	44,  // 132: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	46,  // 133: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	48,  // 134: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	51,  // 135: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	53,  // 136: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	56,  // 137: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	58,  // 138: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	60,  // 139: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	62,  // 140: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	64,  // 141: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	66,  // 142: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	68,  // 143: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	71,  // 144: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	73,  // 145: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	5,   // 146: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	9,   // 147: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	11,  // 148: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	16,  // 149: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	19,  // 150: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	21,  // 151: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	24,  // 152: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	27,  // 153: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	29,  // 154: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	31,  // 155: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	34,  // 156: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	37,  // 157: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	39,  // 158: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	41,  // 159: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	43,  // 160: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	45,  // 161: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	47,  // 162: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	49,  // 163: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	52,  // 164: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	54,  // 165: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	57,  // 166: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	59,  // 167: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	61,  // 168: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	63,  // 169: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	65,  // 170: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	67,  // 171: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	69,  // 172: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	72,  // 173: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	74,  // 174: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	146, // [146:175] is the sub-list for method output_type
-	117, // [117:146] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	15,  // 29: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
+	14,  // 30: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
+	12,  // 31: access.v1.ClosedParent.source:type_name -> access.v1.Source
+	90,  // 32: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	93,  // 33: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 34: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	82,  // 35: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
+	89,  // 36: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	18,  // 37: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
+	94,  // 38: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	12,  // 39: access.v1.Holder.sources:type_name -> access.v1.Source
+	93,  // 40: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 41: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 42: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	83,  // 43: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
+	89,  // 44: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	94,  // 45: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	18,  // 46: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
+	93,  // 47: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 48: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	88,  // 49: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	84,  // 50: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
+	89,  // 51: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	94,  // 52: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	24,  // 53: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
+	87,  // 54: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	26,  // 55: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
+	92,  // 56: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	91,  // 57: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	92,  // 58: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	87,  // 59: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	71,  // 60: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
+	93,  // 61: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 62: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	94,  // 63: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	93,  // 64: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 65: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	33,  // 66: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
+	94,  // 67: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	92,  // 68: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	90,  // 69: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	90,  // 70: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	92,  // 71: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	36,  // 72: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
+	87,  // 73: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	36,  // 74: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
+	93,  // 75: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 76: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	36,  // 77: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
+	94,  // 78: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	92,  // 79: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	92,  // 80: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	93,  // 81: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 82: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	51,  // 83: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
+	94,  // 84: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	92,  // 85: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	95,  // 86: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	56,  // 87: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
+	92,  // 88: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	93,  // 89: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 90: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	94,  // 91: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	96,  // 92: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	95,  // 93: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	93,  // 94: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 95: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	95,  // 96: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	94,  // 97: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	36,  // 98: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
+	93,  // 99: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 100: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	36,  // 101: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
+	94,  // 102: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	87,  // 103: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	71,  // 104: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
+	93,  // 105: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	87,  // 106: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	89,  // 107: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	94,  // 108: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	89,  // 109: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	85,  // 110: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
+	86,  // 111: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
+	88,  // 112: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	87,  // 113: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	76,  // 114: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	1,   // 115: access.v1.Expression.operator:type_name -> access.v1.Operator
+	76,  // 116: access.v1.Expression.operands:type_name -> access.v1.Expression
+	77,  // 117: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 118: access.v1.Column.type:type_name -> access.v1.ColumnType
+	3,   // 119: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	8,   // 120: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	10,  // 121: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	16,  // 122: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	19,  // 123: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	21,  // 124: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	23,  // 125: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	27,  // 126: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	29,  // 127: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	31,  // 128: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	34,  // 129: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	37,  // 130: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	39,  // 131: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	41,  // 132: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	43,  // 133: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	45,  // 134: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	47,  // 135: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	49,  // 136: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	52,  // 137: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	54,  // 138: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	57,  // 139: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	59,  // 140: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	61,  // 141: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	63,  // 142: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	65,  // 143: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	67,  // 144: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	69,  // 145: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	72,  // 146: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	74,  // 147: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	5,   // 148: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	9,   // 149: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	11,  // 150: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	17,  // 151: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	20,  // 152: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	22,  // 153: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	25,  // 154: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	28,  // 155: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	30,  // 156: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	32,  // 157: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	35,  // 158: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	38,  // 159: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	40,  // 160: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	42,  // 161: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	44,  // 162: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	46,  // 163: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	48,  // 164: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	50,  // 165: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	53,  // 166: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	55,  // 167: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	58,  // 168: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	60,  // 169: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	62,  // 170: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	64,  // 171: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	66,  // 172: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	68,  // 173: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	70,  // 174: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	73,  // 175: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	75,  // 176: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	148, // [148:177] is the sub-list for method output_type
+	119, // [119:148] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -7550,48 +7624,48 @@ func file_proto_access_v1_access_service_proto_init() {
 	file_proto_access_v1_access_service_proto_msgTypes[8].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[10].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[11].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[12].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[15].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[14].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[16].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[17].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[18].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[22].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[24].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[23].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[25].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[26].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[28].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[29].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[32].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[30].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[33].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[40].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[42].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[44].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[43].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[45].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[46].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[47].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[51].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[48].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[52].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[54].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[53].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[55].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[56].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[57].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[59].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[58].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[60].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[63].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[61].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[64].OneofWrappers = []any{}
-	file_proto_access_v1_access_service_proto_msgTypes[68].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[65].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[69].OneofWrappers = []any{}
 	file_proto_access_v1_access_service_proto_msgTypes[70].OneofWrappers = []any{}
+	file_proto_access_v1_access_service_proto_msgTypes[71].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      3,
-			NumMessages:   83,
+			NumMessages:   84,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
