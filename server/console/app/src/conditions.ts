@@ -1,9 +1,19 @@
 // The API takes one comparison per string, and everything after its operator is the value. So "and" is split here, as the CLI does it.
 
 // How a comparison begins. With "in", a capitalized word without a list is prose: Research and Development in Europe.
-const next = String.raw`(?=(?:not |NOT |[!( ])*(?:[A-Za-z_][\w.-]*(?: *(?:[=≤≥≠]|!=|[<>][ =>\d-])| in [^ ,]+,)|[a-z_][\w.-]* (?:not )?in ))`;
+const next = String.raw`(?=(?:not |NOT |[!( ])*(?:[A-Za-z_][\w.-]*(?: *(?:[=≤≥≠]|!=|[<>][ =>$\d-])| in [^ ,]+,| is (?:not )?(?:principal\b|\$))|[a-z_][\w.-]* (?:not )?in ))`;
 const and = RegExp(`(?: (?:and|And|AND) |&&)${next}`, 'g');
 const other = RegExp(String.raw`(?: (?:or|Or|OR) |\|\|)${next}| \|\| |^[\w.-]+ *(?:==?|in )[^=]*[,;&|]${next}`);
+// Nearly every check would meet a negation of text that was meant as more.
+const doubtfulNegation = /^[\w.-]+ *(?:(?:!=|≠)(?:.*,| *principal$)|(?:!=|≠| not +in ).*(?: (?:and|or|is) |[=<>|;]))/i;
+
+/** literalWarning warns of a condition whose text looks like the principal or another value. */
+export function literalWarning(condition: string) {
+  const [, name, text] =
+    /^([\w.-]+) *(?:==?| in (?:.*,)?) *(\$[A-Za-z_][\w.-]*|principal) *(?:,|$)/.exec(condition) ?? [];
+  const meant = text === '$principal' ? 'principal' : text;
+  return text && `“${condition}” compares with the literal text ${text}. Did you mean “${name} is ${meant}”?`;
+}
 
 /** hideQuoted hides the text in quotes, and keeps all offsets. */
 const hideQuoted = (text: string) => text.replace(/(?<=[ =])(["']).*?\1/g, (all) => '"'.repeat(all.length));
@@ -18,7 +28,7 @@ export function parseConditions(line: string) {
   }
   parts.push(line.slice(from).trim());
   return {
-    all: parts.map((part) => part.replace(/^([\w.-]+ *==? *)(["'])((?:(?!\2).)+)\2$/, '$1$3')),
-    isAmbiguous: parts.some((part) => other.test(hideQuoted(part))),
+    all: parts.map((part) => part.replace(/^([\w.-]+ *(?:[!=]?=|≠) *)(["'])((?:(?!\2).)+)\2$/, '$1$3')),
+    isAmbiguous: parts.map(hideQuoted).some((part) => other.test(part) || doubtfulNegation.test(part)),
   };
 }

@@ -272,7 +272,7 @@ export interface Scoped {
 export interface Role extends Named, Scoped {
   description: string;
   permissions: Permission[];
-  included_roles?: { roles: string[]; permissions: string[] } | null;
+  included_roles?: { roles: string[]; permissions: string[]; conditional_permissions?: string[] } | null;
   conditions?: string[];
 }
 

@@ -53,12 +53,32 @@ test('a key is bound to who acts with it', async ({ signedIn: page }) => {
   await expect(page.getByRole('row', { name: /invoices/ })).toContainText('Bound to agent:invoices');
 });
 
+test('editing a role keeps the conditions of an included one', async ({ node, signedIn: page }) => {
+  const changes = [
+    { create_role: { name: 'own', permissions: ['document.read'] } },
+    { set_role_conditions: { role: 'own', conditions: ['author is principal'] } },
+    { create_role: { name: 'outer', included_roles: { roles: ['own'] } } },
+  ];
+  await node.call('POST', '/changes-service/v1/changes', { project_name: project, changes });
+  await open(page, 'role?name=outer');
+  await expect(page.getByText('Conditional permissions')).toBeVisible();
+  await page.getByRole('button', { name: 'Edit', exact: true }).click();
+  const dialog = page.getByRole('dialog');
+  await dialog.getByLabel('Conditions').fill('owner = $principal');
+  await expect(dialog.getByText('Did you mean “owner is principal”?')).toBeVisible();
+  await dialog.getByLabel('Conditions').fill('status != draft and owner is principal');
+  await dialog.getByRole('button', { name: 'Save' }).click();
+  await expect(dialog).toBeHidden();
+  const role = await node.call('GET', '/permissions-service/v1/roles/outer', { project_name: project });
+  expect(role).toMatchObject({ permissions: [], conditions: ['status != draft', 'owner is principal'] });
+});
+
 test('conditions are split at "and", and "or" is rejected', async ({ node, signedIn: page }) => {
   await open(page, 'roles');
   await page.getByRole('button', { name: 'New role' }).click();
   const dialog = page.getByRole('dialog');
   await dialog.getByLabel('Name', { exact: true }).fill('joined');
-  for (const text of ['region = eu or region = us', 'region = eu, amount <= 5']) {
+  for (const text of ['region = eu or region = us', 'region = eu, amount <= 5', 'region != eu, us']) {
     await dialog.getByLabel('Conditions').fill(text);
     await dialog.getByRole('button', { name: 'Create' }).click();
     await expect(dialog.getByText('Write one condition per line.')).toBeVisible();

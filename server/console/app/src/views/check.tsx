@@ -421,6 +421,7 @@ function Denial({
         <p>
           <RoleName name={role.name} /> on <Resource uri={on} /> requires {condition}, but {name}{' '}
           {value == null ? 'is missing' : <>is {value || 'empty'}</>}.
+          {value != null && /^\S+ (?:is|is not|[<>]=?) \$/.test(condition) && ' The check must send both values.'}
         </p>
       ))}
       <LookAlikes uri={uri} link={(name) => again({ ...askedAs(principal), permission, uri: name }, name)} />

@@ -2,7 +2,7 @@
 import { Plus, SearchX, Shield } from 'lucide';
 import { useEffect, useState } from 'preact/hooks';
 import { segment } from '../api';
-import { parseConditions } from '../conditions';
+import { literalWarning, parseConditions } from '../conditions';
 import type { Role } from '../messages';
 import { AccessTable } from '../parts/access';
 import { LeftOut, useHolders } from '../parts/closed';
@@ -87,7 +87,12 @@ export function RolesView() {
                     <bdi>{role.description}</bdi>
                   </td>
                   <td data-label="Permissions" class="muted">
-                    <Some names={role.permissions.map((one) => one.name)} />
+                    <Some
+                      names={[
+                        ...role.permissions.map((one) => one.name),
+                        ...conditionalOf(role).map((one) => `${one} (conditional)`),
+                      ]}
+                    />
                     <If all={role.conditions} />
                   </td>
                 </tr>
@@ -99,6 +104,18 @@ export function RolesView() {
       {isCreating && <EditRole onClose={() => setCreating(false)} />}
     </>
   );
+}
+
+/** conditionalOf returns the permissions that a role has only on the conditions of included roles. */
+const conditionalOf = (role: Role) => role.included_roles?.conditional_permissions ?? [];
+
+function LiteralWarning({ conditions }: { conditions: string[] }) {
+  const warning = conditions.map(literalWarning).find(Boolean);
+  return warning ? (
+    <p class="warning" role="status">
+      {warning}
+    </p>
+  ) : null;
 }
 
 const someNames = 4;
@@ -145,7 +162,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
       run={async (motive) => {
         if (lines.some((line) => line.isAmbiguous)) {
           throw new Error(
-            'Write one condition per line. For “or”, list the values: region in eu, us. Quote any other text.',
+            'Write one condition per line. For “or”, list the values: region in eu, us. To exclude the user, write author is not principal. Quote any other text.',
           );
         }
         const values = {
@@ -181,15 +198,16 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         usableOn={scope}
         values={roles}
         onChange={setRoles}
-        hint="The role inherits their permissions."
+        hint="The role inherits their permissions, with their conditions."
       />
       <TextField
         label="Conditions"
         rows={2}
         value={conditions}
         onInput={setConditions}
-        hint="One per line, such as amount <= 500. The role applies only if a check meets all of them."
+        hint="One per line, such as amount <= 500 or author is principal. The role applies only if a check meets all of them."
       />
+      <LiteralWarning conditions={limits} />
       {began && (
         <EffectOf
           changes={[{ update_role: { id: began.id, permissions, included_roles: { roles } } }, ...limiting(began.id)]}
@@ -266,6 +284,18 @@ export function RoleView() {
                 </ul>
               )}
             </dd>
+            {conditionalOf(one).length > 0 && (
+              <>
+                <dt>Conditional permissions</dt>
+                <dd>
+                  <Listed>
+                    {conditionalOf(one).map((permission) => (
+                      <PermissionName name={permission} />
+                    ))}
+                  </Listed>
+                </dd>
+              </>
+            )}
             {!!one.included_roles?.roles.length && (
               <>
                 <dt>Included roles</dt>
@@ -283,6 +313,7 @@ export function RoleView() {
                 <dt>Conditions</dt>
                 <dd>
                   <Name>{one.conditions.join(' and ')}</Name>
+                  <LiteralWarning conditions={one.conditions} />
                 </dd>
               </>
             )}
