@@ -15,28 +15,43 @@ type actingModel struct {
 // modelConditions are those that roles get, and modelValues what questions say. Some are odd.
 var (
 	modelConditions = []string{"amount <= 2", "amount >= 1.5", "region = eu", "region in eu, us"}
-	modelValues     = map[string][]string{"amount": {"1", "1.50", "2.000", "3", "-1", "1e0", "x", " 1"}, "region": {"eu", "us", "EU"}}
+	// moreConditions can contradict each other, which previews do not detect.
+	moreConditions = []string{
+		"amount < 2", "amount > 1", "region != eu", "region not in eu, us",
+		"region is principal", "region is not principal", "amount is $region", "amount is not $region", "amount < $region",
+	}
+	modelValues = map[string][]string{"amount": {"1", "1.50", "2.000", "3", "-1", "1e0", "x", " 1"}, "region": {"eu", "us", "EU", "u", "3"}}
 )
 
-// isMet decides a condition for the values of the question.
+// isMet decides a condition for the question.
 func (m *actingModel) isMet(condition string) bool {
 	words := strings.Fields(strings.ReplaceAll(condition, ",", ""))
+	operator, last := words[1], &words[len(words)-1]
 	value, ok := m.asked.Values[words[0]]
-	if !ok {
+	hasRight := true
+	if *last == "principal" {
+		*last, hasRight = m.asked.Principal, m.asked.Principal != Everyone
+	} else if name, isName := strings.CutPrefix(*last, "$"); isName {
+		*last, hasRight = m.asked.Values[name]
+	}
+	if !ok || !hasRight {
 		return false
 	}
-	if words[1] == "=" || words[1] == "in" {
-		return slices.Contains(words[2:], value)
+	if !strings.ContainsAny(operator, "<>") {
+		return slices.Contains(words[2:], value) != (operator == "!=" || slices.Contains(words, "not"))
 	}
 	number, err := strconv.ParseFloat(value, 64)
-	limit, _ := strconv.ParseFloat(words[2], 64)
-	return err == nil && !strings.Contains(value, "e") && (words[1] == "<=" && number <= limit || words[1] == ">=" && number >= limit)
+	limit, wrong := strconv.ParseFloat(*last, 64)
+	return err == nil && wrong == nil && !strings.Contains(value, "e") &&
+		(operator[0] == '<' && number < limit || operator[0] == '>' && number > limit || len(operator) == 2 && number == limit)
 }
 
 // counts reports whether a role gives its permissions to the question.
 func (m *rightsModel) counts(role ID) bool {
 	return m.asked.OnConditions || !slices.ContainsFunc(m.roles[role].conditions, func(c string) bool { return !m.isMet(c) })
 }
+
+func (m *rightsModel) isUnconditional(role ID) bool { return len(m.roles[role].conditions) == 0 }
 
 // answer decides a question, also about somebody who acts for somebody else.
 func (m *rightsModel) answer(who Subject, uri, permission string) bool {
@@ -56,11 +71,6 @@ func (m *rightsModel) setConditions(c *SetConditions) Code {
 	role, ok := m.roles[c.Role]
 	if !ok {
 		return CodeNotFound
-	}
-	for _, other := range m.roles {
-		if other.includes[c.Role] && len(c.Conditions) > 0 {
-			return CodeFailedPrecondition
-		}
 	}
 	role.conditions = c.Conditions
 	return 0
@@ -87,7 +97,7 @@ func (h *projectHistory) nextOfActing(roles []ID) projectOperation {
 		c.Role = pick(h.r, roles)
 	}
 	for range h.r.IntN(3) {
-		c.Conditions = append(c.Conditions, pick(h.r, modelConditions))
+		c.Conditions = append(c.Conditions, pick(h.r, slices.Concat(modelConditions, h.moreConditions)))
 	}
 	return projectOperation{c, func(m *rightsModel) Code { return m.setConditions(c) }}
 }

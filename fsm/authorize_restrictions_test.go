@@ -220,6 +220,7 @@ func TestErrorsHideWhatTheCallerMayNotRead(t *testing.T) {
 			return &RemovePrincipal{m.scope, "anna"}
 		}, [][2]string{{"principal.list", own()}}},
 		"conditions": {func(m *machine) Body {
+			*m = *newTeamFixture(t, levelOfComparisons-1)
 			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{[]ID{viewerID}}})
 			return &SetConditions{m.scope, viewerID, []string{"a = 1"}}
 		}, [][2]string{{"role.get", own("role", newID.String())}}},

@@ -128,7 +128,7 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 
 // A role that comes back must not give without conditions what has got some since.
 func TestUndeleteIntoConditions(t *testing.T) {
-	m := newFixture(t)
+	m := newFixtureAt(t, levelOfComparisons-1)
 	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{[]ID{editorID}}})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&DeleteRole{m.scope, newID})
@@ -138,6 +138,8 @@ func TestUndeleteIntoConditions(t *testing.T) {
 	m.must(&DeleteRole{m.scope, editorID})
 	m.must(chief)
 	m.refuses(byCluster(&UndeleteRole{m.scope, editorID, "editor", ""}), because(conditionIncluded, "editor", "chief"))
+	m.must(&RaiseLevel{levelOfComparisons})
+	m.must(&UndeleteRole{m.scope, editorID, "editor", ""})
 	if m.allows("usr_3", "/c", "doc.write") {
 		t.Error("it counts for a question without values")
 	}

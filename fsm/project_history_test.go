@@ -31,7 +31,7 @@ type checkCounts struct {
 // runProjectHistory plays one random history on the state and on the model, and returns the first
 // difference.
 func runProjectHistory(t testing.TB, seed uint64, check checker, total *checkCounts) error {
-	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 99)), public: total.public, acting: total.acting, scoped: total.scoped}
+	h := &projectHistory{r: rand.New(rand.NewPCG(seed, 99)), public: total.public, acting: total.acting, scoped: total.scoped, moreConditions: moreConditions}
 	m := newMachine(t)
 	h.scope = m.scope
 	model := newRightsModel()

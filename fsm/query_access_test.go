@@ -41,7 +41,7 @@ func naiveHolding(p *Project, who Subject, by index.Grant, parent string, wanted
 // onConditions reports whether a source gives something only to some requests.
 func onConditions(s Source) bool {
 	for _, r := range s.Roles {
-		if len(r.Conditions()) == 0 {
+		if len(r.Conditions()) == 0 && (s.Ways[r] == nil || len(s.Ways[r][0].Conditions) == 0) {
 			return false
 		}
 	}

@@ -110,12 +110,13 @@ func (m *rightsModel) includes(role, wanted ID) bool {
 	return false
 }
 
-// inRole returns the permissions of a role, with those of the roles that it includes.
-func (m *rightsModel) inRole(role ID) map[ID]bool {
+// inRole returns the permissions of a role, with those of the roles that it includes and that count.
+func (m *rightsModel) inRole(role ID, counts func(ID) bool) map[ID]bool {
 	all := map[ID]bool{}
-	for id, r := range m.roles {
-		if m.includes(role, id) {
-			maps.Copy(all, r.permissions)
+	maps.Copy(all, m.roles[role].permissions)
+	for id := range m.roles[role].includes {
+		if counts(id) {
+			maps.Copy(all, m.inRole(id, counts))
 		}
 	}
 	return all
@@ -151,7 +152,7 @@ func (m *rightsModel) holds(principal string, asked []string, permission string)
 				return true
 			}
 			if _, ok := m.roles[id]; ok && m.counts(id) {
-				for p := range m.inRole(id) {
+				for p := range m.inRole(id, m.counts) {
 					if m.permissions[p] == permission {
 						return true
 					}
@@ -219,7 +220,7 @@ func (m *rightsModel) rows() []string {
 		rows = append(rows, fmt.Sprintf("%s on %s: %s", key[0], key[1], strings.Join(names, ", ")))
 	}
 	for id, role := range m.roles {
-		rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", role.name, m.named(m.inRole(id)), m.named(role.permissions)))
+		rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", role.name, m.named(m.inRole(id, m.isUnconditional)), m.named(role.permissions)))
 	}
 	for group, members := range m.groups {
 		rows = append(rows, fmt.Sprintf("%s has %v", group, slices.Sorted(maps.Keys(members))))
@@ -244,7 +245,7 @@ func (m *rightsModel) given(rights map[ID]bool) []string {
 	all := map[ID]bool{}
 	for id := range rights {
 		if _, isRole := m.roles[id]; isRole {
-			maps.Copy(all, m.inRole(id))
+			maps.Copy(all, m.inRole(id, m.isUnconditional))
 		} else {
 			all[id] = true
 		}
@@ -275,7 +276,8 @@ type projectHistory struct {
 	// public says that everyone is granted something, too, and that resources are closed.
 	public bool
 	// acting says that roles have conditions, that principals are stopped, and that questions have actors and values.
-	acting bool
+	acting         bool
+	moreConditions []string // than modelConditions
 	// scoped says that roles and groups have scopes.
 	scoped bool
 }
@@ -519,16 +521,15 @@ func (m *rightsModel) setRole(id ID, name string, permissions []ID, includes *In
 		if !allIn(includes.Roles, m.roles) {
 			return CodeNotFound
 		}
-		if slices.ContainsFunc(includes.Roles, func(role ID) bool { return len(m.roles[role].conditions) > 0 }) {
-			return CodeFailedPrecondition
-		}
 	}
 	inherited := map[ID]bool{}
 	for role := range next.includes {
 		if m.includes(role, id) {
 			return CodeFailedPrecondition
 		}
-		maps.Copy(inherited, m.inRole(role))
+		if counts := func(id ID) bool { return includes == nil || m.isUnconditional(id) }; counts(role) {
+			maps.Copy(inherited, m.inRole(role, counts))
+		}
 	}
 	for _, p := range permissions {
 		if old.permissions[p] || !inherited[p] {

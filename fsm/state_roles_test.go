@@ -76,7 +76,9 @@ func TestRoleChangesDoNotVisitIncluders(t *testing.T) {
 	}); allocations > 0 {
 		t.Errorf("a check through included roles allocates %v times", allocations)
 	}
-	large.refuses(byCluster(&SetConditions{large.scope, viewerID, []string{"amount <= 5"}}), because(conditionIncluded, "custom 0"))
+	if large.must(&SetConditions{large.scope, viewerID, []string{"amount <= 5"}}); large.allows("zoe", uris[0], "doc.read") {
+		t.Error("the conditions of an included role do not count")
+	}
 }
 
 // BenchmarkIncludedRole changes and checks a standard role that many roles include.

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -24,23 +25,54 @@ type accessModel struct {
 	closed     map[string]bool
 	groups     map[[2]string]bool // member and group
 	stopped    map[string]bool
-	conditions int // of the role, by their place in conditionSets
+	conditions int  // of the role, by their place in conditionSets
+	isIndirect bool // the role has read only through innerRole
 	links      []modelLink
 }
 
-// conditionSets are the conditions that the role has at times, each with a naive second implementation.
+// conditionSets are the conditions that the role has at times, each with a naive second implementation. An empty value is missing. The
+// region can be the name of a user.
 var conditionSets = []struct {
 	texts []string
-	met   func(amount, region string) bool
+	met   func(amount, region, user string) bool
 }{
-	{nil, func(string, string) bool { return true }},
-	{[]string{"amount <= 5"}, func(amount, _ string) bool { return amount == "1" || amount == "5.00" }},
-	{[]string{"amount >= 5", "region in eu, us"}, func(amount, region string) bool { return (amount == "5.00" || amount == "7") && region == "eu" }},
+	{nil, func(_, _, _ string) bool { return true }},
+	{[]string{"amount <= 5"}, func(amount, _, _ string) bool { return amount == "1" || amount == "5.00" }},
+	{[]string{"amount >= 5", "region in eu, us"}, func(amount, region, _ string) bool { return (amount == "5.00" || amount == "7") && region == "eu" }},
+	{[]string{"amount < 7", "region not in eu, us"}, func(amount, region, _ string) bool {
+		return (amount == "1" || amount == "5.00") && region != "" && region != "eu"
+	}},
+	{[]string{"region is principal"}, func(_, region, user string) bool { return region == user }},
+	{[]string{"region is principal", "region != ben"}, func(_, region, user string) bool { return region == user && user != "ben" }},
+	{[]string{"region is not principal"}, func(_, region, user string) bool { return region != "" && user != "everyone" && region != user }},
+}
+
+// innerRole creates the conditional role that the role includes at times.
+func innerRole() []*changesv1.Change {
+	return []*changesv1.Change{
+		changeWith(&permissionsv1.CreateRoleRequest{Name: "inner", Permissions: []string{"read"}}),
+		changeWith(&accessv1.SetRoleConditionsRequest{Role: "inner", Conditions: []string{"amount > 1"}}),
+	}
+}
+
+// roleGives reports whether the role gives read.
+func (m *accessModel) roleGives(q randomQuestion) bool {
+	amount := q.values["amount"]
+	return q.onConditions || conditionSets[m.conditions].met(amount, q.values["region"], cmp.Or(q.actsFor, q.who)) &&
+		(!m.isIndirect || amount == "5.00" || amount == "7")
+}
+
+// isListable reports whether a list of holders must have a principal that has access. It has no row for "all but the anonymous".
+func (m *accessModel) isListable(q randomQuestion, uri string) bool {
+	stranger, anonymous := q, q
+	stranger.who, anonymous.who = "stranger", "everyone"
+	return !m.may(stranger, uri) || m.may(anonymous, uri)
 }
 
 // A randomQuestion says who is asked about.
 type randomQuestion struct {
 	who, actor   string
+	actsFor      string // the user, if who is an actor
 	values       map[string]string
 	onConditions bool // what depends on conditions counts
 	parents      []modelLink
@@ -51,8 +83,8 @@ func randomValues(r *rand.Rand) map[string]string {
 	if amount := []string{"", "1", "5.00", "7", "x"}[r.IntN(5)]; amount != "" {
 		values["amount"] = amount
 	}
-	if r.IntN(2) == 0 {
-		values["region"] = "eu"
+	if region := []string{"", "eu", "eu", "anna", "anna", "ben"}[r.IntN(6)]; region != "" {
+		values["region"] = region
 	}
 	return values
 }
@@ -117,7 +149,7 @@ func (m *accessModel) holders(principal string) map[string]bool {
 func (m *accessModel) has(q randomQuestion, uri string, ignoringClosed bool) bool {
 	closed, holders, ancestors := slices.Collect(maps.Keys(m.closed)), m.holders(q.who), m.ancestors(uri, q.parents, ignoringClosed)
 	for grant := range m.grants {
-		if grant[2] == "reader" && !q.onConditions && !conditionSets[m.conditions].met(q.values["amount"], q.values["region"]) {
+		if grant[2] == "reader" && !m.roleGives(q) {
 			continue
 		}
 		if !m.stopped[q.who] && holders[grant[0]] && slices.ContainsFunc(ancestors, func(uri string) bool {
@@ -131,7 +163,7 @@ func (m *accessModel) has(q randomQuestion, uri string, ignoringClosed bool) boo
 
 // may decides a question.
 func (m *accessModel) may(q randomQuestion, uri string) bool {
-	return m.has(q, uri, false) && (q.actor == "" || m.has(randomQuestion{who: q.actor, values: q.values, parents: q.parents}, uri, false))
+	return m.has(q, uri, false) && (q.actor == "" || m.has(randomQuestion{who: q.actor, actsFor: q.who, values: q.values, parents: q.parents}, uri, false))
 }
 
 var (
@@ -184,6 +216,13 @@ func (m *accessModel) change(r *rand.Rand) *changesv1.Change {
 	}
 	switch r.IntN(4) {
 	case 0:
+		if r.IntN(4) == 0 {
+			role := &permissionsv1.UpdateRoleRequest{Id: "reader", IncludedRoles: &permissionsv1.IncludedRoles{Roles: []string{"inner"}}}
+			if m.isIndirect = !m.isIndirect; !m.isIndirect {
+				role.Permissions = []string{"read"}
+			}
+			return changeWith(role)
+		}
 		m.conditions = r.IntN(len(conditionSets))
 		return changeWith(&accessv1.SetRoleConditionsRequest{Role: "reader", Conditions: conditionSets[m.conditions].texts, Always: len(conditionSets[m.conditions].texts) == 0})
 	case 1:
@@ -249,6 +288,7 @@ func TestRandomAccess_Long(t *testing.T) {
 		access := accessv1.NewAccessServiceClient(api.conn)
 		api.permission("read")
 		api.role("reader", "read")
+		api.apply(innerRole()...)
 		for _, group := range randomPeople[4:] {
 			do(api, access.CreateGroup, &accessv1.CreateGroupRequest{ProjectName: project, Name: group})
 		}
@@ -358,7 +398,7 @@ func TestRandomAccess_Long(t *testing.T) {
 					q.who = name
 					// Everyone is all but those who are stopped.
 					got, want := listed(who, map[string]bool{name: true, "everyone": !m.stopped[name]}, uri), m.may(q, uri)
-					if got != want && (err == nil || got) {
+					if got != want && (err == nil && m.isListable(q, uri) || got) {
 						fail("%+v reads %s: the list of who reads %s says %t, want %t: %v", q, uri, on, got, want, who)
 					}
 				}

@@ -46,7 +46,7 @@ func (m *accessModel) ancestors(uri string, requested []modelLink, ignoringClose
 }
 
 func (m *accessModel) clone() *accessModel {
-	return &accessModel{maps.Clone(m.grants), maps.Clone(m.closed), maps.Clone(m.groups), maps.Clone(m.stopped), m.conditions, slices.Clone(m.links)}
+	return &accessModel{maps.Clone(m.grants), maps.Clone(m.closed), maps.Clone(m.groups), maps.Clone(m.stopped), m.conditions, m.isIndirect, slices.Clone(m.links)}
 }
 
 func (m *accessModel) unlink(link modelLink) {

@@ -48,10 +48,10 @@ func newLinkHistory(t *testing.T, r *rand.Rand, seen map[string]int) *linkHistor
 	h := &linkHistory{apiClient: newNode(t).ready().client("local"), r: r, seen: seen}
 	h.m = &accessModel{grants: map[[3]string]bool{}, closed: map[string]bool{}, groups: map[[2]string]bool{}, stopped: map[string]bool{}}
 	h.access = accessv1.NewAccessServiceClient(h.conn)
-	h.apply(append([]*changesv1.Change{
+	h.apply(slices.Concat([]*changesv1.Change{
 		changeWith(&permissionsv1.CreatePermissionRequest{Name: "read"}), changeWith(&permissionsv1.CreateRoleRequest{Name: "reader", Permissions: []string{"read"}}),
 		changeWith(&accessv1.CreateGroupRequest{Name: "group:a"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:b"}),
-	}, h.draw(10+h.r.IntN(20))...)...)
+	}, innerRole(), h.draw(10+h.r.IntN(20)))...)
 	return h
 }
 
@@ -226,7 +226,8 @@ func (h *linkHistory) compareWho(q randomQuestion) {
 			if uri != on && (!isBelow || !reaches(on, uri)) {
 				continue
 			}
-			if got := listed(list, map[string]bool{q.who: true, "everyone": !h.m.stopped[q.who]}, uri); got != h.m.may(q, uri) {
+			got := listed(list, map[string]bool{q.who: true, "everyone": !h.m.stopped[q.who]}, uri)
+			if got != h.m.may(q, uri) && (got || h.m.isListable(q, uri)) {
 				h.fail("%+v reads %s: the list of who reads %s says %t: %v", q, uri, on, got, list)
 			}
 		}

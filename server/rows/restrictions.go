@@ -145,7 +145,7 @@ func (s *Selection) sections(p *fsm.Project, below string, hasDefinitions bool) 
 		section{Deactivated, func(after string) iter.Seq[string] { return subtree.Deactivated(p, after) }, gets})
 }
 
-// conditional is the section of the roles with conditions.
+// conditional is the section of the roles with conditions, and of those that include one.
 func (s *Selection) conditional(p *fsm.Project, below string) section {
 	var last *fsm.Role
 	names := func(after string) iter.Seq[string] {
@@ -160,7 +160,7 @@ func (s *Selection) conditional(p *fsm.Project, below string) section {
 			}
 		}
 	}
-	return section{Conditional, names, func(string) bool { return len(last.Conditions()) > 0 }}
+	return section{Conditional, names, func(string) bool { return len(last.Conditions()) > 0 || p.IncludesConditional(last) }}
 }
 
 // getsAccess returns a test of whether a copy could give a principal access: through an exported membership, or through a grant of its

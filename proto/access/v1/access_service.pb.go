@@ -1104,7 +1104,9 @@ type Source struct {
 	ResourceUri string `protobuf:"bytes,1,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
 	// The permissions granted directly.
 	Permissions []*v11.NamedRecord `protobuf:"bytes,2,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	// The roles that contain the permission.
+	// The roles that contain the permission, each with all conditions on the way to it, including
+	// those of included roles. A role with alternative conditions appears once for each, up to 10
+	// times, except in lists of stored grants.
 	Roles []*v11.NamedRecord `protobuf:"bytes,3,rep,name=roles,proto3" json:"roles,omitempty"`
 	// The most recent event that granted any part of it. Unset in lists, if the history does not
 	// contain the event, or if finding it would take too long. It identifies who made the change if
@@ -1350,7 +1352,7 @@ func (x *Denial) GetUnmetConditions() []*UnmetCondition {
 // UnmetCondition is a condition that prevents a grant from applying.
 type UnmetCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The role that has the condition.
+	// The role that has the condition: the granted role, or one that it includes.
 	Role *v11.NamedRecord `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The resource on which the role is granted, which may contain wildcards.
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
@@ -1457,7 +1459,8 @@ type ListHoldersRequest struct {
 	// Also list principals with conditional access. The roles in the sources carry the conditions.
 	IncludeConditional bool `protobuf:"varint,11,opt,name=include_conditional,json=includeConditional,proto3" json:"include_conditional,omitempty"`
 	// Up to 50 named values against which role conditions are evaluated. Principals that have the
-	// permission with these values are also listed.
+	// permission with these values are also listed. One that has it only because a value names it,
+	// as for "author is principal", is listed itself, even if the grant is to a group or everyone.
 	Values map[string]string `protobuf:"bytes,12,rep,name=values,proto3" json:"values,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// An actor that acts on behalf of the principals. The list is limited to access that the actor
 	// also has.
@@ -4571,8 +4574,8 @@ type SetRoleConditionsRequest struct {
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// The role name or ID.
 	Role string `protobuf:"bytes,2,opt,name=role,proto3" json:"role,omitempty"`
-	// Up to 10 conditions, such as "amount <= 500" or "region in eu, us". The operators are =, in, <=
-	// and >=.
+	// Up to 10 conditions, such as "region in eu, us", "author is principal" or "amount <= $limit".
+	// The operators are =, !=, in, not in, <, <=, >, >=, is and is not.
 	Conditions []string `protobuf:"bytes,3,rep,name=conditions,proto3" json:"conditions,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`

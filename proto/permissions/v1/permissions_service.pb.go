@@ -202,7 +202,7 @@ type Role struct {
 	// The project it belongs to.
 	ProjectName string `protobuf:"bytes,6,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// The roles that this role includes, sorted by name. Their permissions also appear in
-	// permissions.
+	// permissions, unless they depend on the conditions of an included role.
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	// In a grant, the expiry time. Unset if it does not expire.
 	Until *timestamppb.Timestamp `protobuf:"bytes,121,opt,name=until,proto3,oneof" json:"until,omitempty"`
@@ -316,16 +316,20 @@ func (x *Role) GetScope() string {
 }
 
 // IncludedRoles lists the roles that a role includes. The role has all of their permissions,
-// including any that are added to them later.
+// including any that are added to them later. Their conditions still apply.
 type IncludedRoles struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The role names. Requests also accept IDs.
 	Roles []string `protobuf:"bytes,1,rep,name=roles,proto3" json:"roles,omitempty"`
 	// The names of the permissions that the role has only through included roles. Requests do not
 	// need to repeat them.
-	Permissions   []string `protobuf:"bytes,2,rep,name=permissions,proto3" json:"permissions,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Permissions []string `protobuf:"bytes,2,rep,name=permissions,proto3" json:"permissions,omitempty"`
+	// The names of the permissions that the role has only on the conditions of included roles. They
+	// are in no other list of the role's permissions, so a client that copies one cannot drop the
+	// conditions. Ignored in requests.
+	ConditionalPermissions []string `protobuf:"bytes,100,rep,name=conditional_permissions,json=conditionalPermissions,proto3" json:"conditional_permissions,omitempty"`
+	unknownFields          protoimpl.UnknownFields
+	sizeCache              protoimpl.SizeCache
 }
 
 func (x *IncludedRoles) Reset() {
@@ -368,6 +372,13 @@ func (x *IncludedRoles) GetRoles() []string {
 func (x *IncludedRoles) GetPermissions() []string {
 	if x != nil {
 		return x.Permissions
+	}
+	return nil
+}
+
+func (x *IncludedRoles) GetConditionalPermissions() []string {
+	if x != nil {
+		return x.ConditionalPermissions
 	}
 	return nil
 }
@@ -1489,7 +1500,8 @@ type CreateRoleRequest struct {
 	OnBehalfOf string `protobuf:"bytes,113,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
 	// The roles to include, by name or ID. At most 20. If omitted, an existing role keeps its
 	// included roles. A permission that comes from an included role does not become a direct
-	// permission, even if it is listed in permissions.
+	// permission, even if it is listed in permissions. The exception is one that comes only on
+	// conditions: to make it unconditional, list it in permissions and set this field.
 	IncludedRoles *IncludedRoles `protobuf:"bytes,120,opt,name=included_roles,json=includedRoles,proto3,oneof" json:"included_roles,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3706,10 +3718,11 @@ const file_proto_permissions_v1_permissions_service_proto_rawDesc = "" +
 	"\x05scope\x18{ \x01(\tH\x02R\x05scope\x88\x01\x01B\x11\n" +
 	"\x0f_included_rolesB\b\n" +
 	"\x06_untilB\b\n" +
-	"\x06_scope\"G\n" +
+	"\x06_scope\"\x80\x01\n" +
 	"\rIncludedRoles\x12\x14\n" +
 	"\x05roles\x18\x01 \x03(\tR\x05roles\x12 \n" +
-	"\vpermissions\x18\x02 \x03(\tR\vpermissions\"\xc2\x01\n" +
+	"\vpermissions\x18\x02 \x03(\tR\vpermissions\x127\n" +
+	"\x17conditional_permissions\x18d \x03(\tR\x16conditionalPermissions\"\xc2\x01\n" +
 	"\n" +
 	"Assignment\x12!\n" +
 	"\fresource_uri\x18\x02 \x01(\tR\vresourceUri\x12<\n" +

@@ -32,17 +32,41 @@ func (v View) SourceMessage(principal string, by fsm.Source, wanted *fsm.Permiss
 	for _, p := range by.Permissions {
 		m.Permissions = append(m.Permissions, &historyv1.NamedRecord{Id: p.ID.String(), Name: p.Name, Until: Until(v.Project.PermissionEnd(by.Principal, by.URI, p))})
 	}
-	for _, r := range by.Roles {
-		record := RoleRecord(r)
-		record.Until = Until(v.Project.RoleEnd(by.Principal, by.URI, r))
-		m.Roles = append(m.Roles, record)
-	}
-	if wanted != nil && len(by.Roles) > 0 {
-		for _, r := range v.Project.RolesInside(by.Roles[0], wanted) {
-			m.IncludedRoles = append(m.IncludedRoles, RoleRecord(r))
+	for i, r := range by.Roles {
+		ways := v.ways(by, r, wanted)
+		for _, way := range ways {
+			record := RoleRecord(r)
+			record.Conditions, record.Until = TextsOf(way.Conditions), Until(v.Project.RoleEnd(by.Principal, by.URI, r))
+			m.Roles = append(m.Roles, record)
+		}
+		if i > 0 || wanted == nil {
+			continue
+		}
+		chain := ways[0].Included
+		if chain == nil {
+			chain = v.Project.RolesInside(r, wanted)
+		}
+		for _, included := range chain[:min(len(chain), maxIncludedRoles)] {
+			m.IncludedRoles = append(m.IncludedRoles, RoleRecord(included))
 		}
 	}
 	return m
+}
+
+// maxIncludedRoles is how many included roles a source names.
+const maxIncludedRoles = 10
+
+// ways returns at least one way for a role of a source. A stored grant gets only the first, since clients copy and revoke its roles.
+func (v View) ways(by fsm.Source, r *fsm.Role, wanted *fsm.Permission) []fsm.Way {
+	if ways := by.Ways[r]; ways != nil {
+		return ways
+	}
+	if wanted != nil {
+		if ways := v.Project.Ways(fsm.Subject{OnConditions: true}, r, wanted); ways != nil {
+			return ways[:1]
+		}
+	}
+	return []fsm.Way{{Conditions: r.Conditions()}}
 }
 
 // DenialReasons has the API's name for each reason.

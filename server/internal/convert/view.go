@@ -2,6 +2,8 @@
 package convert
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/problem"
@@ -81,7 +83,26 @@ func (v View) RoleContent(req interface {
 		return permissions, nil, err
 	}
 	roles, err := v.RoleIDs(req.GetIncludedRoles().Roles)
-	return permissions, &fsm.IncludedRoles{Roles: roles}, err
+	return v.withoutStale(permissions, roles, req.GetIncludedRoles().Permissions), &fsm.IncludedRoles{Roles: roles}, err
+}
+
+// withoutStale drops the permissions that a request itself calls inherited, if an included role has conditions. A client that sends back a
+// role that it read before those were set does not mean to bypass them.
+func (v View) withoutStale(permissions, included []fsm.ID, inherited []string) []fsm.ID {
+	isConditional := func(id fsm.ID) bool {
+		role, ok := v.Project.Role(id.String())
+		return ok && (len(role.Conditions()) > 0 || v.Project.IncludesConditional(role))
+	}
+	if len(inherited) == 0 || !slices.ContainsFunc(included, isConditional) {
+		return permissions
+	}
+	isStale := map[fsm.ID]bool{}
+	for _, name := range inherited {
+		if p, ok := v.Project.Permission(name); ok {
+			isStale[p.ID] = true
+		}
+	}
+	return slices.DeleteFunc(permissions, func(id fsm.ID) bool { return isStale[id] })
 }
 
 // IDs resolves the permissions and roles of a grant.
@@ -157,6 +178,9 @@ func (v View) IncludedRoles(r *fsm.Role) *permissionsv1.IncludedRoles {
 	for _, p := range v.Project.InheritedPermissions(r) {
 		message.Permissions = append(message.Permissions, p.Name)
 	}
+	for _, p := range v.Project.ConditionalPermissions(r) {
+		message.ConditionalPermissions = append(message.ConditionalPermissions, p.Name)
+	}
 	return message
 }
 
@@ -178,7 +202,7 @@ func WeighPermissions(all []*fsm.Permission) (weight int) {
 func (v View) WeighRoles(all []*fsm.Role) (weight int) {
 	for _, r := range all {
 		weight += len(r.Name) + len(r.Description) + FieldBytes + WeighPermissions(v.Project.RolePermissions(r)) + fsm.MaxNameBytes*len(v.Project.IncludedRoles(r))
-		if weight > MaxPageBytes {
+		if weight += WeighPermissions(v.Project.ConditionalPermissions(r)); weight > MaxPageBytes {
 			break
 		}
 	}

@@ -181,15 +181,18 @@ func similar(w *rpc.Work, name string, names iter.Seq[string]) []string {
 func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.NamedRecord {
 	all := []*historyv1.NamedRecord{{Id: wanted.ID.String(), Name: wanted.Name}}
 	var roles []*fsm.Role
-	sizes := map[*fsm.Role]int{}
+	sizes, conditions := map[*fsm.Role]int{}, map[*fsm.Role][]fsm.Condition{}
 	for role := range v.Project.RolesGiving(uri, wanted) { // whose limit covers this work too
-		roles, sizes[role] = append(roles, role), v.Project.RoleSize(role)
+		roles, sizes[role], conditions[role] = append(roles, role), v.Project.RoleSize(role), role.Conditions()
+		if ways := v.Project.Ways(fsm.Subject{OnConditions: true}, role, wanted); ways != nil {
+			conditions[role] = ways[0].Conditions
+		}
 	}
 	slices.SortStableFunc(roles, func(a, b *fsm.Role) int {
-		return cmp.Or(cmp.Compare(len(a.Conditions()), len(b.Conditions())), cmp.Compare(sizes[a], sizes[b]))
+		return cmp.Or(cmp.Compare(len(conditions[a]), len(conditions[b])), cmp.Compare(sizes[a], sizes[b]))
 	})
 	for _, role := range roles {
-		all = append(all, convert.RoleRecord(role))
+		all = append(all, &historyv1.NamedRecord{Id: role.ID.String(), Name: role.Name, Conditions: convert.TextsOf(conditions[role])})
 	}
 	return all
 }

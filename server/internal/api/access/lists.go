@@ -25,6 +25,7 @@ type row struct {
 	actingOn string      // where the actor inherits, in place of that grant
 	message  *accessv1.Holder
 	stored   *fsm.Source // in a list of stored grants
+	isNamed  bool        // whether it comes from namedHolders
 	// withClosed sets these.
 	closed      []string // what the list leaves out since it has the row
 	isTruncated bool     // whether there are more of them
@@ -96,26 +97,27 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 			stored := storedHolders{View: v, uri: uri, below: req.IncludeBelow, expand: req.ExpandGroups, permission: wanted, role: role, parents: of.Parents}
 			return withClosed(v.Project, stored.source(), req), err
 		}
-		if role != nil && wanted == nil && len(v.Project.RolePermissions(role)) > 0 {
+		if role != nil && wanted == nil && v.Project.RoleHas(role, nil) {
 			wanted = role.AsPermission() // which takes less work than to look at all grants
 		}
-		of, actorMay := of, true
+		named := &namedHolders{View: v, call: c, whole: whole, req: req, of: of, uri: uri, wanted: wanted, users: whole.NamedUsers(of.Values)}
+		of, actorMay := of, func(string) bool { return true }
 		if of.Actor != "" && !req.IncludeBelow && err == nil { // one resource: what the actor has below it does not count
-			actorMay, of.Actor = whole.Allows(fsm.Subject{Principal: of.Actor, Values: of.Values, Parents: of.Parents}, uri, wanted), ""
+			of.Actor, actorMay = "", named.actorTest()
 		}
 		if req.ExpandGroups {
 			inherited.Expands = func(g index.Grant) bool { return v.Project.StoredGrant(g.Principal, g.Pattern, wanted).HoldsAnything() }
 		}
 		from := holdersOf(v, of, uri, wanted, nil, func(g fsm.Grantee) (isAsked bool) {
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && hasMembers(v, g.Principal)
-			return !g.Again && !isExpanded && (req.IncludeBelow || g.InheritedOn != "" || index.Covers(g.Grant.Pattern, uri))
+			return !g.Again && !isExpanded && (req.IncludeBelow || g.InheritedOn != "" || index.Covers(g.Grant.Pattern, uri)) && actorMay(g.Principal)
 		}, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
 			return concat(v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after), v.Project.InheritedGrantees(inherited, after))
 		})
-		if role != nil {
+		if from = named.after(from); role != nil {
 			from.Keep = grantedRole(role, uri, from.Keep)
 		}
-		if !actorMay {
+		if len(named.users) == 0 && !actorMay(fsm.Everyone) {
 			from.After = func(string) iter.Seq[*row] { return slices.Values([]*row{}) }
 		}
 		return withClosed(v.Project, from, req), err
@@ -156,7 +158,9 @@ func grantedRole(role *fsm.Role, uri string, keep func(*row) bool) func(*row) bo
 		r.message.Sources = slices.DeleteFunc(r.message.Sources, func(s *accessv1.Source) bool {
 			s.Roles = slices.DeleteFunc(append(s.Roles, s.Permissions...), func(role *historyv1.NamedRecord) bool { return role.Id != record.Id })
 			for _, role := range s.Roles {
-				role.Conditions = record.Conditions
+				if role.Conditions == nil { // as for one that stands in for a permission
+					role.Conditions = record.Conditions
+				}
 			}
 			s.Permissions, s.IncludedRoles = nil, nil
 			on := s.ResourceUri
