@@ -137,9 +137,45 @@
     - {<<: *refund, values: {}, want: false}
     - {op: where, principal: anna, permission: refund, values: {amount: "1", region: eu}, resources: [/shop/1], want: [/shop/1]}
     - {op: where, principal: anna, permission: refund, resources: [/shop/1], want: []}
-    - {op: apply, changes: [{kind: set_role_conditions, name: refunder, conditions: [amount < 5]}], fails: INVALID_CONDITION}
+    - {op: apply, changes: [{kind: set_role_conditions, name: refunder, conditions: [amount <> 5]}], fails: INVALID_CONDITION}
     - {op: apply, changes: [{kind: set_role_conditions, name: refunder}], want: a token}
     - {<<: *refund, values: {}, want: true}
+
+- name: conditions on the principal and on two values, in included roles
+  given:
+    - {kind: create_role, name: author, permissions: [read]}
+    - {kind: set_role_conditions, name: author, conditions: [author is principal]}
+    - {kind: create_role, name: member, roles: [author]}
+    - {kind: grant, everyone: true, resource: /docs, roles: [member]}
+  steps:
+    - &own {op: check, principal: anna, permission: read, resource: /docs/1, values: {author: anna}, want: true}
+    - {<<: *own, principal: ben, want: false}
+    - {<<: *own, actor: agent}
+    - {<<: *own, principal: ben, actor: anna, want: false}
+    - &anonymous {op: check, everyone: true, permission: read, resource: /docs/1, values: {author: ""}, want: false}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [author is not principal]}], want: a token}
+    - {<<: *own, want: false}
+    - {<<: *own, principal: ben}
+    - {<<: *own, values: {}, want: false}
+    - {<<: *anonymous, values: {author: anna}}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [a < $b, a > 1, c != w, "c not in x, z"]}], want: a token}
+    - {<<: *own, values: {a: "9", b: "10", c: ""}}
+    - {<<: *own, values: {a: "10.0", b: "10", c: ""}, want: false}
+    - {<<: *own, values: {a: "1", b: "10", c: ""}, want: false}
+    - {<<: *own, values: {a: "9", b: ten, c: ""}, want: false}
+    - {<<: *own, values: {a: "9", b: "10", c: z}, want: false}
+    - {<<: *own, values: {a: "9", b: "10"}, want: false}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [a is $b, a is not $c]}], want: a token}
+    - {<<: *own, values: {a: x, b: x, c: z}}
+    - {<<: *own, values: {a: x, b: x, c: x}, want: false}
+    - {<<: *own, values: {a: x, b: x}, want: false}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [author = $principal]}], want: a token}
+    - {<<: *own, want: false}
+    - {<<: *own, values: {author: $principal}}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [status is published]}], fails: INVALID_CONDITION}
+    - {op: apply, changes: [{kind: set_role_conditions, name: author, conditions: [a != $b]}], fails: INVALID_CONDITION}
+    - {op: apply, changes: [{kind: create_role, name: member, permissions: [read], roles: [author]}], want: a token}
+    - *own
 
 - name: changes are made together, and once
   given:

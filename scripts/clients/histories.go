@@ -67,7 +67,9 @@ func randomCase(seed uint64) testCase {
 			return change{Kind: "create_role", Name: role(), Permissions: some(2, permission), Roles: some(1, role)}
 		},
 		func() change {
-			return change{Kind: "set_role_conditions", Name: role(), Conditions: some(2, func() string { return of("amount <= 500", "amount >= -1.5", "region in eu, us") })}
+			return change{Kind: "set_role_conditions", Name: role(), Conditions: some(2, func() string {
+				return of("amount <= 500", "amount >= -1.5", "amount < 500", "region in eu, us", "region != EU", "region is not $amount", "region is not principal")
+			})}
 		},
 		func() change { return change{Kind: "close_resource", Resource: resource()} },
 		func() change { return change{Kind: "close_resource", Resource: of("/a", "/a/a", "/a/b")} },

@@ -124,15 +124,12 @@ func (s *state) createRole(name string, r roleDefinition) error {
 	if err != nil {
 		return err
 	}
-	if i := slices.IndexFunc(includes, func(name string) bool { return len(s.roles[name].conditions) > 0 }); i >= 0 {
-		return refuse(codes.FailedPrecondition, "ROLE_HAS_CONDITIONS", "role %q has conditions, so other roles cannot include it", includes[i])
-	}
 	if s.reaches(includes, func(other string) bool { return other == name }) {
 		return refuse(codes.FailedPrecondition, "ROLE_IN_ITSELF", "role %q cannot include itself, directly or through another role", name)
 	}
-	// What comes from included roles does not become its own.
+	// What comes unconditionally from included roles does not become its own.
 	own := slices.DeleteFunc(slices.Clone(r.GetPermissions()), func(p string) bool {
-		return s.rolesHave(includes, p) && !slices.Contains(old.permissions, p)
+		return s.rolesGive(includes, p, attributes{}) && !slices.Contains(old.permissions, p)
 	})
 	s.roles[name] = role{own, includes, old.conditions, r.GetDescription()}
 	return nil
@@ -150,11 +147,6 @@ func (s *state) setConditions(name string, texts []string) error {
 			return err
 		}
 		r.conditions = append(r.conditions, c)
-	}
-	for other, including := range s.roles {
-		if len(texts) > 0 && slices.Contains(including.includes, name) {
-			return refuse(codes.FailedPrecondition, "ROLE_INCLUDED", "role %q cannot have conditions because role %q includes it", name, other)
-		}
 	}
 	s.roles[name] = r
 	return nil

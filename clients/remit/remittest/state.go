@@ -78,8 +78,12 @@ func (s *state) reaches(roles []string, isFound func(name string) bool) bool {
 	return slices.ContainsFunc(roles, func(name string) bool { return isFound(name) || s.reaches(s.roles[name].includes, isFound) })
 }
 
-func (s *state) rolesHave(roles []string, permission string) bool {
-	return s.reaches(roles, func(name string) bool { return slices.Contains(s.roles[name].permissions, permission) })
+func (s *state) rolesGive(roles []string, permission string, a attributes) bool {
+	return slices.ContainsFunc(roles, func(name string) bool {
+		r := s.roles[name]
+		return !slices.ContainsFunc(r.conditions, func(isMet condition) bool { return !isMet(a) }) &&
+			(slices.Contains(r.permissions, permission) || s.rolesGive(r.includes, permission, a))
+	})
 }
 
 // A question is a request about a subject.
@@ -115,7 +119,7 @@ func subjectOf(q question) (principal, actor string, err error) {
 }
 
 // patterns returns on what a principal was granted a permission.
-func (s *state) patterns(principal string, groups []string, permission string, values map[string]string) (all []string) {
+func (s *state) patterns(principal string, groups []string, permission string, a attributes) (all []string) {
 	if s.stopped[principal] {
 		return nil
 	}
@@ -124,9 +128,7 @@ func (s *state) patterns(principal string, groups []string, permission string, v
 		holders = append(holders, everyone)
 	}
 	for g := range s.grants {
-		gives := g.role == "" && g.permission == permission ||
-			g.role != "" && s.rolesHave([]string{g.role}, permission) &&
-				!slices.ContainsFunc(s.roles[g.role].conditions, func(isMet condition) bool { return !isMet(values) })
+		gives := g.role == "" && g.permission == permission || g.role != "" && s.rolesGive([]string{g.role}, permission, a)
 		if gives && slices.Contains(holders, g.principal) {
 			all = append(all, g.pattern)
 		}
@@ -159,11 +161,12 @@ func (s *state) held(q question, permission, below string) (list remit.List, err
 	if err := cmp.Or(err, wrong); err != nil {
 		return list, err
 	}
+	a := attributes{q.GetValues(), principal}
 	var actors []string
 	if actor != "" {
-		actors = s.withLinked(s.patterns(actor, nil, permission, q.GetValues()), links)
+		actors = s.withLinked(s.patterns(actor, nil, permission, a), links)
 	}
-	for _, own := range s.withLinked(s.patterns(principal, q.GetGroups(), permission, q.GetValues()), links) {
+	for _, own := range s.withLinked(s.patterns(principal, q.GetGroups(), permission, a), links) {
 		narrow, meets := index.Meet(own, below)
 		if meets && actor == "" && s.counts(own, narrow) {
 			list.Resources = append(list.Resources, narrow)

@@ -4,7 +4,8 @@ import { byteLength, quote } from '../text.js';
 import { checkCount } from './names.js';
 
 export type Values = ReadonlyMap<string, string>;
-export type Condition = (values: Values) => boolean;
+/** There is no user if the request is anonymous. */
+export type Condition = (values: Values, user?: string) => boolean;
 
 const maxDigits = 60;
 const valueName = /^[a-z_][\w.-]{0,63}$/i;
@@ -12,11 +13,13 @@ const valueName = /^[a-z_][\w.-]{0,63}$/i;
 export function parseCondition(text: string): Condition {
   const wrong = invalid(
     'INVALID_CONDITION',
-    `invalid condition ${quote(text)}: expected a comparison such as 'amount <= 500' or 'region in eu, us'`,
+    `invalid condition ${quote(text)}: expected a comparison such as 'amount <= 500', ` +
+      `'region in eu, us', 'author is principal' or 'a is not $b'`,
     { condition: text },
   );
-  const [, name = '', operator, rest = ''] = /^([\w.-]+)(?![\w.-]) *(<=|≤|>=|≥|==|=|in )(.*)$/s.exec(text.trim()) ?? [];
-  const operands = (operator === 'in ' ? rest.split(',') : [rest]).map((operand) => operand.trim());
+  const [, name = '', operator = '', rest = ''] =
+    /^([\w.-]+)(?![\w.-]) *(<=?|≤|>=?|≥|==?|!=|≠|(?:not +)?in |is (?: *not )?)(.*)$/s.exec(text.trim()) ?? [];
+  const operands = (operator.endsWith('in ') ? rest.split(',') : [rest]).map((operand) => operand.trim());
   const isTypingError = operands.some((operand) => /^($|[<>=≤≥([{"'])/.test(operand));
   if (
     !valueName.test(name) ||
@@ -27,15 +30,28 @@ export function parseCondition(text: string): Condition {
   )
     throw wrong;
 
-  if (operator === 'in ' || operator === '=' || operator === '==') {
-    return (values) => operands.some((operand) => operand === values.get(name));
+  const right = rest.trim();
+  const needsName = operator.startsWith('is ');
+  if (needsName && right === 'principal') return (values, user) => holds(operator, values.get(name), [user]);
+  if ((needsName || comparesNumbers(operator)) && isReference(right) && right !== '$principal') {
+    return (values) => holds(operator, values.get(name), [values.get(right.slice(1))]);
   }
-  const limit = scaled(rest.trim());
-  if (limit === undefined) throw wrong;
-  return (values) => {
-    const value = scaled(values.get(name) ?? '');
-    return value !== undefined && (operator === '<=' || operator === '≤' ? value <= limit : value >= limit);
-  };
+  if (needsName || (excludes(operator) && operands.some(isReference))) throw wrong;
+  if (comparesNumbers(operator) && scaled(right) === undefined) throw wrong;
+  return (values) => holds(operator, values.get(name), operands);
+}
+
+const isReference = (operand: string): boolean => operand.startsWith('$') && valueName.test(operand.slice(1));
+const comparesNumbers = (operator: string): boolean => /[<>≤≥]/.test(operator);
+const excludes = (operator: string): boolean => /!|≠|not/.test(operator);
+
+function holds(operator: string, value: string | undefined, operands: readonly (string | undefined)[]): boolean {
+  if (value === undefined || operands[0] === undefined) return false;
+  if (!comparesNumbers(operator)) return operands.includes(value) !== excludes(operator);
+  const [left, right] = [scaled(value), scaled(operands[0])];
+  if (left === undefined || right === undefined) return false;
+  if (left === right) return /[=≤≥]/.test(operator);
+  return /[<≤]/.test(operator) ? left < right : left > right;
 }
 
 /** A decimal number as a whole one, so that nothing is rounded. */

@@ -1,7 +1,7 @@
 import { RemitError } from '../errors.js';
 import type { Link } from '../links.js';
 import { quote } from '../text.js';
-import type { Condition } from './conditions.js';
+import type { Condition, Values } from './conditions.js';
 
 /** How the state names everyone. No principal can have this character. */
 export const everyoneName = '\0everyone';
@@ -86,8 +86,11 @@ export class Project {
     return reach(roles, (role) => this.role(role).includes);
   }
 
-  permissionsOf(roles: readonly string[]): string[] {
-    return [...this.withIncluded(roles)].flatMap((role) => this.role(role).permissions);
+  /** What these roles give to a request. */
+  permissionsOf(roles: readonly string[], values: Values, user?: string): string[] {
+    const applies = (role: string) => this.role(role).conditions.every((isMet) => isMet(values, user));
+    const applying = reach(roles.filter(applies), (role) => this.role(role).includes.filter(applies));
+    return [...applying].flatMap((role) => this.role(role).permissions);
   }
 
   /** These principals, and all groups that they are in. */

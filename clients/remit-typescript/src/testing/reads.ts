@@ -77,7 +77,7 @@ function heldByEach(p: Project, subject: About, permission: string): [string[]] 
     const holders = p.withGroups([principal, ...more]);
     if (!isGroup(principal)) holders.add(everyoneName);
     const granted = [...p.grants.values()]
-      .filter((g) => holders.has(g.principal) && gives(p, g, permission, values))
+      .filter((g) => holders.has(g.principal) && gives(p, g, permission, values, everyone ? undefined : principal_id))
       .map((g) => g.pattern);
     return withLinked(p, granted, links);
   };
@@ -90,7 +90,7 @@ function checkActor(actor: string): void {
   if (isGroup(actor)) throw invalid('GROUP_NOT_ACTING', `group ${quote(actor)} cannot be an actor`, { group: actor });
 }
 
-function gives(p: Project, { kind, name }: Granted, permission: string, values: Values): boolean {
+function gives(p: Project, { kind, name }: Granted, permission: string, values: Values, user?: string): boolean {
   if (kind === 'permission') return name === permission;
-  return p.role(name).conditions.every((isMet) => isMet(values)) && p.permissionsOf([name]).includes(permission);
+  return p.permissionsOf([name], values, user).includes(permission);
 }

@@ -97,25 +97,15 @@ function createRole(p: Project, { name, permissions, included_roles }: Fields<'c
   checkRole(name);
   checkScopedName(p, name);
   for (const role of includes) requireWithin(p, role, scopeOf(p, name));
-  const conditional = includes.find((role) => p.role(role).conditions.length > 0);
-  if (conditional !== undefined) {
-    throw refused(
-      'ROLE_HAS_CONDITIONS',
-      `role ${quote(conditional)} has conditions, so other roles cannot include it`,
-      {
-        role_name: conditional,
-      },
-    );
-  }
   checkCount('REQUEST_TOO_LARGE', 'included roles', includes.length, 20);
   if (p.withIncluded(includes).has(name)) {
     throw refused('ROLE_IN_ITSELF', `role ${quote(name)} cannot include itself, directly or through another role`, {
       role_name: name,
     });
   }
-  // What comes from an included role does not become the role's own.
+  // What comes unconditionally from an included role does not become the role's own.
   const old = p.roles.get(name);
-  const inherited = p.permissionsOf(includes);
+  const inherited = p.permissionsOf(includes, new Map());
   const own = permissions.filter(
     (permission) => !inherited.includes(permission) || old?.permissions.includes(permission),
   );
@@ -128,11 +118,6 @@ function setConditions(p: Project, { role: name, conditions: texts, always }: Fi
   const role = p.role(name);
   checkCount('TOO_MANY_CONDITIONS', 'conditions', texts.length, 10);
   const conditions = texts.map(parseCondition);
-  const [including] = [...p.roles].find(([, other]) => other.includes.includes(name)) ?? [];
-  if (including !== undefined && !always) {
-    const message = `role ${quote(name)} cannot have conditions because role ${quote(including)} includes it`;
-    throw refused('ROLE_INCLUDED', message, { role_name: name, including_role: including });
-  }
   p.roles.set(name, { ...role, conditions });
 }
 

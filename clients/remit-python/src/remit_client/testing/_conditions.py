@@ -4,6 +4,7 @@ import re
 from collections.abc import Mapping
 from dataclasses import dataclass
 from decimal import Decimal
+from operator import ge, gt, le, lt
 
 from .._errors import InvalidArgumentError
 from .._questions import MAX_VALUE_BYTES
@@ -15,8 +16,11 @@ MAX_NUMBER_LENGTH = 60
 MAX_VALUES = 50
 
 _NAME = "[A-Za-z_][A-Za-z0-9_.-]{0,63}"
-_CONDITION = re.compile(f"({_NAME})(?: *(<=|≤|>=|≥|==|=)| +(in) )(.*)", re.DOTALL)
-_OPERATORS = {"≤": "<=", "≥": ">=", "==": "="}
+_CONDITION = re.compile(f"({_NAME})(?: *(<=?|≤|>=?|≥|==?|!=|≠)| +(in|not +in|is +not|is) )(.*)", re.DOTALL)
+_OPERATORS = {"≤": "<=", "≥": ">=", "==": "=", "≠": "!="}
+_REFERENCE = re.compile(rf"\${_NAME}")
+_ORDERS = {"<": lt, "<=": le, ">": gt, ">=": ge}
+_NEGATIONS = ("!=", "not in", "is not")
 _NO_START_OF_OPERAND = "<>=≤≥([{\"'"
 
 
@@ -24,29 +28,39 @@ _NO_START_OF_OPERAND = "<>=≤≥([{\"'"
 class Condition:
     name: str
     operator: str
-    operands: tuple[str, ...]
+    operands: tuple[str, ...] = ()
+    other: str = ""  # the value on the right. With neither this nor operands, the principal is
 
-    def is_met_by(self, values: Mapping[str, str]) -> bool:
-        value = values.get(self.name)
-        if self.operator in ("=", "in"):
-            return value in self.operands
-        if value is None or not _is_number(value):
+    def is_met_by(self, values: Mapping[str, str], user: str | None) -> bool:
+        value, operands = values.get(self.name), self.operands
+        if not operands and (right := values.get(self.other) if self.other else user) is not None:
+            operands = (right,)
+        if value is None or not operands:
             return False
-        number, limit = Decimal(value), Decimal(self.operands[0])
-        return number <= limit if self.operator == "<=" else number >= limit
+        if order := _ORDERS.get(self.operator):
+            return _is_number(value) and _is_number(operands[0]) and bool(order(Decimal(value), Decimal(operands[0])))
+        return (value in operands) != (self.operator in _NEGATIONS)
 
 
 def parse_condition(text: str) -> Condition:
-    message = f"invalid condition {text!r}: expected a comparison such as 'amount <= 500' or 'region in eu, us'"
+    examples = "'amount <= 500', 'region in eu, us', 'author is principal' or 'a is not $b'"
+    message = f"invalid condition {text!r}: expected a comparison such as {examples}"
     wrong = InvalidArgumentError("INVALID_CONDITION", message, {"condition": text})
     match = _CONDITION.fullmatch(text.strip())
     if not match or len(text.encode()) > MAX_CONDITION_BYTES or CONTROL_CHARACTER.search(text):
         raise wrong
-    operator = match[3] or _OPERATORS.get(match[2], match[2])
-    operands = tuple(operand.strip() for operand in (match[4].split(",") if operator == "in" else [match[4]]))
+    operator = " ".join(match[3].split()) if match[3] else _OPERATORS.get(match[2], match[2])
+    needs_name, right = operator.startswith("is"), match[4].strip()
+    if needs_name and right == "principal":
+        return Condition(match[1], operator)
+    if (needs_name or operator in _ORDERS) and _REFERENCE.fullmatch(right) and right != "$principal":
+        return Condition(match[1], operator, other=right[1:])
+    operands = tuple(operand.strip() for operand in (right.split(",") if operator.endswith("in") else [right]))
+    if needs_name or (operator in _NEGATIONS and any(map(_REFERENCE.fullmatch, operands))):
+        raise wrong
     if len(operands) > MAX_OPERANDS or any(not operand or operand[0] in _NO_START_OF_OPERAND for operand in operands):
         raise wrong
-    if operator in ("<=", ">=") and not _is_number(operands[0]):
+    if operator in _ORDERS and not _is_number(operands[0]):
         raise wrong
     return Condition(match[1], operator, operands)
 

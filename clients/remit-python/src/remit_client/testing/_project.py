@@ -1,6 +1,6 @@
 """What the project of a double holds."""
 
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Mapping
 from copy import copy
 from dataclasses import dataclass, field, fields
 from typing import NamedTuple
@@ -74,8 +74,14 @@ class Project:
         """Return roles with all that they include."""
         return reach(roles, lambda role: self.roles[role].includes)
 
-    def permissions_of(self, roles: Iterable[str]) -> set[str]:
-        return {permission for role in self.roles_within(roles) for permission in self.roles[role].permissions}
+    def permissions_of(self, roles: Iterable[str], values: Mapping[str, str], user: str | None) -> set[str]:
+        """Return what roles give to a request. The user is None if it is anonymous."""
+
+        def applies(role: str) -> bool:
+            return all(condition.is_met_by(values, user) for condition in self.roles[role].conditions)
+
+        applying = reach(filter(applies, roles), lambda role: filter(applies, self.roles[role].includes))
+        return {permission for role in applying for permission in self.roles[role].permissions}
 
 
 def reach(names: Iterable[str], neighbours: Callable[[str], Iterable[str]]) -> set[str]:

@@ -63,23 +63,20 @@ def _patterns_of_each(project: Project, question: Json, permission: str, resourc
     for group in groups:
         validate_group(group)
 
-    lists = [_patterns(project, principal, groups, permission, values)]
+    user = who.get("principal_id")
+    roles = {role for role in project.roles if permission in project.permissions_of([role], values, user)}
+    lists = [_patterns(project, principal, groups, permission, roles)]
     if actor:
-        lists.append(_patterns(project, actor, (), permission, values))
+        lists.append(_patterns(project, actor, (), permission, roles))
     return [with_linked(project, patterns, links) for patterns in lists]
 
 
-def _patterns(project: Project, principal: str, groups: Sequence[str], permission: str, values: Json) -> set[str]:
+def _patterns(project: Project, principal: str, groups: Sequence[str], permission: str, roles: set[str]) -> set[str]:
     if principal in project.stopped:
         return set()
     holders = reach([principal, *groups], project.groups_of)
     if not is_group(principal):
         holders.add(EVERYONE)
-    roles = {
-        name
-        for name, role in project.roles.items()
-        if permission in project.permissions_of([name]) and all(c.is_met_by(values) for c in role.conditions)
-    }
     return {
         right.pattern
         for right in project.rights

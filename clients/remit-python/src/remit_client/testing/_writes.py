@@ -124,17 +124,13 @@ def _create_role(project: Project, name: str, fields: Json) -> None:
     scopes.validate_name(project, name)
     for included in includes:
         scopes.require_within(project, included, scopes.scope_of(project, name))
-    for included in includes:
-        if project.roles[included].conditions:
-            message = f"role {included!r} has conditions, so other roles cannot include it: grant both roles instead"
-            raise FailedPreconditionError("ROLE_HAS_CONDITIONS", message, {"role_name": included})
     _limit("included roles", set(includes), MAX_INCLUDED_ROLES)
     if name in project.roles_within(includes):
         message = f"role {name!r} cannot include itself, directly or through another role"
         raise FailedPreconditionError("ROLE_IN_ITSELF", message, {"role_name": name})
     old = project.roles.get(name, Role())
-    # What comes from an included role does not become the role's own, unless it was before.
-    own = frozenset(permissions) - (project.permissions_of(includes) - old.permissions)
+    # What comes unconditionally from an included role does not become the role's own, unless it was before.
+    own = frozenset(permissions) - (project.permissions_of(includes, {}, None) - old.permissions)
     project.roles[name] = Role(own, frozenset(includes), old.conditions, fields.get("description", ""))
 
 
@@ -143,9 +139,6 @@ def _set_conditions(project: Project, name: str, texts: list[str]) -> None:
     if len(texts) > MAX_CONDITIONS:
         raise InvalidArgumentError("TOO_MANY_CONDITIONS", f"{len(texts)} conditions, {MAX_CONDITIONS} at most")
     conditions = tuple(map(parse_condition, texts))
-    if conditions and any(name in role.includes for role in project.roles.values()):
-        message = f"role {name!r} cannot have conditions because another role includes it"
-        raise FailedPreconditionError("ROLE_INCLUDED", message, {"role_name": name})
     project.roles[name] = replace(project.roles[name], conditions=conditions)
 
 
