@@ -153,7 +153,7 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 		lines = append(lines, fmt.Sprintf("%s has other permissions, but does not have %s %s", principal, permission, anywhere))
 	}
 	for _, unmet := range d.GetUnmetConditions() {
-		lines = append(lines, needs(c, unmet))
+		lines = append(lines, needs(c, unmet, asked))
 	}
 	if closed := answer.GetClosedResource(); closed != "" {
 		lines = append(lines, cli.Name(shown(c, closed))+" is closed")
@@ -183,16 +183,29 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 }
 
 // needs says which value of the question does not meet a condition.
-func needs(c *api.Connection, unmet *accessv1.UnmetCondition) string {
+func needs(c *api.Connection, unmet *accessv1.UnmetCondition, asked *accessv1.ExplainRequest) string {
 	text := fmt.Sprintf("role %s on %s requires %s, but ", cli.Name(unmet.GetRole().GetName()), cli.Name(shown(c, unmet.GetResourceUri())), cli.Printable(unmet.GetCondition()))
-	if unmet.Value == nil {
-		return text + fmt.Sprintf("%s is missing: add --value %[1]s=...", unmet.GetName())
+	condition, _ := fsm.ParseCondition(unmet.GetCondition()) // a newer node can have others
+	names := []string{unmet.GetName()}
+	if condition.Other != "" {
+		names = append(names, condition.Other)
 	}
-	text += unmet.GetName() + " is " + cli.Name(unmet.GetValue())
-	if condition, err := fsm.ParseCondition(unmet.GetCondition()); err == nil && condition.ComparesNumbers() && !fsm.IsNumber(unmet.GetValue()) {
-		text += ", which is not a number (such as 300 or 12.50)"
+	var facts []string
+	for _, name := range names {
+		value, ok := asked.GetValues()[name]
+		if !ok {
+			return text + fmt.Sprintf("%s is missing: add --value %[1]s=...", name)
+		}
+		fact := name + " is " + cli.Name(value)
+		if condition.ComparesNumbers() && !fsm.IsNumber(value) {
+			return text + fact + ", which is not a number (such as 300 or 12.50)"
+		}
+		facts = append(facts, fact)
 	}
-	return text
+	if condition.IsPrincipal && (asked.GetEveryone() || asked.GetActing().GetEveryone()) {
+		return text + "an anonymous request has no principal"
+	}
+	return text + strings.Join(facts, " and ")
 }
 
 // howLost says how a change took a permission from a principal. The time follows.

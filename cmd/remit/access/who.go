@@ -29,13 +29,16 @@ the principals that have any permission. Grants to everyone appear as one row. T
 lists closed resources that are excluded.
 
 A conditional role is listed with its conditions. It applies only to checks whose values satisfy
-them.
+them. With --value, it is listed only for the principals that satisfy them with those values. A grant
+to everyone that requires "is not principal" excludes anonymous users, so only a list without --value
+has a row for it.
 
 --below includes principals that have access only below the resource. --groups lists groups instead
 of expanding them to their members.
 
 Requires permission to read grants, which the viewer admin role has.` + parentText,
 		Example: `  remit who document.read --on /project/456
+  remit who document.write --on /project/456 --value author=anna
   remit who --on /payroll --below`,
 		Args: cli.AtMostOneArg,
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
@@ -47,7 +50,7 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 			}
 			request.ProjectName, request.ResourceUri = c.Project, c.Resource(string(on))
 			request.ExpandGroups = !asIs
-			request.AcceptClosedResources, request.IncludeConditional = known.accepted(c), known.accepted(c)
+			request.AcceptClosedResources, request.IncludeConditional = known.accepted(c), known.accepted(c) && len(request.Values) == 0
 			request.AcceptPagedClosedResources = true
 			all, err := api.Collect(cmd.Context(), &list, client.ListHolders, &request)
 			if err != nil {
@@ -86,6 +89,7 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 	cmd.Flags().Var(&on, "on", "resource path, such as /project/456")
 	cmd.Flags().BoolVar(&request.IncludeBelow, "below", false, "include principals that have access only below the resource")
 	cmd.Flags().BoolVar(&asIs, "groups", false, "list groups instead of their members")
+	cmd.Flags().Var((*values)(&request.Values), "value", "context `value` for role conditions, such as author=anna; can be repeated")
 	(*parents)(&request.Parents).addFlag(c, cmd)
 	known.addFlag(cmd, "closed_resources and role conditions")
 	list.AddFlags(cmd)

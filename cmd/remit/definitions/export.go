@@ -187,11 +187,12 @@ func follow(from name, leads map[string][]name, seen map[string]bool) {
 // leaveOutInherited leaves out the permissions that roles also have from those that they include: a role that is made with both has
 // them from these alone.
 func (e *Export) leaveOutInherited() (notes []string) {
-	contents := roleContents{}
+	contents, isConditional := roleContents{}, map[string]bool{}
 	for _, r := range e.roles {
 		contents[r.text] = roleContent{setOfNames(r.permissions), setOfNames(r.includes)}
+		isConditional[r.text] = len(r.conditions) > 0
 	}
-	inheritedBy := contents.inheritance()
+	inheritedBy := contents.inheritance(isConditional)
 	for i, r := range e.roles {
 		inherited := inheritedBy(r.text)
 		e.roles[i].permissions = slices.DeleteFunc(r.permissions, func(p name) bool {

@@ -127,22 +127,17 @@ func (q question) subject() fsm.Subject {
 // why says what gives a principal the permission or, if it does not have it, what comes near. With an actor, it is about the one who
 // does not have it, or both.
 func why(p *fsm.Project, q question) string {
-	if q.actor.text == "" {
-		return whyAlone(p, q)
-	}
-	alone, acting := q, q
-	alone.actor, acting.actor, acting.principal = name{}, name{}, q.actor
-	told := whyAlone(p, alone)
-	decision, err := p.CheckUsing(alone.subject(), []string{q.resource.text}, []string{q.permission.text}, nil)
-	if err == nil && !decision.Passed {
+	alone, acting := new(q.subject()).Apart()
+	told := whyAlone(p, q, alone)
+	decision, err := p.CheckUsing(alone, []string{q.resource.text}, []string{q.permission.text}, nil)
+	if q.actor.text == "" || err == nil && !decision.Passed {
 		return told
 	}
-	return told + "; " + cli.Name(q.actor.text) + " " + whyAlone(p, acting)
+	return told + "; " + cli.Name(q.actor.text) + " " + whyAlone(p, q, acting)
 }
 
 // whyAlone puts into words what the evaluator says about one principal.
-func whyAlone(p *fsm.Project, q question) string {
-	who := q.subject()
+func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 	permission, _ := p.Permission(q.permission.text)
 	uri, _ := index.ParseURI(q.resource.text)
 	if all := sources(p, who, uri, permission); len(all) > 0 {
@@ -216,18 +211,28 @@ func sources(p *fsm.Project, who fsm.Subject, uri string, permission *fsm.Permis
 		}
 		text := source(p, by, permission)
 		if who.OnConditions {
-			text += ", if " + strings.Join(conditionsOf(by.Roles[0]), " and ")
+			text += ", if " + conditionsOf(by)
 		}
 		all = append(all, text)
 	}
 	return all
 }
 
-func conditionsOf(r *fsm.Role) (texts []string) {
-	for _, c := range r.Conditions() {
-		texts = append(texts, c.String())
+// conditionsOf says on which conditions the first role of a source gives the permission.
+func conditionsOf(by fsm.Source) string {
+	ways := by.Ways[by.Roles[0]]
+	if ways == nil {
+		ways = []fsm.Way{{Conditions: by.Roles[0].Conditions()}}
 	}
-	return texts
+	var alternatives []string
+	for _, way := range ways {
+		var texts []string
+		for _, c := range way.Conditions {
+			texts = append(texts, c.String())
+		}
+		alternatives = append(alternatives, strings.Join(texts, " and "))
+	}
+	return strings.Join(alternatives, ", or if ")
 }
 
 // maxNear is how much a reason names.
@@ -238,7 +243,11 @@ func source(p *fsm.Project, by fsm.Source, permission *fsm.Permission) string {
 	text := "a direct grant"
 	if len(by.Roles) > 0 {
 		text = "role " + cli.Name(by.Roles[0].Name)
-		if inside := p.RolesInside(by.Roles[0], permission); len(inside) > 0 {
+		inside := p.RolesInside(by.Roles[0], permission)
+		if ways := by.Ways[by.Roles[0]]; ways != nil {
+			inside = ways[0].Included
+		}
+		if len(inside) > 0 {
 			text += " (includes " + cli.Name(inside[len(inside)-1].Name) + ")"
 		}
 	}

@@ -239,7 +239,9 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 			if r.isFirst(seen, one) {
 				all = append(all, one)
 			}
-			if c.Doubt != "" {
+			if c.IsReference { // which is no less likely to be a mistake if the project has it already
+				r.doubt(name{at: text.at}, c.Doubt)
+			} else if c.Doubt != "" {
 				r.doubt(one, c.Doubt)
 			}
 		}

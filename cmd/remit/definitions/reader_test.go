@@ -187,9 +187,10 @@ var wrongFiles = []struct {
 	{"tests: [anna can a on /x]", "f:1:9: invalid assertion 'anna can a on /x': expected a form such as: " + sentenceForm, true},
 	{"tests: [anna may a may b on /x]", "f:1:9: this assertion is ambiguous: write {who: …, may: …, on: …}", false},
 	{"tests: [{who: a, may: b}]", "f:1:9: this test has 0 assertions, but must have 1 to 10000: specify who, may or may not, and on", true},
-	{"roles: {r: {if: amount}}", `f:1:17: invalid condition "amount": expected a value name, an operator (=, in, <= or >=) and an operand, as in 'amount <= 500' or 'region in eu, us'`, true},
+	{"roles: {r: {if: amount}}", `f:1:17: invalid condition "amount": expected a value name, an operator (=, !=, in, not in, <, <=, >, >=, is or is not) and an operand, ` +
+		`as in 'amount <= 500', 'region in eu, us' or 'author is principal'`, true},
 	{"roles: {r: {if: [a = 1, a=1]}}", "f:1:25: 'a = 1' is listed twice: remove one", false},
-	{"roles: {r: {if: a = 1}, s: {includes: r}}", `f:1:25: role "r" has conditions, so other roles cannot include it: grant both roles instead`, false},
+	{"roles: {r: {if: a != x or y}}", `f:1:17: 'a != x or y' compares a with the string 'x or y': for multiple values, use a list as in 'region not in eu, us'; if this is one value, quote it`, false},
 	{"permissions: {p: }\ntests: [{who: a, may not: p, on: /a, values: {1: 2}}]", `f:2:9: invalid value name "1": it must start with a letter or '_' and contain only letters, digits, '_', '.' and '-'`, false},
 	{"tests: [{given: {}}]", "f:1:9: this test has no assertions: add them under then, such as: " + sentenceForm, true},
 	// What follows is found by the rules of nodes.

@@ -33,13 +33,16 @@ func contentsOf(now *project) roleContents {
 	return all
 }
 
-// inheritance returns a function that finds the permissions that a role has from those that it includes. It works out each included
-// role once, however many roles include it.
-func (all roleContents) inheritance() (inheritedBy func(role string) map[string]bool) {
+// inheritance returns a function that finds the permissions that a role has unconditionally from those that it includes. It works out each
+// included role once, however many roles include it.
+func (all roleContents) inheritance(isConditional map[string]bool) (inheritedBy func(role string) map[string]bool) {
 	known := map[string]map[string]bool{}
 	inheritedBy = func(role string) map[string]bool {
 		inherited := map[string]bool{}
 		for included := range all[role].includes {
+			if isConditional[included] {
+				continue
+			}
 			if _, ok := known[included]; !ok {
 				known[included] = nil // which ends a cycle; the node rejects it
 				gives := inheritedBy(included)
@@ -53,12 +56,28 @@ func (all roleContents) inheritance() (inheritedBy func(role string) map[string]
 	return inheritedBy
 }
 
+// includedBy returns the roles that some roles include, at any depth.
+func (all roleContents) includedBy(roles []role) map[string]bool {
+	var next []string
+	for _, r := range roles {
+		next = append(next, textsOf(r.includes)...)
+	}
+	found := map[string]bool{}
+	for ; len(next) > 0; next = next[1:] {
+		if name := next[0]; !found[name] {
+			found[name], next = true, slices.AppendSeq(next, maps.Keys(all[name].includes))
+		}
+	}
+	return found
+}
+
 // A comparedRole is a role as the file wants it, beside what it is now.
 type comparedRole struct {
 	role
 	now         *permissionsv1.Role // nil if there is none
 	had, wanted roleContent
-	isIncluded  bool // now, by another role
+	// isIncluded says that another role includes it now, but none of the file will. Below level 20, its conditions have to wait for that.
+	isIncluded bool
 }
 
 // compareRoles returns the roles of a file, each behind those that it includes. What a role has from these does not become its own,
@@ -67,14 +86,19 @@ func compareRoles(f *file, now *project) (compared []comparedRole) {
 	before := contentsOf(now)
 	after := maps.Clone(before)
 	ordered := f.rolesInOrder(new(mistakes))
-	isIncluded := map[string]bool{}
-	for _, c := range before {
+	isIncluded, isConditional := map[string]bool{}, map[string]bool{}
+	for name, c := range before {
+		isConditional[name] = len(now.roles[name].GetConditions()) > 0
 		maps.Copy(isIncluded, c.includes)
 	}
 	for _, r := range ordered {
 		after[r.text] = roleContent{setOfNames(r.permissions), setOfNames(r.includes)}
+		isConditional[r.text] = len(r.conditions) > 0
 	}
-	inheritedBy := after.inheritance()
+	for name := range after.includedBy(ordered) {
+		delete(isIncluded, name)
+	}
+	inheritedBy := after.inheritance(isConditional)
 	for _, r := range ordered {
 		inherited := inheritedBy(r.text)
 		without := func(own map[string]bool) map[string]bool {

@@ -79,7 +79,7 @@ func (r comparedRole) inStages(isConditional map[string]bool) (first, last []*ch
 	}
 	narrow := roleContent{maps.Clone(r.wanted.own), maps.Clone(r.wanted.includes)}
 	switch {
-	case r.now == nil: // nobody has it yet; a role that still has conditions cannot be included
+	case r.now == nil: // nobody has it yet; below level 20, a role that still has conditions cannot be included
 		maps.DeleteFunc(narrow.includes, func(role string, _ bool) bool { return isConditional[role] })
 	case len(both) > len(had) && (r.isIncluded || len(both) > fsm.MaxConditions): // it cannot have its new conditions yet
 		narrow, both = roleContent{}, had

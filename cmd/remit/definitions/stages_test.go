@@ -63,6 +63,9 @@ func TestStagesAllowNoMoreThanTheEnds_Long(t *testing.T) {
 		"roles: {a: [write], b: {includes: a}}\ngrants: {/w: {anna: b}}",
 		"roles: {a: {permissions: [write], if: amount <= 3}}\ngrants: {/w: {ben: a}}", // while a role that goes includes it
 		"roles: {a: {permissions: [write, share], if: amount >= 1}}\ngrants: {/w: {carl: a}}",
+		"roles: {a: [write, read], b: {includes: a}}\ngrants: {/w: {anna: b}}",
+		"roles: {a: {permissions: [write, read], if: amount < 3}, b: {includes: a, permissions: [read]}}\ngrants: {/w: {ben: b}}",
+		"roles: {a: {permissions: [write, read], if: amount > 3}, b: {includes: a, permissions: [write]}}\ngrants: {/w: {carl: b}}",
 		"roles: {a: [write], b: {includes: a}, c: {includes: d}, d: [share]}\ngrants: {/w: {anna: b}}",
 		"grants: {/w: {ben: c}}", // which loses d
 	} {

@@ -32,7 +32,7 @@ func NewStore(path string, rights *zanzibar.Rights) *Store {
 		s.permissions = append(s.permissions, permission{name: name{text: p}})
 	}
 	for _, r := range rights.Roles {
-		s.roles = append(s.roles, role{name: name{text: r.Name}, permissions: namesOf(r.Permissions)})
+		s.roles = append(s.roles, role{name: name{text: r.Name}, permissions: namesOf(r.Permissions), conditions: namesOf(r.Conditions)})
 	}
 	places := map[string]int{}
 	for i, g := range rights.Groups {
@@ -56,6 +56,7 @@ func NewStore(path string, rights *zanzibar.Rights) *Store {
 	for i, q := range rights.Questions {
 		at := place{line: i} // among them
 		t.questions = append(t.questions, oneQuestion(at, q.Principal, q.Permission, q.Resource, q.IsAllowed))
+		t.questions[i].values = q.Values
 	}
 	s.tests = []test{t}
 	return s
@@ -182,7 +183,9 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 	wanted.groups = slices.DeleteFunc(wanted.groups, func(g group) bool { return now.groups[g.text] != nil })
 	for i, r := range wanted.roles {
 		wanted.roles[i].description = now.roles[r.text].GetDescription()
-		wanted.roles[i].conditions = namesOf(now.roles[r.text].GetConditions())
+		had := now.roles[r.text].GetConditions()
+		added := slices.DeleteFunc(slices.Clone(r.conditions), func(c name) bool { return slices.Contains(had, c.text) })
+		wanted.roles[i].conditions = append(namesOf(had), added...)
 	}
 	d := &Definition{}
 	for _, r := range compareRoles(wanted, now) {

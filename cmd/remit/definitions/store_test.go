@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -257,7 +258,7 @@ func TestRandomStores_Long(t *testing.T) {
 			}
 			if len(rights.Links) > 0 {
 				linked++
-				if plain, err := store.TranslateWithoutLinks(time.Now()); err != nil || !slices.Equal(plain.Questions, rights.Questions) {
+				if plain, err := store.TranslateWithoutLinks(time.Now()); err != nil || !reflect.DeepEqual(plain.Questions, rights.Questions) {
 					t.Fatalf("store %d: links change its paths or permissions: %v\n%s", seed, err, text)
 				}
 			}

@@ -69,6 +69,9 @@ func roleTable(roles []*permissionsv1.Role, nothing string) api.List {
 	l := api.List{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"}, Nothing: nothing}
 	for _, r := range roles {
 		permissions := firstNames(r.GetPermissions())
+		if n := len(r.GetIncludedRoles().GetConditionalPermissions()); n > 0 {
+			permissions = strings.TrimSpace(fmt.Sprintf("%s (+%d conditional)", permissions, n))
+		}
 		if conditions := r.GetConditions(); len(conditions) > 0 {
 			permissions += " if " + strings.Join(conditions, " and ")
 		}

@@ -36,6 +36,7 @@ A scoped role belongs to a resource, such as one tenant, and can be granted only
 full name ends with its scope: reviewer@/ws/1. Use the full name, or the short one with --scope.`,
 		Example: `  remit role create document_editor --permission document.read --permission document.write
   remit role update document_editor --add-permission document.share
+  remit role create author --permission document.write --if 'author is principal'
   remit role create reviewer --scope /ws/1 --role document_editor
   remit role list`,
 	}
@@ -75,6 +76,9 @@ func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 		if roles := r.GetIncludedRoles().GetRoles(); len(roles) > 0 {
 			fields = append(fields, cli.Named("Includes", roles...))
 		}
+		if names := r.GetIncludedRoles().GetConditionalPermissions(); len(names) > 0 {
+			fields = append(fields, cli.Line("Conditional", names...))
+		}
 		if conditions := r.GetConditions(); len(conditions) > 0 {
 			fields = append(fields, cli.Line("Conditions", conditions...))
 		}
@@ -107,11 +111,14 @@ exactly those that you specify, and keeps its grants. In a terminal, if any prin
 access, the command shows how many and asks for confirmation.
 
 A role that includes other roles has all their permissions, including any that are added later.
+The conditions of an included role still apply to its permissions.
 
 --if adds a condition: the role then applies only to checks whose values satisfy all of its
-conditions. The operators are =, in, <= and >=. A check that omits a value does not satisfy the
+conditions. =, !=, in and "not in" compare with text, and <, <=, > and >= with a number or another
+value, as in 'amount <= $limit'. "is" and "is not" compare with the principal or another value, as
+in 'author is principal' or 'team is $owner'. A check that omits a value does not satisfy the
 conditions on it. Combine conditions with "and", or repeat --if. There is no "or"; create one role
-for each alternative instead.
+for each alternative, and include them in another.
 
 --scope creates a role that can be granted and included only on or below that resource. Its full
 name is NAME@SCOPE, and its scope never changes. --role always takes full names, so a scoped role

@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -126,6 +127,11 @@ If a role is updated concurrently, the last write wins.`,
 			if change.rename != "" {
 				api.WarnIfUnscoped(c, cmd, "role", updated.GetName(), updated.GetScope())
 			}
+			for _, name := range change.permissions { // which can happen if the role was not read first
+				if slices.Contains(updated.GetIncludedRoles().GetConditionalPermissions(), name) {
+					cmd.PrintErrf("warning: %s still depends on the conditions of an included role: --add-permission makes it unconditional\n", name)
+				}
+			}
 			sayLost(updated)
 			defer preview.HintAtUndo(c, cmd, updated.GetToken())
 			return printRole(c, cmd, updated)
@@ -210,7 +216,13 @@ func (r *roleChange) keep(request *permissionsv1.UpdateRoleRequest, present *per
 	if !r.described {
 		request.Description = present.GetDescription()
 	}
-	if r.changesRoles() {
+	conditional := present.GetIncludedRoles().GetConditionalPermissions()
+	// Such a permission becomes the role's own only in a request that names the included roles.
+	mayBeConditional := func(name string) bool {
+		_, isID := fsm.ParseID(name)
+		return slices.Contains(conditional, name) || isID && len(conditional) > 0
+	}
+	if r.changesRoles() || slices.ContainsFunc(slices.Concat(r.add, r.permissions), mayBeConditional) {
 		kept := slices.DeleteFunc(present.GetIncludedRoles().GetRoles(), func(role string) bool { return slices.Contains(r.removeRoles, role) })
 		request.IncludedRoles = &permissionsv1.IncludedRoles{Roles: append(kept, r.addRoles...)}
 	}
@@ -235,6 +247,9 @@ func (r *roleChange) keep(request *permissionsv1.UpdateRoleRequest, present *per
 		request.Permissions = append(request.Permissions, p.GetId())
 	}
 	for _, name := range r.remove {
+		if slices.Contains(conditional, name) {
+			return fmt.Errorf("role %q has %s only through included roles: change those, or use --remove-role", present.GetName(), name)
+		}
 		if !removed[name] {
 			return fmt.Errorf("role %q has no permission %q", present.GetName(), name)
 		}

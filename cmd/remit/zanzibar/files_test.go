@@ -218,8 +218,9 @@ assertions: {assertTrue: ["doc:a@b#viewer@user:a@b.c"], assertCaveated: ["doc:1#
 		t.Fatal(err)
 	}
 	rights, err := store.Translate(now)
-	const want = "[{user:a@b.c doc.viewer /doc/a@b true store:4} {user:ben doc.viewer /doc/a@b false store:5} {user:a@b.c doc.viewer /doc/a@b true store:7}]"
-	if err != nil || fmt.Sprint(rights.Questions) != want || rights.Unasked != 2 {
+	const want = "[{user:a@b.c doc.viewer /doc/a@b true store:4 map[]} {user:ben doc.viewer /doc/a@b false store:5 map[]} " +
+		"{user:a@b.c doc.viewer /doc/a@b true store:4 map[a:1]} {user:a@b.c doc.viewer /doc/a@b true store:7 map[]}]"
+	if err != nil || fmt.Sprint(rights.Questions) != want || rights.Unasked != 1 {
 		t.Errorf("%v: %+v", err, rights)
 	}
 }

@@ -97,6 +97,8 @@ func (t *translator) group(who subject) *group {
 		if tuple.relation == who.relation && t.uses[i]&asRight != 0 {
 			if tuple.subject.id == everybody {
 				t.misfit(tuple.at, tuple, "this is granted to everyone, and everyone cannot be a member of %s, which has further access", g.name)
+			} else if tuple.only != nil {
+				t.misfit(tuple.at, tuple, "it depends on the condition %s, but a membership of %s, which has further access, cannot be conditional", tuple.condition, g.name)
 			} else if tuple.subject.relation == "" {
 				g.members = append(g.members, member{tuple.subject.String(), nil, tuple.until, tuple.at})
 			} else {

@@ -76,7 +76,8 @@ func (r *jsonReader) members(read func(key string) error) error {
 // tupleDepth is how deep the objects of a tuple are nested: the tuple, key, condition, context.
 const tupleDepth = 4
 
-// node reads a value. Lists, and objects deeper than any that matter, are validated and come back as an empty sequence.
+// node reads a value. Lists, and objects deeper than any that matter, are validated and come back as an empty sequence. Only a
+// short list of strings in a context keeps its items.
 func (r *jsonReader) node(depth int) (*yaml.Node, error) {
 	first := r.peek()
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.where.line}
@@ -86,7 +87,7 @@ func (r *jsonReader) node(depth int) (*yaml.Node, error) {
 		n.Kind = yaml.MappingNode
 		return n, r.members(func(key string) error { return r.member(n, key, depth) })
 	case first == '"':
-		err = r.decoder.Decode(&n.Value)
+		n.Tag, err = stringTag, r.decoder.Decode(&n.Value)
 	default:
 		err = r.decoder.Decode(&skipped{})
 		switch {
@@ -94,7 +95,9 @@ func (r *jsonReader) node(depth int) (*yaml.Node, error) {
 		case first == 'n':
 			n.Tag = nullTag
 		case first == '[' || first == '{':
-			n.Kind = yaml.SequenceNode
+			if n.Kind = yaml.SequenceNode; depth >= tupleDepth-1 { // the key is optional
+				n.Content = stringsIn(r.text[r.counted:r.decoder.InputOffset()])
+			}
 		default:
 			n.Value = r.text[r.counted:r.decoder.InputOffset()]
 		}
@@ -103,6 +106,19 @@ func (r *jsonReader) node(depth int) (*yaml.Node, error) {
 		return nil, r.invalid(err)
 	}
 	return n, nil
+}
+
+// stringsIn returns the items of a list that a condition could have, or nil.
+func stringsIn(list string) (all []*yaml.Node) {
+	const maxItems = 100
+	var texts []string
+	if len(list) > maxExpression || json.Unmarshal([]byte(list), &texts) != nil || len(texts) > maxItems {
+		return nil
+	}
+	for _, text := range texts {
+		all = append(all, &yaml.Node{Kind: yaml.ScalarNode, Tag: stringTag, Value: text})
+	}
+	return all
 }
 
 // member reads the value of a key into a mapping.

@@ -16,8 +16,9 @@ type model struct {
 	holders map[string]bool
 	// untilConditions are conditions that only compare the time with an end in the tuple.
 	untilConditions map[string]untilCondition
-	conditions      map[string]bool // the names of all
-	extensions      []extension     // of a modular model, until all modules are read
+	conditions      map[string]*expression  // all, by name
+	restrictions    map[string]*restriction // by their conditions
+	extensions      []extension             // of a modular model, until all modules are read
 }
 
 type objectType struct {
@@ -65,7 +66,10 @@ type subjectType struct {
 type arrow struct{ relation, link string }
 
 func newModel(at place) *model {
-	return &model{at: at, types: map[string]*objectType{}, untilConditions: map[string]untilCondition{}, conditions: map[string]bool{}}
+	return &model{
+		at: at, types: map[string]*objectType{}, untilConditions: map[string]untilCondition{},
+		conditions: map[string]*expression{}, restrictions: map[string]*restriction{},
+	}
 }
 
 // add adds a type, or fails if there is one of the name.

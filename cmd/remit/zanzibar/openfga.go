@@ -210,14 +210,29 @@ func (m *model) readCondition(t *tokens) error {
 	if err != nil {
 		return err
 	}
-	if m.conditions[name] {
+	if m.conditions[name] != nil {
 		return at.errorf("the condition %s is defined twice", excerpt(name))
 	}
-	m.conditions[name] = true
-	for t.peek() != "{" && t.peek() != "" { // the parameters
-		t.next()
-	}
-	inside, err := t.block()
+	types := t.parameters()
+	inside, text, err := t.block()
+	m.conditions[name] = parseExpression(types, text)
 	m.noteCondition(name, inside)
 	return err
+}
+
+// parameters takes those of a condition, as in (a: int, b: list<string>), and returns their types. SpiceDB has no colons.
+func (t *tokens) parameters() map[string]string {
+	types, name := map[string]string{}, ""
+	for t.peek() != "{" && t.peek() != "" {
+		switch word := t.next(); {
+		case word == ",":
+			name = ""
+		case strings.Contains("():"+newline, word) || len(types) > maxParameters:
+		case name == "":
+			name = word
+		default:
+			types[name] = excerpt(types[name] + word)
+		}
+	}
+	return types
 }

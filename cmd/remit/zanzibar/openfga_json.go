@@ -46,8 +46,22 @@ func readOpenFGAJSON(file string, root *yaml.Node) (*model, error) {
 			all = append(all, words.next())
 		}
 		m.noteCondition(name.Value, all)
+		types := map[string]string{}
+		for parameter, typ := range entries(child(condition, "parameters")) {
+			types[parameter.Value] = parameterType(typ)
+		}
+		m.conditions[name.Value] = parseExpression(types, textOf(child(condition, "expression")))
 	}
 	return m, nil
+}
+
+// parameterType returns a type as the modelling language writes it.
+func parameterType(n *yaml.Node) string {
+	name := strings.ToLower(strings.TrimPrefix(textOf(child(n, "type_name", "typeName")), "TYPE_NAME_"))
+	if inner := items(child(n, "generic_types", "genericTypes")); len(inner) > 0 {
+		name += "<" + parameterType(inner[0]) + ">"
+	}
+	return name
 }
 
 // readUserset reads what gives a relation.

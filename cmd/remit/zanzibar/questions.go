@@ -16,6 +16,7 @@ type question struct {
 	relation  string
 	object    object
 	isAllowed bool
+	values    map[string]string
 }
 
 // A list is all who have a relation to an object or, with isOfObjects, all objects that somebody has it to.
@@ -27,6 +28,7 @@ type list struct {
 	isOfObjects bool
 	ofType      string // of those that the list names, if it is about one
 	group       string // the relation of those subjects, as in team#member
+	values      map[string]string
 }
 
 func (s *Store) readQuestions(file string, root *yaml.Node) error {
@@ -66,12 +68,12 @@ func (s *Store) readQuestions(file string, root *yaml.Node) error {
 			key = "assertTrue"
 		}
 		for _, n := range items(child(assertions, key)) {
-			t, ok := s.parseRelationship(textOf(n))
-			if !ok { // it says what a caveat has to know
+			t, values, ok := s.parseAssertion(textOf(n))
+			if !ok {
 				s.unasked++
 				continue
 			}
-			s.questions = append(s.questions, question{at(file, n), t.subject, t.relation, t.object, isAllowed})
+			s.questions = append(s.questions, question{at(file, n), t.subject, t.relation, t.object, isAllowed, values})
 		}
 	}
 	for key, holders := range entries(child(root, "validation")) {
@@ -90,6 +92,17 @@ func (s *Store) readQuestions(file string, root *yaml.Node) error {
 		s.lists = append(s.lists, l)
 	}
 	return nil
+}
+
+// parseAssertion reads one of SpiceDB, such as: document:1#view@user:anna with {"amount": 5}.
+func (s *Store) parseAssertion(text string) (t tuple, values map[string]string, ok bool) {
+	text, with, hasContext := strings.Cut(text, " with ")
+	if t, ok = s.parseRelationship(text); !ok || !hasContext || len(with) > maxLine {
+		return t, nil, ok && !hasContext
+	}
+	context, rest, isValid := parseContext(with)
+	values, ok = valuesOf(context)
+	return t, values, ok && isValid && strings.TrimSpace(rest) == ""
 }
 
 // holder is how SpiceDB writes who has a permission, and why: [user:anna] is <document:1#viewer>.
@@ -111,8 +124,8 @@ func (s *Store) readCheck(file string, n *yaml.Node) error {
 		things = append(things, thing)
 	}
 	s.noteUnused(file, n, "name", "description", "user", "users", "object", "objects", "context", "assertions")
-	// A context is for conditions, and contextual tuples are not in the store.
-	canAsk := child(n, "context", "contextual_tuples") == nil && len(users) > 0 && len(things) > 0
+	values, canAsk := valuesOf(child(n, "context"))
+	canAsk = canAsk && child(n, "contextual_tuples") == nil && len(users) > 0 && len(things) > 0
 	for relation, answer := range entries(child(n, "assertions")) {
 		if !canAsk {
 			s.unasked++
@@ -129,7 +142,7 @@ func (s *Store) readCheck(file string, n *yaml.Node) error {
 				if !okSubject || !okObject {
 					return at(file, n).errorf("a check needs user and object, such as user:anna and document:1")
 				}
-				s.questions = append(s.questions, question{at(file, relation), who, relation.Value, o, isAllowed})
+				s.questions = append(s.questions, question{at(file, relation), who, relation.Value, o, isAllowed, values})
 				if len(s.questions) > maxQuestions {
 					return at(file, n).errorf("there are more than %d assertions", maxQuestions)
 				}
@@ -148,7 +161,8 @@ func (s *Store) readListing(file string, n *yaml.Node) error {
 		return err
 	}
 	s.noteUnused(file, n, "name", "description", "user", "type", "object", "user_filter", "context", "assertions")
-	canAsk := child(n, "context", "contextual_tuples") == nil
+	values, canAsk := valuesOf(child(n, "context"))
+	canAsk = canAsk && child(n, "contextual_tuples") == nil
 	user, isOfObjects := parseSubject(textOf(child(n, "user")))
 	o, isOfUsers := parseObject(textOf(child(n, "object")))
 	ofType, group := textOf(child(n, "type")), ""
@@ -158,7 +172,7 @@ func (s *Store) readListing(file string, n *yaml.Node) error {
 		ofType, group = textOf(child(filters[0], "type")), textOf(child(filters[0], "relation"))
 	}
 	for relation, answer := range entries(child(n, "assertions")) {
-		l := list{at: at(file, relation), relation: relation.Value, isOfObjects: isOfObjects, ofType: ofType, group: group}
+		l := list{at: at(file, relation), relation: relation.Value, isOfObjects: isOfObjects, ofType: ofType, group: group, values: values}
 		switch {
 		case !canAsk:
 			s.unasked++
@@ -211,9 +225,9 @@ func (t *translator) complete(l list, ask func(question)) {
 		switch {
 		case named[other]:
 		case l.isOfObjects:
-			ask(question{l.at, l.subjects[0], l.relation, other.object, false})
+			ask(question{l.at, l.subjects[0], l.relation, other.object, false, l.values})
 		default:
-			ask(question{l.at, other, l.relation, l.objects[0], false})
+			ask(question{l.at, other, l.relation, l.objects[0], false, l.values})
 		}
 	}
 }

@@ -37,6 +37,7 @@ type Rights struct {
 type Role struct {
 	Name        string
 	Permissions []string
+	Conditions  []string
 }
 
 // A Member of a group can be a group itself.
@@ -67,6 +68,7 @@ type Question struct {
 
 	IsAllowed bool
 	Where     string // the place in the store
+	Values    map[string]string
 }
 
 // A Misfit is a relation or a tuple that remit cannot have, with the reason.

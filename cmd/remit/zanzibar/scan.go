@@ -79,23 +79,25 @@ func shown(found string) string {
 	return excerpt(found)
 }
 
-// block takes what stands in braces, and returns the first conditionWords of it, without line ends.
-func (t *tokens) block() (inside []string, err error) {
+// block takes what stands in braces, and returns the first conditionWords of it, without line ends, and all of it as text.
+func (t *tokens) block() (inside []string, text string, err error) {
+	text = t.rest
 	if err := t.expect("{"); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	for depth := 1; ; {
+		left := len(t.rest)
 		at, next := t.at(), t.next()
 		switch next {
 		case "":
-			return nil, at.errorf("missing }")
+			return nil, "", at.errorf("missing }")
 		case "{":
 			depth++
 		case "}":
 			depth--
 		}
 		if depth == 0 {
-			return inside, nil
+			return inside, text[:len(text)-left-1], nil
 		}
 		if next != newline && len(inside) < conditionWords {
 			inside = append(inside, next)

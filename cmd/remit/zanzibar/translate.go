@@ -59,7 +59,8 @@ type granted struct {
 	on        *location
 	until     time.Time
 	at        place
-	isWhole   bool // whether it is all that its tuple gives
+	isWhole   bool         // whether it is all that its tuple gives
+	only      *restriction // may be nil
 }
 
 // TranslateWithoutLinks is Translate with groups for all parents that paths cannot express.
@@ -157,8 +158,10 @@ func (t *translator) judge(tuple *tuple, now time.Time) (uses byte) {
 	case !tuple.until.IsZero() && !tuple.until.After(now):
 		t.ended++
 		return 0
-	case tuple.isOpen:
-		return refuse("it depends on the condition %s, and an import translates only conditions that set an expiry in the tuple", tuple.condition)
+	case tuple.only != nil && tuple.only.misfit != nil:
+		return refuse("it depends on the condition %s, which cannot be translated: %v", tuple.condition, tuple.only.misfit)
+	case tuple.only != nil && r.isLink:
+		return refuse("it depends on the condition %s, but a parent cannot be conditional", tuple.condition)
 	case r.isLink:
 		uses = asLink
 	}
@@ -205,9 +208,10 @@ func (t *translator) grantAll() {
 		tuple := &t.tuples[i]
 		r := t.model.relation(tuple.typ, tuple.relation)
 		if t.uses[i]&asRight != 0 {
-			if g := t.groups[subject{tuple.object, tuple.relation}]; g == nil || tuple.subject.id == everybody { // who is in no group
+			if g := t.groups[subject{tuple.object, tuple.relation}]; g == nil || tuple.subject.id == everybody || tuple.only != nil { // who is in no group
 				t.grant(t.principal(tuple.subject), r, tuple.object, tuple.until, tuple.at)
-				t.granted[len(t.granted)-1].isWhole = true
+				last := &t.granted[len(t.granted)-1]
+				last.isWhole, last.only = true, tuple.only
 			} else if !given[g] {
 				given[g] = true
 				t.grant(g.final().name, r, tuple.object, time.Time{}, tuple.at)
@@ -248,7 +252,7 @@ func (t *translator) principal(who subject) string {
 func (t *translator) grant(principal string, r *relation, o object, until time.Time, at place) {
 	on := t.locate(o, 0)
 	on.shape.granted[r] = true
-	t.granted = append(t.granted, granted{principal, r, on, until, at, false})
+	t.granted = append(t.granted, granted{principal, r, on, until, at, false, nil})
 }
 
 // findGiven finds all that follows from each relation.
@@ -306,9 +310,10 @@ func (t *translator) name() {
 			t.Misfits = append(t.Misfits, Misfit{r.at, excerpt(permissionName(r)), r.leak, false})
 		}
 		if isRole {
-			t.Roles = append(t.Roles, Role{permissionName(r), has[r]})
+			t.Roles = append(t.Roles, Role{permissionName(r), has[r], nil})
 		}
 	}
+	conditional := map[string]bool{}
 	computed := map[*relation]bool{} // of those that somebody has through a group
 	for _, g := range t.granted {
 		grant := Grant{Principal: g.principal, Resource: g.on.path(), Until: g.until, Line: g.at.line}
@@ -323,12 +328,17 @@ func (t *translator) name() {
 		switch {
 		case len(has[g.relation]) == 0:
 			continue
+		case g.only != nil:
+			if grant.Role = name + g.only.suffix; !conditional[grant.Role] {
+				conditional[grant.Role] = true
+				t.Roles = append(t.Roles, Role{grant.Role, has[g.relation], g.only.conditions})
+			}
 		case len(g.relation.direct) == 0 && len(has[g.relation]) == 1:
 			grant.Permission = has[g.relation][0]
 		default:
 			if len(g.relation.direct) == 0 && !computed[g.relation] {
 				computed[g.relation] = true
-				t.Roles = append(t.Roles, Role{name, has[g.relation]})
+				t.Roles = append(t.Roles, Role{name, has[g.relation], nil})
 			}
 			grant.Role = name
 		}
@@ -366,7 +376,7 @@ func (t *translator) ask() {
 			t.Unasked++ // and no tuple with such a name is imported
 			return
 		}
-		t.Questions = append(t.Questions, Question{who, permissionName(r), resource, q.isAllowed, q.at.String()})
+		t.Questions = append(t.Questions, Question{who, permissionName(r), resource, q.isAllowed, q.at.String(), q.values})
 	}
 	for _, q := range t.questions {
 		add(q)
@@ -374,7 +384,7 @@ func (t *translator) ask() {
 	for _, l := range t.lists {
 		for _, who := range l.subjects {
 			for _, o := range l.objects {
-				add(question{l.at, who, l.relation, o, true})
+				add(question{l.at, who, l.relation, o, true, l.values})
 			}
 		}
 		t.complete(l, add)

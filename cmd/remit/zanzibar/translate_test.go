@@ -40,7 +40,8 @@ func TestTranslate(t *testing.T) {
 		},
 		"caveat": {
 			"caveat c(ip string) { ip == \"}\" }\ndefinition doc {\n relation a: user with c\n}", `doc:1#a@user:x[c:{"ip":"1]#@"}]`,
-			"permission doc.a\nrole doc.a: doc.a\nstore:1: doc:1#a@user:x: it depends on the condition c, and an import translates only conditions that set an expiry in the tuple\n",
+			"permission doc.a\nrole doc.a: doc.a\nstore:1: doc:1#a@user:x: it depends on the condition c, which cannot be translated: " +
+				"it has a comparison that does not depend on the request\n",
 		},
 		"a caveat is missing": {
 			"caveat c(ip string) { ip == '1' }\ndefinition doc {\n relation a: user with c\n}", "doc:1#a@user:x",

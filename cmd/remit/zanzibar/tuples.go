@@ -45,8 +45,8 @@ type tuple struct {
 	relation  string
 	subject   subject
 	condition string
-	isOpen    bool      // whether the condition says something else than an end
-	until     time.Time // zero if it does not end
+	only      *restriction // set if the condition says something else than an end
+	until     time.Time    // zero if it does not end
 }
 
 func (t *tuple) String() string {
@@ -144,12 +144,14 @@ func (s *Store) addKey(at place, key tupleKey, problem error) error {
 
 // settle gives a tuple its condition, and the end if the condition says nothing else.
 func (s *Store) settle(t *tuple, name string, context *yaml.Node) {
-	t.condition, t.isOpen = name, true
+	t.condition = name
 	if until, known := s.model.untilConditions[name]; known {
 		if end, ok := until.end(context); ok {
-			t.until, t.isOpen = expiry(end), false
+			t.until = expiry(end)
+			return
 		}
 	}
+	t.only = s.model.restrictionOf(name, context)
 }
 
 // readList reads tuples in YAML.

@@ -122,7 +122,7 @@ func expect(file string, n *yaml.Node, kind yaml.Kind, keys ...string) error {
 	return nil
 }
 
-const nullTag = "!!null"
+const nullTag, stringTag = "!!null", "!!str"
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.Tag == nullTag }
 

@@ -6,6 +6,7 @@
 package conditions
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -21,19 +22,23 @@ const (
 	operator = ` *(?:[=≤≥≠]|[<>!]=|<>|[<>] *-?\d|[<>] )`
 	// comparison is how one begins. With "in", a capitalized word without a list is prose: Research and Development in Europe.
 	comparison = `(?:(?i:not) +|[!(] *)*(?:` + name + operator + `|(?:[a-z_][\w.-]*|[A-Z][a-z]*[A-Z_.\d][\w.-]*) +(?i:(?:not +)?in)[ (\[]|` +
-		name + ` +in +[^ ,]+,)`
+		name + `(?: +in +[^ ,]+,| +is +(?:not +)?(?:principal\b|\$` + name + `)| *[<>]\$` + name + `))`
 	// maxText is more than the conditions of one role can have together.
 	maxText = 64 << 10
 )
 
 var (
-	head = regexp.MustCompile(`^ *` + name + `(?: *(?:==?|<=|>=|≤|≥)| +in ) *`)
+	head = regexp.MustCompile(`^ *` + name + `(?: *(?:==?|<=?|>=?|≤|≥|!=|≠)| +(?:not +)?in ) *`)
 	// quoted is a text in quotes, in which a doubled quote stands for one. A quote inside a word, as in O'Brien, begins none.
 	quoted = regexp.MustCompile(`(?:^|[ =,])("(?:[^"]|"")*"|'(?:[^']|'')*')`)
 	and    = regexp.MustCompile(`( +(?i:and)\b *| *&& *)` + comparison)
 	or     = regexp.MustCompile(`(?: (?i:or)\b *|\|\| *)` + comparison + `| \|\| | \|\|$`)
 	// adjacent is another comparison, without "and" before it.
 	adjacent = regexp.MustCompile(`[,;&|] *` + comparison + `| ` + name + operator)
+	// reference is what may be meant as the principal or another value.
+	reference = regexp.MustCompile(`(?:^|, *)(\$` + name + `|principal) *(?:,|$)`)
+	// sentence is what may be meant as another comparison, after != or "not in".
+	sentence = regexp.MustCompile(`(?i) (?:is|not in) `)
 	// logic is what may be meant as logic in a value.
 	logic = regexp.MustCompile(` (?:AND|OR)(?: |$)| (?:and|or)(?: \P{Lu}|$| \p{Lu}+$)|&&|\||^(?:not |NOT |!)|^[^(]*\)$`)
 )
@@ -43,6 +48,8 @@ type Comparison struct {
 	Text string
 	// Doubt is a warning if the value may be meant as more than text.
 	Doubt string
+	// IsReference says that the doubt is about a value such as $principal.
+	IsReference bool
 }
 
 // Parse reads comparisons that are joined by "and" or "&&".
@@ -88,9 +95,26 @@ func parseOne(text, bare string) (Comparison, error) {
 		return Comparison{}, err
 	}
 	one := Comparison{Text: c.String()}
-	if isList := c.Operator == fsm.Equal && strings.Contains(value, ",") && !strings.Contains(value, "="); isList || logic.MatchString(value) {
-		one.Doubt = fmt.Sprintf("%s compares %s with the string %s: for multiple values, use a list as in 'region in eu, us'; %s",
-			cli.Name(one.Text), c.Name, cli.Name(strings.Join(c.Operands, ", ")), quote)
+	list, is, excludes := "in", "is", c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn
+	if excludes {
+		list, is = "not in", "is not"
+	}
+	isList := (c.Operator == fsm.Equal || c.Operator == fsm.NotEqual) && strings.Contains(value, ",") && !strings.Contains(value, "=")
+	switch meant := reference.FindStringSubmatch(value); {
+	case c.Operands == nil:
+	case meant != nil:
+		right := meant[1]
+		if right == "$principal" {
+			right = "principal"
+		}
+		one.IsReference, one.Doubt = true, fmt.Sprintf("%s compares %s with the literal text %s: did you mean '%[2]s %[4]s %[5]s'? If you mean the text, quote it",
+			cli.Name(one.Text), c.Name, meant[1], is, right)
+	case isList || logic.MatchString(value) || excludes && sentence.MatchString(value):
+		one.Doubt = fmt.Sprintf("%s compares %s with the string %s: for multiple values, use a list as in 'region %s eu, us'; %s",
+			cli.Name(one.Text), c.Name, cli.Name(strings.Join(c.Operands, ", ")), list, quote)
+	}
+	if excludes && one.Doubt != "" { // nearly every request would meet such a mistake
+		return Comparison{}, errors.New(one.Doubt)
 	}
 	return one, nil
 }
