@@ -7,7 +7,7 @@ import { quote } from '../text.js';
 import type { Column, Dialect, Piece } from './dialect.js';
 import { chunks } from './lists.js';
 import { MySQL } from './mysql.js';
-import { exactlyUnder, notUnder, under } from './paths.js';
+import { exactlyUnder, notUnder, under, underList } from './paths.js';
 import { Postgres } from './postgres.js';
 import { SQLite } from './sqlite.js';
 import { and, not, or } from './text.js';
@@ -42,9 +42,9 @@ export function listCondition(list: ResourceList, database: 'postgresql' | 'sqli
         and(covered(d, c, patterns), closed.length > 0 ? notUnder(d, c, closed) : ''),
       ),
     );
-  if (database !== 'sqlite' || layers.length === 1) return d.finish(anyLayer(under));
+  if (database !== 'sqlite' || layers.length === 1) return d.finish(anyLayer(underList));
   // In SQLite, no index serves what is in AND in OR. So it first finds all rows that could count.
-  return d.finish(and(under(d, c, list.resources), d.recheck(anyLayer(exactlyUnder))));
+  return d.finish(and(underList(d, c, list.resources), d.recheck(anyLayer(exactlyUnder))));
 }
 
 function countValues(e: Expression): number {

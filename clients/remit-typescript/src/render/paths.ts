@@ -20,6 +20,12 @@ export function under(d: Dialect, c: Column, patterns: readonly string[]): strin
   return and(d.recheck(exactlyUnder(d, c, patterns)), or(ranges));
 }
 
+/** Like `under`, with one range for a long list. SQLite would rather read the table than a broad range for each shape. */
+export function underList(d: Dialect, c: Column, patterns: readonly string[]): string {
+  if (patterns.length <= d.ranges) return under(d, c, patterns);
+  return and(d.startsWith(c, commonStart(patterns), true), exactlyUnder(d, c, patterns));
+}
+
 /** The lookup. It can be NULL instead of false. */
 export function exactlyUnder(d: Dialect, c: Column, patterns: readonly string[]): string {
   return or(byShape(patterns).map((same) => isAmong(d, c, same)));

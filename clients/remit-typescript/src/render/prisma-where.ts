@@ -36,8 +36,7 @@ const fieldTypes: Record<ColumnType, unknown[]> = {
   DECIMAL: ['Decimal', 'Float'],
 };
 
-// PostgreSQL stores no NUL.
-const notInSegment = Array.from({ length: 0x9f }, (_, i) => String.fromCodePoint(i + 1)).filter((c) =>
+const notInSegment = Array.from({ length: 0xa0 }, (_, i) => String.fromCodePoint(i)).filter((c) =>
   /[*/\p{Cc}]/u.test(c),
 );
 
@@ -85,9 +84,7 @@ export class PrismaWhere {
       case 'NOT_NULL':
         return hasValue(f);
       case 'SEGMENT':
-        if (this.#provider !== 'postgresql' || f.isEnum)
-          throw inexpressible(`that ${f.name} is a valid path segment (which {${f.name}:escaped} does not require)`);
-        return { NOT: notInSegment.map((contains) => ({ [f.name]: { contains } })) };
+        return this.#isSegment(f);
       case 'EQUAL':
         return compareFields(fields, 'equals');
       case 'NOT_EQUAL':
@@ -164,6 +161,14 @@ export class PrismaWhere {
     if (fieldTypes.DECIMAL.includes(typeName)) return [{ [name]: { gt: -1e60, lt: 1e60 } }];
     if (this.#provider !== 'sqlite') return [];
     return [{ [name]: { lte: typeName === 'Int' ? Number.MAX_SAFE_INTEGER : 2n ** 63n - 1n } }];
+  }
+
+  #isSegment({ name, isEnum }: FieldReference): object {
+    // SQLite's LIKE stops at NUL. PostgreSQL stores none, and rejects it in a parameter.
+    if (this.#provider === 'sqlite' || isEnum)
+      throw inexpressible(`that ${name} is a valid path segment (which {${name}:escaped} does not require)`);
+    const characters = notInSegment.filter((c) => c !== '\0' || this.#provider === 'mysql');
+    return { NOT: characters.map((contains) => ({ [name]: { contains } })) };
   }
 
   #under(f: FieldReference, patterns: readonly string[]): object {
