@@ -22,8 +22,8 @@ type Table struct {
 	Parents []string
 	// Links are further hops, such as from a comment's document to its folder, with templates at both ends.
 	Links []Link
-	// Columns are the condition values that come from the row, by name, such as "author": "user:{author_id:int}".
-	Columns map[string]string
+	// Values are the condition values that come from the row, by name, such as "author": "user:{author_id:int}".
+	Values map[string]string
 }
 
 // A ListFilter selects the rows on which a subject has a permission. Its Postgres, MySQL and SQLite methods
@@ -52,7 +52,7 @@ func (c *Client) ListFilter(ctx context.Context, who Subject, permission string,
 	links := questionOptionsOf([]QuestionOption{Parents(table.Parents...), Links(table.Links...)}).parents
 	request := &accessv1.GetListFilterRequest{
 		ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values,
-		ResourceTemplate: table.Resource, ParentTemplates: linkMessages(links), ValueTemplates: table.Columns,
+		ResourceTemplate: table.Resource, ParentTemplates: linkMessages(links), ValueTemplates: table.Values,
 	}
 	request.PrincipalId, request.Everyone, request.Acting = who.fields()
 	r, answer := c.reading(o), new(accessv1.GetListFilterResponse)

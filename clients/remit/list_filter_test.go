@@ -27,7 +27,7 @@ func TestListFilterFailsOverAndReceivesTheLargestFilter(t *testing.T) {
 			ResourceTemplate: "/c/{id}", ParentTemplates: []*permissionsv1.Link{{ParentUri: "/d/{d}"}, {ResourceUri: "/d/{d}", ParentUri: "/f/{f}"}},
 			ValueTemplates: map[string]string{"author": "{a}"}, Values: map[string]string{"region": "eu"}, Below: "/c", Token: tokenAt(0, 5),
 		}
-		table := Table{Resource: "/c/{id}", Parents: []string{"/d/{d}"}, Links: []Link{{"/d/{d}", "/f/{f}"}}, Columns: want.ValueTemplates}
+		table := Table{Resource: "/c/{id}", Parents: []string{"/d/{d}"}, Links: []Link{{"/d/{d}", "/f/{f}"}}, Values: want.ValueTemplates}
 		filter, err := w.client(Config{Project: "p"}).ListFilter(t.Context(), Subject{Principal: "anna", Actor: "agent:x", Groups: want.Groups}, "read", table,
 			Values(want.Values), Below("/c"), AtLeast(want.Token))
 		if err != nil || !proto.Equal(filter.Tree, tree) || filter.Token != tokenAt(0, 20) {
