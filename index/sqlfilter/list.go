@@ -46,7 +46,13 @@ func (l List) inText(r *renderer, name, placeholder string) (where string, args 
 			return parts
 		}
 	}
-	return l.condition(r, placeholder, unlessShort(r.under), unlessShort(r.exactlyUnder))
+	under := func(c column, patterns []string) string {
+		if len(patterns) > r.ranges && len(shapesOf(patterns)) > 1 { // SQLite would rather read the table than a broad range for each shape
+			return and(r.startsWith(c, start(patterns), true), r.exactlyUnder(c, patterns))
+		}
+		return r.under(c, patterns)
+	}
+	return l.condition(r, placeholder, unlessShort(under), unlessShort(r.exactlyUnder))
 }
 
 // Ltree is the function [Ltree], without the rows in closed resources. These take more arguments.
