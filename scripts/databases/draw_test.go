@@ -40,6 +40,7 @@ type project struct {
 	request   *accessv1.GetListFilterRequest
 	templates []string
 	isTyped   bool
+	mentioned map[string]bool // the words of all conditions
 	build     []*changesv1.Change
 	clear     []*changesv1.Change // makes room for the next project
 }
@@ -50,9 +51,10 @@ func (p *project) oneIn(n int) bool { return p.IntN(n) == 0 }
 
 func drawProject(seed int) *project {
 	p := &project{Rand: rand.New(rand.NewPCG(uint64(seed), 7)), request: &accessv1.GetListFilterRequest{Permission: "read"}}
+	p.isTyped, p.mentioned = !p.oneIn(3), map[string]bool{}
+	p.drawRoles()
 	p.drawTable()
 	p.drawSubject()
-	p.drawRoles()
 	resources := p.drawResources()
 	p.drawGrants(resources)
 	p.drawHierarchy(resources)
@@ -62,7 +64,6 @@ func drawProject(seed int) *project {
 var withoutTypes = strings.NewReplacer(":int", "", ":uuid", "")
 
 func (p *project) drawTable() {
-	p.isTyped = !p.oneIn(3)
 	declared := func(template string) string {
 		if p.isTyped {
 			return template
@@ -85,6 +86,9 @@ func (p *project) drawTable() {
 		{"published", "{published:bool}"}, {"amount", "{amount:decimal}"}, {"budget", "{budget:decimal}"}, {"id", "{id:int}"},
 		{"size", "{workspace_id:int}"}, {"uid", "{uid:uuid}"}, {"folder", "{folder_uid:uuid}"},
 	} {
+		if !p.mentioned[value[0]] { // each value adds to the cost of every check
+			continue
+		}
 		if !p.oneIn(6) {
 			r.ValueTemplates[value[0]] = declared(value[1])
 		} else if constant, ok := tableRows[p.IntN(len(tableRows))].fill(value[1]); ok {
@@ -124,6 +128,9 @@ func (p *project) drawRoles() {
 		set := &accessv1.SetRoleConditionsRequest{Role: role[0], Always: len(role) > 1 && p.oneIn(2)}
 		for !set.Always && (len(set.Conditions) == 0 || len(set.Conditions) == 1 && p.oneIn(4)) {
 			set.Conditions = slices.Compact(append(set.Conditions, p.condition()))
+		}
+		for word := range strings.FieldsSeq(strings.Join(set.Conditions, " ")) {
+			p.mentioned[strings.TrimPrefix(word, "$")] = true
 		}
 		p.build = append(p.build, &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: set}})
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,12 +27,13 @@ const sharedProjects = 300
 // TestProjects verifies, for random projects, that each database selects exactly the rows that the node's checks allow.
 func TestProjects(t *testing.T) {
 	const workers = 4
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is small, and CPU time limits the number of projects
 	count := sharedProjects
 	if os.Getenv("REMIT_NIGHTLY") != "" {
 		count = 100_000
 	}
 	count, first := setting(t, "REMIT_TEST_PROJECTS", count), setting(t, "REMIT_TEST_SEED", 0)
-	databases, node := startDatabases(t), startRemit(t)
+	databases, node := startDatabases(t), startRemit(t, "GOGC=400", "GOMAXPROCS=1")
 	for _, d := range databases[1:] {
 		createTable(t, d)
 	}

@@ -17,11 +17,11 @@ type remit struct {
 }
 
 // startRemit starts a node from bin/remit, which ends with the test.
-func startRemit(t *testing.T) remit {
+func startRemit(t *testing.T, env ...string) remit {
 	t.Helper()
 	program, err := filepath.Abs("../../bin/remit")
 	must(t, err)
-	node := &harness.Node{Binary: program, Data: filepath.Join(memoryDir(t), "data"), Client: harness.NewClient(harness.NewKey())}
+	node := &harness.Node{Binary: program, Env: env, Data: filepath.Join(memoryDir(t), "data"), Client: harness.NewClient(harness.NewKey())}
 	t.Cleanup(node.Kill)
 	if err := node.StartReady(context.Background(), "--dev"); err != nil {
 		t.Fatal(err)
