@@ -253,6 +253,7 @@ func TestPermioListsAgreeWithCheck_Long(t *testing.T) {
 		api := newNode(t).ready().localClient()
 		api.permission("read")
 		api.role("reader", "read")
+		api.apply(innerRole()...)
 		api.apply(changeWith(&accessv1.CreateGroupRequest{Name: "group:a"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:b"}),
 			changeWith(&accessv1.AddGroupMembersRequest{Name: "group:a", Members: []string{"ben"}}))
 		bound := api.caller(do(api, api.CreateActorKey, &organisationv1.CreateActorKeyRequest{ProjectName: project, Name: "k", ActorId: "agent:x", Format: "perms"}).ApiKey)

@@ -104,13 +104,14 @@ func TestRandomPreviews_Long(t *testing.T) {
 			all = append(all, "/"+strings.Trim(uri+below, "/"))
 		}
 	}
-	type check struct{ who, amount, uri string }
+	type check struct{ who, values, uri string }
 	rows := 0
 	for seed := range uint64(30) {
 		r := rand.New(rand.NewPCG(seed, 41))
 		api := newNode(t).ready().localClient()
 		api.permission("read")
 		api.role("reader", "read")
+		api.apply(innerRole()...)
 		for _, group := range randomPeople[4:] {
 			api.apply(changeWith(&accessv1.CreateGroupRequest{Name: group}))
 		}
@@ -134,15 +135,18 @@ func TestRandomPreviews_Long(t *testing.T) {
 				rows += len(told)
 			}
 			differs := func(c check) (differs, has bool) {
-				who := subjectNamed(c.who, c.amount)
+				who := subjectNamed(c.who, c.values)
 				was, _ := before.CheckUsing(who, []string{from + strings.TrimPrefix(c.uri, to)}, []string{"read"}, nil)
 				is, _ := after.CheckUsing(who, []string{c.uri}, []string{"read"}, nil)
 				return was.Passed != is.Passed, is.Passed
 			}
-			amounts := []string{"", "1", "5.00", "7"}
+			requests := []string{",eu", "1,eu", "5.00,eu", "7,eu", ",anna", "1,anna", "5.00,anna", "7,anna"}
 			for _, d := range told {
-				if !slices.ContainsFunc(amounts, func(amount string) bool {
-					differs, has := differs(check{convert.PrincipalOf(d), amount, strings.ReplaceAll(d.ResourceUri, "*", "x")})
+				if strings.Contains(fmt.Sprint(d.Conditions, d.OtherConditions), "principal") {
+					continue // a preview does not work out whether this principal can meet them
+				}
+				if !slices.ContainsFunc(requests, func(values string) bool {
+					differs, has := differs(check{convert.PrincipalOf(d), values, strings.ReplaceAll(d.ResourceUri, "*", "x")})
 					return differs && has == d.Gained
 				}) {
 					t.Fatalf("seed %d: no check shows %v after %v", seed, d, change)
@@ -150,7 +154,7 @@ func TestRandomPreviews_Long(t *testing.T) {
 			}
 			for _, uri := range all {
 				for _, who := range []string{"anna", "ben", "agent:x", "stranger"} {
-					c := check{who, amounts[r.IntN(len(amounts))], uri}
+					c := check{who, requests[r.IntN(len(requests))], uri}
 					if !reaches(to, uri) {
 						continue
 					}
@@ -168,8 +172,9 @@ func TestRandomPreviews_Long(t *testing.T) {
 	}
 }
 
-func subjectNamed(principal, amount string) fsm.Subject {
-	return fsm.Subject{Principal: principal, Values: map[string]string{"amount": amount, "region": "eu"}}
+func subjectNamed(principal, values string) fsm.Subject {
+	amount, region, _ := strings.Cut(values, ",")
+	return fsm.Subject{Principal: principal, Values: map[string]string{"amount": amount, "region": region}}
 }
 
 // TestPreviewOfExpiries: a preview says whose access would expire at another time, whatever the cause.
