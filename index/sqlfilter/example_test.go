@@ -34,7 +34,7 @@ func ExampleSQLite() {
 	fmt.Println(where)
 	fmt.Printf("%q\n", args)
 	// Output:
-	// (path = ? OR path >= ? AND path < ?)
+	// (path = ? OR likelihood(path >= ?, 0.001) AND path < ?)
 	// ["/project/456" "/project/456/" "/project/4560"]
 }
 

@@ -90,7 +90,7 @@ func TestLtreePath(t *testing.T) {
 
 // TestSQLiteKeepsItsPlannerOut has the IS TRUE without which SQLite takes many seconds for some hundred resources.
 func TestSQLiteKeepsItsPlannerOut(t *testing.T) {
-	const one = "p = ? OR p >= ? AND p < ?"
+	const one = "p = ? OR likelihood(p >= ?, 0.001) AND p < ?"
 	want := "((" + one + " OR " + one + ") AND (" + one + " OR (" + one + ") AND (" + one + ") IS NOT TRUE) IS TRUE)"
 	if where, _ := (List{[]string{"/a", "/a/b/c"}, []string{"/a/b"}}).SQLite("p", "?"); where != want {
 		t.Errorf("%s\nwant %s", where, want)

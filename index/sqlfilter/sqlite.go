@@ -91,7 +91,7 @@ func (s sqlite) startsWith(c column, prefix string, isBroad bool) string {
 	if isBroad { // or SQLite would read and sort the whole range for the first page
 		return "likely(" + from + ") AND likely(" + to + ")"
 	}
-	return and(from, to)
+	return and("likelihood("+from+", 0.001)", to) // or it would scan the table for about ten ranges or more
 }
 
 func extract(path column, positions ...int) string {

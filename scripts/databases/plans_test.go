@@ -84,7 +84,7 @@ func (d database) explain(t *testing.T, f sqlfilter.Filter) (plan string) {
 	must(t, err)
 	explain := "EXPLAIN"
 	if d.dialect == "sqlite" {
-		explain += " QUERY PLAN"
+		explain, where = "EXPLAIN QUERY PLAN", where+" ORDER BY id LIMIT 50" // which tempts it to scan in that order
 	}
 	rows, err := d.Query(explain+" SELECT * FROM docs WHERE "+where, args...)
 	must(t, err)

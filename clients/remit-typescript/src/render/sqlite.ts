@@ -75,7 +75,8 @@ export class SQLite extends Dialect {
   startsWith({ sql }: Column, prefix: string, isBroad: boolean): string {
     const [from, to] = [`${sql} >= ${this.bind(prefix)}`, `${sql} < ${this.bind(endOf(prefix))}`];
     // Without likely, SQLite would read and sort the whole range for the first page.
-    return isBroad ? `likely(${from}) AND likely(${to})` : and(from, to);
+    // Without likelihood, it would scan the table for about ten ranges or more.
+    return isBroad ? `likely(${from}) AND likely(${to})` : and(`likelihood(${from}, 0.001)`, to);
   }
 
   segment(path: Column, n: number): string {

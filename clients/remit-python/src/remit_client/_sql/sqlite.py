@@ -61,7 +61,9 @@ class SQLite(Dialect):
         # LIKE ignores case, and uses no index for an argument. The character after '/' is '0'.
         ends = f"{path.sql} >= {self.bind(prefix)}", f"{path.sql} < {self.bind(prefix[:-1] + '0')}"
         # Without likely, SQLite would read and sort the whole range for the first page.
-        return all_of(*(f"likely({end})" if is_broad else end for end in ends))
+        if is_broad:
+            return all_of(*(f"likely({end})" for end in ends))
+        return all_of(f"likelihood({ends[0]}, 0.001)", ends[1])  # or it would scan the table for ten ranges
 
     def segment(self, path: Column, position: int) -> str:
         return f"coalesce({_extract(path, position)}, '')"
