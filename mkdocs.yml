@@ -83,6 +83,7 @@ nav:
       - reference/api-conventions.md
       - reference/api.md
       - reference/bulk-api.md
+      - reference/list-filter.md
       - reference/admin-permissions.md
       - reference/cli.md
       - reference/configuration.md

@@ -50,7 +50,7 @@ func (h *linkHistory) drawTemplate() (text string) {
 }
 
 func (h *linkHistory) drawRow() tableRow {
-	row := tableRow{"p": h.pick(linkable...), "q": h.pick(linkable...), "amount": h.pick("1", "5.00", "7"), "region": h.pick("eu", "EU")}
+	row := tableRow{"p": h.pick(linkable...), "q": h.pick(linkable...), "amount": h.pick("1", "5.00", "7"), "region": h.pick("eu", "EU", "anna")}
 	for _, name := range []string{"x", "y", "z"} {
 		row[name] = h.pick("a", "a", "a", "a", "b", "b", "b", "b", "c", "d", "*")
 	}

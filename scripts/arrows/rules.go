@@ -95,7 +95,7 @@ var rooms = []room{
 		}),
 		modules: []string{grpc, protobuf, rpcTypes, uuid, xsync},
 		// Its tests call it over REST too.
-		testRooms: []string{"server/httpcall", "server/rest", "server/signin/signintest"},
+		testRooms: []string{"server/httpcall", "server/lines", "server/rest", "server/signin/signintest"},
 	},
 	service("access"), service("changes"), service("cluster"), service("history"),
 	service("identity"), service("organisation"), service("permissions"), service("usage"),
@@ -166,6 +166,7 @@ var rooms = []room{
 	{folder: "proto", modules: []string{grpc, protobuf, rpcTypes}},
 	{folder: "cmd", everything: true},
 	{folder: "cmd/remit/table", rooms: []string{"cluster/textfile"}, modules: []string{"golang.org/x/text", "github.com/xuri/excelize/v2"}},
+	{folder: "cmd/remit/internal/linkgraph", rooms: []string{"fsm"}},
 	{folder: "cmd/remit/zanzibar", rooms: []string{"fsm", "index", "cluster/textfile", "cmd/remit/internal/linkgraph"}, modules: []string{"go.yaml.in/yaml/v4"}},
 	{folder: "scripts", everything: true},
 	{folder: "scripts/freeport"},                                                                       // for the tests in cmd too

@@ -112,7 +112,7 @@ func FuzzFormat(f *testing.F) {
 			return
 		}
 		if all, err := Parse(Format(c.String())); err != nil || !slices.Equal(all, []Comparison{{Text: c.String()}}) {
-			t.Errorf("%q is written as %q, and read as %q, %v", c, Format(c.String()), all, err)
+			t.Errorf("%q is written as %q, and read as %v, %v", c, Format(c.String()), all, err)
 		}
 	})
 }

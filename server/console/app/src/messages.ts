@@ -165,6 +165,8 @@ export interface Explanation {
     revoked: Event | null;
     /** What would give it, if the closed resource was open. */
     closed_off?: Source | null;
+    /** The same for a closed resource on or above a linked parent. */
+    closed_parent?: { resource_uri: string; source: Source } | null;
     unmet_conditions?: { role: Named; resource_uri: string; condition: string; name: string; value?: string | null }[];
   };
 }

@@ -252,6 +252,12 @@ function Reasons({ principal, permission, uri, explained }: Asked & { explained:
           )}
         </p>
       )}
+      {denial?.closed_parent && (
+        <p>
+          <Closed uri={denial.closed_parent.resource_uri} />: <Given source={denial.closed_parent.source} /> on{' '}
+          <Resource uri={denial.closed_parent.source.resource_uri} /> does not pass through it.
+        </p>
+      )}
       {denial && (
         <div class="card">
           <Denial denial={denial} principal={principal} permission={permission} uri={uri} />
