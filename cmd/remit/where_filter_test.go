@@ -42,7 +42,14 @@ func TestWherePrintsAListFilter(t *testing.T) {
 		typed + "--sql oracle":              "expected postgres",
 		typed + "--limit 5":                 "always complete",
 		typed + "--at-least nonsense":       "token",
+		typed + "--column author":           "expected NAME=TEMPLATE",
+		typed + "--column author=author_id": "for a constant, use --value",
+		where + "--parent /folder/{id}":     "requires --resource",
 	} {
 		says(t, cli.ExitError, strings.Fields(command), want)
 	}
+	answers(t, where+"--resource /ws/1/doc/7", 0, "ALWAYS\n",
+		"warning: --resource /ws/1/doc/7 has no {column}, so all rows have this same resource: did you mean a template, such as '/doc/{id:int}'?\n")
+	says(t, 0, strings.Fields(where+"--resource /ws/${ws}"), "not ${id}")
+	says(t, 0, strings.Fields(typed+"--value author=user:{author_id}"), "use --column")
 }

@@ -50,6 +50,9 @@ supplies a link that remit does not store.` + listFilterText,
 				return err
 			}
 			if bare := asked.parents.withoutChild(); len(bare) > 0 && !isFilter {
+				if templateColumn.MatchString(bare[0]) {
+					return cli.Usagef("--parent %s is a template, which requires --resource, such as '/doc/{id:int}'", cli.Name(bare[0]))
+				}
 				return cli.Usagef("--parent %s has no child: this command takes CHILD=PARENT", cli.Name(bare[0]))
 			}
 			if below == "" {
@@ -65,6 +68,7 @@ supplies a link that remit does not store.` + listFilterText,
 				if err != nil {
 					return err
 				}
+				table.warn(cmd, asked.values)
 				return table.print(c, cmd, response)
 			}
 			all, err := api.Collect(cmd.Context(), &list, client.ListResources, &accessv1.ListResourcesRequest{

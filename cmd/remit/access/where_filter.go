@@ -3,6 +3,8 @@ package access
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -33,7 +35,7 @@ type listFilter struct {
 
 func (f *listFilter) addFlags(cmd *cobra.Command, links *parents) {
 	cmd.Flags().StringVar(&f.resource, "resource", "", "print a filter for a table whose rows have this resource `template`, such as '/doc/{id:int}'")
-	cmd.Flags().Var(&f.columns, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
+	cmd.Flags().Var(valueTemplates{&f.columns}, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
 	cmd.Flags().Var(&f.dialect, "sql", "print the filter in this SQL `dialect`: postgres, mysql or sqlite")
 	parent := cmd.Flag("parent")
 	parent.Value = parentTemplates{links}
@@ -54,6 +56,24 @@ func (f *listFilter) isWanted(cmd *cobra.Command, permission string) (bool, erro
 		return false, cli.Usagef("--limit and --cursor cannot be combined with --resource: a filter is always complete")
 	}
 	return true, nil
+}
+
+var templateColumn = regexp.MustCompile(`\{[\w.]+(:\w+)?\}`)
+
+// warn points out descriptions that are valid, but probably select other rows than the user means.
+func (f *listFilter) warn(cmd *cobra.Command, constants values) {
+	switch {
+	case !templateColumn.MatchString(f.resource):
+		cmd.PrintErrf("warning: --resource %s has no {column}, so all rows have this same resource: did you mean a template, such as '/doc/{id:int}'?\n",
+			cli.Name(f.resource))
+	case strings.Contains(f.resource, "/${"):
+		cmd.PrintErrf("warning: the $ in --resource %s is literal text: write a column as {id}, not ${id}\n", cli.Name(f.resource))
+	}
+	for _, name := range slices.Sorted(maps.Keys(constants)) {
+		if templateColumn.MatchString(constants[name]) {
+			cmd.PrintErrf("warning: --value %s is literal text: to take the value from the row, use --column\n", cli.Name(name+"="+constants[name]))
+		}
+	}
 }
 
 func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *accessv1.GetListFilterResponse) error {
@@ -132,6 +152,16 @@ func (d *sqlDialect) Set(name string) error {
 	}
 	*d = sqlDialect(name)
 	return nil
+}
+
+// valueTemplates is the value of --column.
+type valueTemplates struct{ *values }
+
+func (v valueTemplates) Set(text string) error {
+	if _, template, _ := strings.Cut(text, "="); !strings.Contains(template, "{") {
+		return errors.New("expected NAME=TEMPLATE with a {column}, such as 'author=user:{author_id}'; for a constant, use --value")
+	}
+	return v.values.Set(text)
 }
 
 // parentTemplates also accepts a path column at either end of a link. Every other template is a valid path.
