@@ -27,6 +27,8 @@ const (
 	lookedPerCheck = 16
 	// maxDescentBytes limits the memory of a descent.
 	maxDescentBytes = 48 << 20
+	// conditionSteps is the cost of copying and classifying a condition. Many included roles can share a long list of them.
+	conditionSteps = 16
 )
 
 // goesOn accounts for one more grant or link, of which so many bytes are kept.
@@ -59,18 +61,30 @@ func (p *Project) Inheriting(uri string) []string {
 // negative one drops the grant.
 type Classifier func(alternatives [][]Condition) int
 
-// Reach returns where the subject's principal has a permission on and below the canonical URI, by class. The permission is held wherever a
-// grant on one of the returned patterns would apply by its path. Some patterns may be outside of the URI. It ignores the subject's actor,
+// Reach returns where the subject's principal has a permission on and below some canonical URIs, by class. The permission is held wherever a
+// grant on one of the returned patterns would apply by its path. Some patterns may be outside of them. It ignores the subject's actor,
 // values and parents.
-func (p *Project) Reach(who Subject, uri string, wanted *Permission, classify Classifier) ([][]string, error) {
+func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify Classifier) ([][]string, error) {
 	r := reach{project: p, holders: slices.Collect(p.Holders(who)), wanted: wanted, classify: classify, classes: map[string]int{}}
-	if p.links != nil && r.descend(&descent{project: p, uri: uri, most: math.MaxInt}) {
-		return r.patterns, nil
+	var all [][]string
+	for _, uri := range uris {
+		if r.patterns = nil; p.links != nil && r.descend(&descent{project: p, uri: uri, most: math.MaxInt}) {
+			return r.patterns, nil // which are those of the whole project
+		}
+		r.patterns = nil
+		r.addGrants(uri, func() bool { return p.budget.Spend(lookSteps) })
+		if err := r.addLinked(uri); err != nil {
+			return nil, err
+		}
+		for class, patterns := range r.patterns {
+			if class == len(all) {
+				all = append(all, patterns)
+			} else {
+				all[class] = eval.SortPaths(append(all[class], patterns...), p.budget)
+			}
+		}
 	}
-	r.patterns = nil
-	r.addGrants(uri, func() bool { return p.budget.Spend(lookSteps) })
-	err := r.addLinked(uri)
-	return r.patterns, err
+	return all, nil
 }
 
 type reach struct {
@@ -87,7 +101,7 @@ func (r *reach) classOf(value string) int {
 	if !known {
 		var alternatives [][]Condition
 		for item := range r.project.evaluator(&anyCondition).Expand(packed.Set(value)) {
-			if r.project.budget.Spend(resolveSteps) && item.Has(r.wanted.number) {
+			if r.project.budget.Spend(resolveSteps) && item.Has(r.wanted.number) && r.project.budget.Spend(conditionSteps*len(item.Conditions)) {
 				alternatives = append(alternatives, conditionsOf(item.Conditions))
 			}
 		}

@@ -101,6 +101,14 @@ func TestListFilterOfATenantsKey(t *testing.T) {
 	const request = `"principalId": "dora", "permission": "write", "below": "/ws/1", "resourceTemplate": "/ws/{ws}/doc/{id}", "parentTemplates": `
 	w.shows(w.key, "AccessService/GetListFilter", request+`[{"parentUri": "/ws/{ws}/{folder}"}]`, `["shared"]`, "!secret")
 	w.shows(w.key, "AccessService/GetListFilter", request+`[{"parentUri": "/ws/{other}/{folder}"}]`, "PermissionDenied", "!secret")
+
+	// Through links, a scoped group reaches resources outside its scope.
+	w.setUpIn(project, "", `{"linkResource": {"resourceUri": "/ws/10/lent", "parentUri": "/ws/1/docs"}},
+		{"linkResource": {"resourceUri": "/ws/10/secret-plan", "parentUri": "/ws/10/lent"}}`)
+	const ofGroup = `"principalId": "group:eng@/ws/1", "permission": "read", "resourceTemplate": "{path}"`
+	w.shows(w.key, "AccessService/GetListFilter", ofGroup, "PermissionDenied", "!secret")
+	w.shows(w.key, "AccessService/GetListFilter", ofGroup+`, "below": "/ws/1"`, "UNDER", "!secret")
+	w.shows(w.key, "AccessService/ListResources", `"principalId": "group:eng@/ws/1", "permission": "read", "acceptClosedResources": true`, `"/ws/1"`, "!secret")
 }
 
 // filterProject has a user with grants on some documents, and one whose single grant reaches linked folders, ten in each.

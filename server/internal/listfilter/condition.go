@@ -26,13 +26,16 @@ var (
 
 // conditions selects the rows that meet all conditions. One that cannot be translated does not matter if another is never met.
 func (t *Table) conditions(all []fsm.Condition, who *fsm.Subject) (e *expression, err error) {
-	e = always
+	var operands []*expression
 	for _, c := range all {
 		if met, wrong := t.condition(c, who); wrong != nil {
 			err = problem.ConditionUntranslated.With(c.String(), wrong.Error())
-		} else if e = and(e, met); e == never {
-			return never, nil
+		} else {
+			operands = append(operands, met)
 		}
+	}
+	if e = and(operands...); e == never {
+		return never, nil
 	}
 	return e, err
 }

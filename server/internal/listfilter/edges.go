@@ -1,7 +1,6 @@
 package listfilter
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
@@ -15,6 +14,7 @@ type edgeWalk struct {
 	granted map[*template]*expression // the rows in which a pattern applies to each template
 	// regions are disjoint subtrees with all rows that inherit through an edge, typically tenants. Only their closed resources matter.
 	regions []string
+	leads   map[[2]*template]*expression // the results of leadsTo, which thousands of routes can share
 }
 
 // reachedBy selects the rows to which a grant on one of the patterns applies, by their resource or their parents.
@@ -26,14 +26,7 @@ func (x *translation) reachedBy(patterns []string) *expression {
 			w.granted[e.parent] = x.applying(e.parent, patterns, regions)
 		}
 	}
-	w.regions = slices.DeleteFunc(slices.Sorted(maps.Keys(regions)), func(region string) bool {
-		for region != "/" {
-			if region = parentOf(region); regions[region] {
-				return true
-			}
-		}
-		return false
-	})
+	w.regions, w.leads = outermost(regions), map[[2]*template]*expression{}
 	return w.from([]*template{x.resource})
 }
 
@@ -42,11 +35,15 @@ func (w *edgeWalk) from(route []*template) *expression {
 	at := route[len(route)-1]
 	all := []*expression{w.granted[at]}
 	for _, e := range w.edges {
-		if w.err != nil || slices.Contains(route, e.parent) || e.isNear && e.child != at {
+		step := [2]*template{at, e.child}
+		if w.err != nil || slices.Contains(route, e.parent) || e.isNear && e.child != at || w.leads[step] == never {
 			continue
 		}
 		if inherited := w.from(append(route, e.parent)); inherited != never {
-			all = append(all, and(e.parent.guard(inherited, at), w.leadsTo(at, e.child)))
+			if w.leads[step] == nil {
+				w.leads[step] = w.leadsTo(at, e.child)
+			}
+			all = append(all, and(e.parent.guard(inherited, at), w.leads[step]))
 		}
 	}
 	return w.limited(or(all...))

@@ -57,7 +57,7 @@ func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expre
 		err error // which counts only if the class reaches a row
 	}
 	var classes []class
-	reach, err := x.project.Reach(holder, commonAncestor(x.Subtrees()), wanted, func(alternatives [][]fsm.Condition) int {
+	reach, err := x.project.Reach(holder, x.searched(), wanted, func(alternatives [][]fsm.Condition) int {
 		var c class
 		var all []*expression
 		for _, conditions := range alternatives {
@@ -87,6 +87,34 @@ func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expre
 		}
 	}
 	return x.limited(or(all...))
+}
+
+// searched returns the subtrees whose grants and links matter. A parent outside the tenant gets its own, since a common ancestor would have
+// all other tenants too.
+func (t *Table) searched() []string {
+	var inside []string
+	all := map[string]bool{}
+	for _, uri := range t.Subtrees() {
+		if index.Covers(t.below, uri) { // as the row's own always is
+			inside = append(inside, uri)
+		} else {
+			all[uri] = true
+		}
+	}
+	all[commonAncestor(inside)] = true
+	return outermost(all)
+}
+
+// outermost returns the resources that are not below another, in order.
+func outermost(uris map[string]bool) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(uris)), func(uri string) bool {
+		for uri != "/" {
+			if uri = parentOf(uri); uris[uri] {
+				return true
+			}
+		}
+		return false
+	})
 }
 
 func commonAncestor(uris []string) string {

@@ -27,7 +27,8 @@ type Table struct {
 	templates []*template // all of those
 	values    map[string]part
 	columns   map[string]*column
-	narrowed  *expression // selects the rows below the request's resource
+	below     string      // the request's subtree
+	narrowed  *expression // selects the rows in it
 }
 
 // An edge is a link that each row has.
@@ -234,7 +235,7 @@ func (t *Table) narrow(req *accessv1.GetListFilterRequest) error {
 	if err != nil {
 		return problem.InvalidResource(err)
 	}
-	if t.narrowed = always; t.resource.path != nil {
+	if t.below, t.narrowed = below, always; t.resource.path != nil {
 		if t.resource.within = below; below != "/" {
 			t.narrowed = leaf(accessv1.Operator_UNDER, t.resource.path, below)
 		}

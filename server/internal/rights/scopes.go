@@ -150,6 +150,8 @@ func (c Call) resourcesAsked(p *fsm.Project) (uris []string) {
 				uris = append(uris, g.GetResourceUri())
 			}
 		}
+	case *accessv1.GetListFilterRequest:
+		uris = []string{r.GetBelow()}
 	case interface{ GetResourceUris() []string }:
 		uris = r.GetResourceUris()
 	case interface{ GetResourceUri() string }:
@@ -161,7 +163,7 @@ func (c Call) resourcesAsked(p *fsm.Project) (uris []string) {
 		GetPrincipalId() string
 	}:
 		uris = []string{r.GetBelow()}
-		if len(questionOf(r).GetGroups()) == 0 && questionOf(r).GetActing() == nil { // a scoped group has nothing outside its scope
+		if len(questionOf(r).GetGroups()) == 0 && questionOf(r).GetActing() == nil { // the handler keeps a scoped group's list to the caller's subtree
 			uris[0] = cmp.Or(r.GetBelow(), p.ScopeOfPrincipal(r.GetPrincipalId()))
 		}
 	}

@@ -193,6 +193,9 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 	if err != nil {
 		return nil, problem.InvalidResource(err)
 	}
+	if scope := v.Project.ScopeOfPrincipal(who.Principal); req.Below == "" && scope != "" {
+		below = c.Subtree(v.Project, scope) // links can lead from the group's grants into other tenants
+	}
 	if req.Stored {
 		return s.listStored(ctx, v, who.Principal, below, req)
 	}
