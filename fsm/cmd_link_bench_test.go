@@ -92,7 +92,29 @@ func BenchmarkCheckThroughLinks(b *testing.B) {
 				}
 			})
 		}
+		if kind == 0 {
+			benchParentsInMap(b, p, requests)
+		}
 	}
+}
+
+// benchParentsInMap is the baseline: it only follows the same five links in a Go map, and looks at no grant.
+func benchParentsInMap(b *testing.B, p *Project, requests [][2]string) {
+	parents := make(map[string]string, p.LinkCount())
+	for link := range p.LinksFrom("/", Link{}) {
+		parents[link.Child] = strings.Clone(link.Parent)
+	}
+	b.Run(fmt.Sprint("plain map/requests=", len(requests)), func(b *testing.B) {
+		for i := 0; b.Loop(); i++ {
+			uri := requests[i%len(requests)][1]
+			for range chainLength {
+				uri = parents[uri]
+			}
+			if !strings.HasSuffix(uri, "/root") {
+				b.Fatal(uri)
+			}
+		}
+	})
 }
 
 // BenchmarkMoveByLink compares moving a folder that has 100,000 descendants with one grant, each as a batch of its own.

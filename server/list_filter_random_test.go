@@ -62,7 +62,7 @@ func (h *linkHistory) drawRow() tableRow {
 
 func (h *linkHistory) compareFilter() {
 	q := h.question()
-	req := &accessv1.GetListFilterRequest{ProjectName: project, Permission: "read", ResourceTemplate: h.drawTemplate(), Values: q.values, ValueTemplates: map[string]string{}}
+	req := &accessv1.GetListFilterRequest{ProjectName: project, Permission: "read", ResourceTemplate: h.drawTemplate(), Values: q.values, ValueTemplates: map[string]string{"x": "{x}"}}
 	req.PrincipalId, req.Everyone, req.Acting = q.principal()
 	for _, value := range [][2]string{{"amount", "{amount:decimal}"}, {"region", "{region}"}} {
 		if h.r.IntN(2) == 0 {

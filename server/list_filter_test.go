@@ -55,6 +55,7 @@ func TestListFilters(t *testing.T) {
 			"(f IN 4,5 AND ((d NOT_IN 9 AND c NOT_NULL) OR (d IN 5 AND id IN 1)) AND id NOT_NULL)"},
 
 		{"", `"resourceTemplate": ""`, "INVALID_TEMPLATE: expected a path"},
+		{"", `"resourceTemplate": "/d/7"`, "INVALID_TEMPLATE: no template has a column"},
 		{"", `"resourceTemplate": "/d/*/{id}"`, `INVALID_TEMPLATE: the segment "*"`},
 		{"", `"resourceTemplate": "/d/{a}-{b}"`, `INVALID_TEMPLATE: "{a}-{b}" must have at most one`},
 		{"", `"resourceTemplate": "/d/{id; --}"`, "INVALID_TEMPLATE: invalid column name"},

@@ -48,7 +48,7 @@ func TestWherePrintsAListFilter(t *testing.T) {
 	} {
 		says(t, cli.ExitError, strings.Fields(command), want)
 	}
-	answers(t, where+"--resource /ws/1/doc/7", 0, "ALWAYS\n",
+	answers(t, where+"--resource /ws/1/doc/7 --column state={state}", 0, "ALWAYS\n",
 		"warning: --resource /ws/1/doc/7 has no {column}, so all rows have this same resource: did you mean a template, such as '/doc/{id:int}'?\n")
 	says(t, 0, strings.Fields(where+"--resource /ws/${ws}"), "not ${id}")
 	says(t, 0, strings.Fields(typed+"--value author=user:{author_id}"), "use --column")

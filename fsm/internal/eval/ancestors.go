@@ -58,12 +58,12 @@ func (g *Graph) Ancestors(all Ancestry, uri string) Ancestry {
 
 // nextChild returns the length of the next longer path on or above a resource that can have parents, or 0 if the walk ends there.
 func (g *Graph) nextChild(uri string, end int) int {
+	if end == len(uri) || g.MaxFollowed > 0 && g.Followed > g.MaxFollowed {
+		return 0
+	}
 	depths := ^uint64(0)
 	if len(g.Requested) == 0 {
 		depths = g.Stored.orEmpty().depths
-	}
-	if end == len(uri) || g.MaxFollowed > 0 && g.Followed > g.MaxFollowed {
-		return 0
 	}
 	for depths >>= strings.Count(uri[:end], "/"); depths != 0 && end < len(uri); depths >>= 1 {
 		if slash := strings.IndexByte(uri[end+1:], '/'); slash >= 0 {

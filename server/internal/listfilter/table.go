@@ -141,7 +141,7 @@ var (
 func (t *Table) parsePart(text string) (part, error) {
 	found := partForm.FindStringSubmatch(text)
 	if found == nil {
-		return part{}, fmt.Errorf("%q must have at most one {column}; write {{ and }} for literal braces", text)
+		return part{}, fmt.Errorf("%q must have at most one {column}, with both braces; write {{ and }} for literal braces", text)
 	}
 	p := part{prefix: braces.Replace(found[1]), suffix: braces.Replace(found[3])}
 	if found[1] == text {
@@ -190,6 +190,9 @@ func (t *Table) parseValues(req *accessv1.GetListFilterRequest) (err error) {
 
 // finishColumns gives each column the type that any of its mentions declares.
 func (t *Table) finishColumns(*accessv1.GetListFilterRequest) error {
+	if len(t.columns) == 0 { // as after an f-string, when the filter would select all rows or none
+		return invalid(t.resource.text, "no template has a column: write one as in /doc/{id}")
+	}
 	for _, c := range t.columns {
 		c.kind = cmp.Or(c.kind, kindText)
 		c.Type = columnTypes[c.kind]
