@@ -7,7 +7,7 @@ import (
 	"github.com/remit-io/remit/scripts/judge"
 )
 
-// Links are changed only by their own calls, which a cluster with a node of an earlier release rejects for reasons that the judges know.
+// Links are changed only by their own calls, which a cluster with a node of an earlier release rejects for reasons that the checkers know.
 
 func (w *writer) linkOrUnlink() judge.Change {
 	f := judge.Fact(judge.Rows + w.random.IntN(judge.Facts-judge.Rows))

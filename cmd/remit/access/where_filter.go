@@ -144,7 +144,7 @@ var sqlRenderers = map[sqlDialect]func(sqlfilter.Filter) (string, []any, error){
 
 func (d *sqlDialect) String() string { return string(*d) }
 
-func (d *sqlDialect) Type() string { return "string" }
+func (d *sqlDialect) Type() string { return "dialect" }
 
 func (d *sqlDialect) Set(name string) error {
 	if sqlRenderers[sqlDialect(name)] == nil {

@@ -99,6 +99,8 @@ func TestCertificateOfAnotherNode(t *testing.T) {
 		a.cert("node", "--name", test.host, "--host", test.host)
 		file := filepath.Join(a.dir, test.host)
 		n := serve(t.TempDir(), "--tls-cert", file+".pem", "--tls-key", file+"-key.pem", "--tls-ca", filepath.Join(a.dir, "ca.pem")).start(t).serves()
+		// The log is another pipe than the one that serves reads, and this line follows the warning.
+		clustertest.WaitFor(t, "the end of the startup log", func() bool { return strings.Contains(n.stderr.String(), "a new, empty cluster") })
 		if log := n.stderr.String(); strings.Contains(log, warning) != test.warns || test.warns && !strings.Contains(log, test.host) {
 			t.Errorf("a certificate for %s: the log says\n%s", test.host, log)
 		}

@@ -220,7 +220,7 @@ func write(cmd *cobra.Command, format, below string, links bool, all pages, name
 		return err
 	}
 	if left.padded != "" && format != asYAML {
-		notes = append(notes, fmt.Sprintf("remit import trims the whitespace around names such as %s, which can change access: --format yaml preserves it",
+		notes = append(notes, fmt.Sprintf("an import trims the whitespace around names such as %s, which can change access: --format yaml preserves it",
 			cli.Name(left.padded)))
 	}
 	for _, note := range append(notes, left.notes(below, maxPlaces)...) {
