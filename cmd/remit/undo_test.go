@@ -54,7 +54,7 @@ func TestUndoSays(t *testing.T) {
 		"remit: not confirmed, so nothing changed: this undoes 1 request: 1 principal gains access\nhint: --yes undoes without asking\n", "undo", removal)
 	stage(t, "undo --yes "+removal)
 	for _, flag := range []string{"--yes", "--dry-run"} {
-		prints(t, "nothing to undo: these changes have already been undone\n", "undo", removal, flag)
+		prints(t, "nothing to undo: none of these changes is still in effect\n", "undo", removal, flag)
 	}
 	prints(t, "nothing to undo: key bto has made no changes since <any> that are still in effect. Check the name.\n", "undo", "--by", "bto", "--since", "1h", "--dry-run")
 

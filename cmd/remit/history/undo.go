@@ -267,7 +267,7 @@ func restLines(tried *changesv1.UndoResponse) []string {
 // nothingToUndo also is the answer if there is no such key: the history may know keys that are gone.
 func nothingToUndo(request *changesv1.UndoRequest, did *trail) string {
 	if request.Key == "" {
-		return "nothing to undo: these changes have already been undone"
+		return "nothing to undo: none of these changes is still in effect"
 	}
 	nothing := fmt.Sprintf("nothing to undo: key %s has made no changes since %s that are still in effect", cli.Name(request.Key), cli.Instant(request.Since))
 	if did.key.id == "" {
