@@ -6,7 +6,7 @@ export PRISMA_SCHEMA_ENGINE_BINARY = /bin/false
 DIST ?= .
 bin := node_modules/.bin
 
-.PHONY: install lint format test test-databases test-slow package
+.PHONY: install lint format test test-node test-databases test-slow package
 
 install: build/test/puppet.js
 
@@ -35,6 +35,10 @@ format: node_modules/.package-lock.json
 test: install
 	node --test --test-reporter=spec --disable-warning=ExperimentalWarning build/test/*.test.js
 
+# These tests need the binary that `make build` creates at the root, and PostgreSQL.
+test-node: install
+	REMIT_BINARY="$(abspath ../../bin/remit)" node --test --test-reporter=spec build/test/node/*.test.js
+
 # The target of the same name at the root starts the databases, and runs this. Optimizing Prisma's WASM would cost more than it saves.
 test-databases: install
 	REMIT_TEST_CASES="$(CASES)" node --liftoff-only --test-reporter=spec build/test/databases/run.js
@@ -57,4 +61,4 @@ test-slow: install slow/node_modules/.package-lock.json
 
 package: dist/index.js
 	mkdir -p "$(DIST)"
-	npm pack --loglevel=error --pack-destination "$(DIST)"
+	npm pack --ignore-scripts --loglevel=error --pack-destination "$(DIST)"

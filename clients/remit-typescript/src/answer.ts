@@ -32,6 +32,30 @@ export function field<T>(answer: Answer, name: string, is: (value: unknown) => v
   return value;
 }
 
+/** Reads a field that a node omits, or sends as null, if it is unset. */
+export function optional<T>(answer: Answer, name: string, is: (value: unknown) => value is T): T | undefined {
+  return answer[name] === undefined || answer[name] === null ? undefined : field(answer, name, is);
+}
+
+/** Converts a nested message, if it is set. */
+export function nested<T>(answer: Answer, name: string, convert: (message: Answer) => T): T | undefined {
+  const message = optional(answer, name, isObject);
+  return message && convert(message);
+}
+
+export const isTime = (value: unknown): value is string => isString(value) && !Number.isNaN(Date.parse(value));
+/** 64-bit integers are strings in JSON. */
+export const isDigits = (value: unknown): value is string => isString(value) && /^\d+$/.test(value);
+
+export function timeOf(answer: Answer, name: string): Date | undefined {
+  const text = optional(answer, name, isTime);
+  return text === undefined ? undefined : new Date(text);
+}
+
+export function namesOf(answer: Answer, name: string): string[] {
+  return field(answer, name, isObjects).map((record) => field(record, 'name', isString));
+}
+
 export function tokenOf(answer: Answer): Token {
   const token = parseToken(field(answer, 'token', isString));
   if (!token) throw unexpected('the response has no valid revision token');

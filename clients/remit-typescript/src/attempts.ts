@@ -3,7 +3,7 @@ import { RemitError } from './errors.js';
 import { type Node, Nodes } from './nodes.js';
 import type { Settings } from './settings.js';
 import { sleep, TimedOut, type Waiter, within } from './time.js';
-import { type HttpResponse, NotSent, type Transport } from './transport.js';
+import { type HttpMethod, type HttpResponse, NotSent, type Transport } from './transport.js';
 
 const attemptMs = 800;
 const firstPauseMs = 50;
@@ -18,6 +18,9 @@ export interface Call {
   /** Without a slash in front, so that it stays below the path of the URL. */
   readonly path: string;
   readonly body?: object;
+  /** Defaults to POST with a body, and to GET without one. */
+  readonly method?: HttpMethod;
+  readonly headers?: Readonly<Record<string, string>>;
   /** Only writes have one. */
   readonly requestId?: string;
   /** How much longer than usual an attempt may take. */
@@ -113,7 +116,9 @@ export class Attempts {
     const request = {
       url: new URL(call.path, node.url),
       address: node.address,
+      method: call.method ?? (body === undefined ? 'GET' : 'POST'),
       headers: {
+        ...call.headers,
         authorization: `Bearer ${this.#key}`,
         'remit-bounded-staleness': 'true',
         ...(body !== undefined && { 'content-type': 'application/json' }),
@@ -165,7 +170,7 @@ export class Attempts {
   }
 }
 
-function isWorthRetry({ code, reason }: RemitError): boolean {
+export function isWorthRetry({ code, reason }: RemitError): boolean {
   if (code === 'DEADLINE_EXCEEDED') return reason !== 'NOT_EVERYWHERE';
   return code === 'UNAVAILABLE' || reason === 'NODE_BUSY' || reason === 'RATE_LIMIT_EXCEEDED';
 }

@@ -1,7 +1,9 @@
 import { invalid, numbered } from './errors.js';
 import type { Link, LinkFields, NewLink } from './links.js';
-import { everyone, name, type Principal } from './subject.js';
+import { everyone, name, type Principal, uri } from './subject.js';
 import { quote } from './text.js';
+
+export const maxChanges = 10_000;
 
 type Names = readonly string[];
 
@@ -29,18 +31,34 @@ interface Scoped {
   description?: string | undefined;
 }
 
+/** Replaces the definition of an existing permission or role. A renamed one keeps its grants. */
+interface Update {
+  name: string;
+  newName?: string | undefined;
+  description?: string | undefined;
+}
+
 /**
  * One change in a `Remit.apply` transaction. If the role already exists, `create_role` and `create_scoped_role` replace
- * its permissions and included roles.
+ * its permissions and included roles. Creating or updating anything without a description removes the old one.
  */
 export type Change =
-  | { kind: 'create_permission'; name: string }
-  | { kind: 'create_role'; name: string; permissions?: Names | undefined; roles?: Names | undefined }
+  | { kind: 'create_permission'; name: string; description?: string | undefined }
+  | ({ kind: 'update_permission' } & Update)
+  | ({ kind: 'update_role'; permissions: Names; roles: Names } & Update)
+  | { kind: 'delete_permission' | 'delete_role' | 'delete_group'; name: string }
+  | {
+      kind: 'create_role';
+      name: string;
+      description?: string | undefined;
+      permissions?: Names | undefined;
+      roles?: Names | undefined;
+    }
   | ({ kind: 'create_scoped_role'; permissions?: Names | undefined; roles?: Names | undefined } & Scoped)
   | { kind: 'set_role_conditions'; name: string; conditions: Names }
   | ({ kind: 'grant' } & Grant)
   | ({ kind: 'revoke' } & Revocation)
-  | { kind: 'create_group'; name: string }
+  | { kind: 'create_group'; name: string; description?: string | undefined }
   | ({ kind: 'create_scoped_group' } & Scoped)
   | { kind: 'add_members'; name: string; members: Names; until?: Date | undefined }
   | { kind: 'remove_members'; name: string; members: Names }
@@ -49,7 +67,16 @@ export type Change =
   | ({ kind: 'link_resource' } & NewLink)
   | ({ kind: 'unlink_resource' } & Link)
   | { kind: 'set_display_name'; resource: string; name: string }
-  | { kind: 'stop_principal' | 'start_principal'; principal: string };
+  | { kind: 'stop_principal' | 'start_principal'; principal: string }
+  | { kind: 'remove_principal'; principal: string }
+  | { kind: 'remove_resource'; resource: string }
+  | { kind: 'move_resource'; resource: string; to: string }
+  | Precondition;
+
+/** Fails the whole transaction unless it holds after the preceding changes. */
+export type Precondition =
+  | ({ kind: 'require_grant' | 'require_no_grant'; principal: string } & Omit<Revocation, 'principal'>)
+  | { kind: 'require_unchanged' | 'require_effect_unchanged'; token: string };
 
 export interface GrantFields {
   user_id?: string;
@@ -67,13 +94,29 @@ interface ScopedFields {
 
 /** A change as the API has it: one of these fields, and maybe an end. */
 export interface ChangeFields {
-  create_permission?: { name: string };
-  create_role?: { name: string; permissions: Names; included_roles: { roles: Names } };
+  create_permission?: { name: string; description?: string | undefined };
+  update_permission?: { name: string; new_name: string | undefined; description?: string | undefined };
+  delete_permission?: { name: string };
+  update_role?: {
+    id: string;
+    name: string | undefined;
+    description?: string | undefined;
+    permissions: Names;
+    included_roles: { roles: Names };
+  };
+  delete_role?: { id: string };
+  delete_group?: { name: string };
+  create_role?: {
+    name: string;
+    description?: string | undefined;
+    permissions: Names;
+    included_roles: { roles: Names };
+  };
   create_scoped_role?: ScopedFields & { permissions: Names; included_roles: { roles: Names } };
   set_role_conditions?: { role: string; conditions: Names; always: boolean };
   grant?: GrantFields;
   revoke?: GrantFields;
-  create_group?: { name: string };
+  create_group?: { name: string; description?: string | undefined };
   create_scoped_group?: ScopedFields;
   add_members?: { name: string; members: Names };
   remove_members?: { name: string; members: Names };
@@ -88,6 +131,7 @@ export interface ChangeFields {
   remove_principal_from_resource?: { principal_id: string; resource_uri: string };
   remove_resource?: { resource_uri: string };
   move_resource?: { resource_uri: string; new_resource_uri: string };
+  require?: Record<string, string | object>;
   until?: string;
 }
 
@@ -101,14 +145,53 @@ export function changeFields(changes: readonly Change[]): ChangeFields[] {
   });
 }
 
+/** Rejects options that belong to a change. */
+export function rejectMisplaced(options: object): void {
+  // Plain JavaScript has no compiler to say so, and the grant would last for ever.
+  if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant');
+  if ('previousParent' in options) throw invalid('INVALID_LINK', 'previousParent is not an option: set it on the link');
+}
+
 function request(change: Change): ChangeFields {
   switch (change.kind) {
     case 'create_permission':
     case 'create_group':
+      return { [change.kind]: { name: name(change.name, 'name'), description: change.description } };
+    case 'update_permission':
+      return {
+        update_permission: {
+          name: name(change.name, 'name'),
+          new_name: change.newName,
+          description: change.description,
+        },
+      };
+    case 'update_role': {
+      const { newName, description, permissions, roles } = change;
+      // A rename that omits them would empty the role.
+      if (!Array.isArray(permissions) || !Array.isArray(roles)) {
+        throw invalid(
+          'INCOMPLETE_REQUEST',
+          'update_role replaces the role: pass permissions and roles, which may be empty',
+        );
+      }
+      return {
+        update_role: {
+          id: name(change.name, 'name'),
+          name: newName,
+          description,
+          permissions,
+          included_roles: { roles },
+        },
+      };
+    }
+    case 'delete_role':
+      return { delete_role: { id: name(change.name, 'name') } };
+    case 'delete_permission':
+    case 'delete_group':
       return { [change.kind]: { name: name(change.name, 'name') } };
     case 'create_role': {
-      const { permissions = [], roles = [] } = change;
-      return { create_role: { name: name(change.name, 'name'), permissions, included_roles: { roles } } };
+      const { description, permissions = [], roles = [] } = change;
+      return { create_role: { name: name(change.name, 'name'), description, permissions, included_roles: { roles } } };
     }
     case 'create_scoped_role': {
       const { permissions = [], roles = [] } = change;
@@ -135,6 +218,9 @@ function request(change: Change): ChangeFields {
       return {
         [change.kind]: { principal_id: name(change.principal, 'principal'), resource_uri: change.resource ?? '' },
       };
+    case 'move_resource':
+      return { move_resource: { resource_uri: uri(change.resource), new_resource_uri: uri(change.to) } };
+    case 'remove_resource':
     case 'close_resource':
     case 'open_resource':
       return { [change.kind]: { resource_uri: change.resource ?? '' } };
@@ -144,14 +230,35 @@ function request(change: Change): ChangeFields {
       return { unlink_resource: linkFields(change) };
     case 'set_display_name':
       return { set_display_name: { resource_uri: change.resource ?? '', display_name: name(change.name, 'name') } };
+    case 'remove_principal':
     case 'stop_principal':
     case 'start_principal':
       return { [change.kind]: { principal_id: name(change.principal, 'principal') } };
+    case 'require_grant':
+    case 'require_no_grant': {
+      const { permissions = [], roles = [] } = change;
+      const grant = {
+        principal_id: name(change.principal, 'principal'),
+        resource_uri: uri(change.resource),
+        permissions,
+        roles,
+      };
+      return { require: { [change.kind === 'require_grant' ? 'grant_exists' : 'grant_missing']: grant } };
+    }
+    case 'require_unchanged':
+      return { require: { unchanged_since: requiredToken(change.token) } };
+    case 'require_effect_unchanged':
+      return { require: { effect_unchanged_since: requiredToken(change.token) } };
     default: {
       const { kind }: { kind: unknown } = change;
       throw invalid('INCOMPLETE_REQUEST', `unknown change kind ${quote(kind)}: expected one such as "grant"`);
     }
   }
+}
+
+function requiredToken(token: unknown): string {
+  if (typeof token === 'string' && token !== '') return token;
+  throw invalid('INVALID_REVISION_TOKEN', `invalid token ${quote(token)}: pass the token of a read or a dry run`);
 }
 
 function linkFields(link: Link): Required<LinkFields> {

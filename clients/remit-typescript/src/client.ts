@@ -1,7 +1,8 @@
-import { type Answer, field, isBoolean, isObject, isObjects, isString, isStrings } from './answer.js';
+import { type Answer, field, isObject, isObjects, isString, isStrings } from './answer.js';
 import type { Limits } from './attempts.js';
-import { type Change, type ChangeFields, changeFields, type Grant, type Revocation } from './changes.js';
-import { hasReason, invalid, numbered, RemitError } from './errors.js';
+import { type Change, changeFields, type Grant, rejectMisplaced, type Revocation } from './changes.js';
+import { dryRun, type DryRunOptions, type Effect } from './effect.js';
+import { hasReason, invalid, numbered, type RemitError } from './errors.js';
 import {
   descriptionOf,
   type Link,
@@ -20,15 +21,20 @@ import type {
   WhereOptions,
   WriteOptions,
 } from './options.js';
+import { getPages, recordsOf } from './pages.js';
+import { Queries } from './queries.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
+import { rawRequest, type RequestOptions } from './raw.js';
+import { inSteps, requireFinished } from './removals.js';
 import { groupOf, roleOf, type ScopedGroup, type ScopedRole, validScope } from './scopes.js';
 import { Session } from './session.js';
 import type { RemitOptions } from './settings.js';
-import { name, type Subject, subjectFields, type SubjectFields, type Values } from './subject.js';
+import { name, type Subject, subjectFields, type SubjectFields, uri, type Values } from './subject.js';
 import { quote } from './text.js';
+import type { HttpMethod } from './transport.js';
+import { startWatch, type Watch, type WatchOptions } from './watch.js';
 
 const pageLimit = 1000;
-const recordsPerPage = '100';
 const describedPerCall = 100;
 
 /** One check in a call to `Remit.checkMany`. */
@@ -43,12 +49,14 @@ export interface Question {
 }
 
 /** A client for remit. Create one and share it: it reuses connections and reads its own writes on any node. */
-export class Remit {
+export class Remit extends Queries {
   readonly #session: Session;
 
   /** Connects on the first call. Omitted options are read from environment variables. */
   constructor(options: RemitOptions = {}) {
-    this.#session = new Session(options);
+    const session = new Session(options);
+    super(session);
+    this.#session = session;
   }
 
   /**
@@ -199,15 +207,13 @@ export class Remit {
     // A URL would turn a lone surrogate into another character.
     if (/\p{Surrogate}/u.test(uri(parent)))
       throw invalid('INVALID_RESOURCE_URI', `${quote(parent)} is not valid Unicode`);
-    const limits = this.#session.begin(options);
-    for (;;) {
-      try {
-        const links = await this.#pages('links', 'links', { resource_uri: parent, children: 'true' }, options, limits);
-        return links.map((link) => field(link, 'resource_uri', isString));
-      } catch (error) {
-        if (!hasReason(error, 'LIST_EXPIRED') || performance.now() >= limits.deadline) throw error;
-      }
-    }
+    const pages = await getPages(
+      this.#session,
+      'access-service/v1/links',
+      { resource_uri: parent, children: 'true' },
+      options,
+    );
+    return recordsOf(pages, 'links').map((link) => field(link, 'resource_uri', isString));
   }
 
   /** Grants permissions and roles on and below a resource. Like all writes, it returns the revision token. */
@@ -237,10 +243,7 @@ export class Remit {
 
   /** Applies 1 to 10,000 changes in order, as one atomic transaction. */
   async apply(changes: readonly Change[], options: WriteOptions = {}): Promise<string> {
-    // Plain JavaScript has no compiler to say so, and the grant would last for ever.
-    if ('until' in options) throw invalid('INVALID_END', 'until is not an option: set it on the grant');
-    if ('previousParent' in options)
-      throw invalid('INVALID_LINK', 'previousParent is not an option: set it on the link');
+    rejectMisplaced(options);
     const answer = await this.#session.write(changeFields(changes), options, this.#session.begin(options));
     requireFinished(answer);
     return field(answer, 'token', isString);
@@ -248,7 +251,7 @@ export class Remit {
 
   /** Removes all grants and memberships of a principal, for example to offboard a user. */
   async removePrincipal(principal: string, options: WriteOptions = {}): Promise<string> {
-    return this.#inSteps('remove_principal', { principal_id: name(principal, 'principal') }, options);
+    return inSteps(this.#session, 'remove_principal', { principal_id: name(principal, 'principal') }, options);
   }
 
   /**
@@ -257,17 +260,47 @@ export class Remit {
    */
   async removePrincipalFromResource(principal: string, resource: string, options: WriteOptions = {}): Promise<string> {
     const request = { principal_id: name(principal, 'principal'), resource_uri: uri(resource) };
-    return this.#inSteps('remove_principal_from_resource', request, options);
+    return inSteps(this.#session, 'remove_principal_from_resource', request, options);
   }
 
   /** Removes all grants, links and display names on and below a resource, and the roles and groups scoped there. */
   async removeResource(resource: string, options: WriteOptions = {}): Promise<string> {
-    return this.#inSteps('remove_resource', { resource_uri: uri(resource) }, options);
+    return inSteps(this.#session, 'remove_resource', { resource_uri: uri(resource) }, options);
   }
 
   /** Moves all grants on and below a resource to another path. */
   async moveResource(from: string, to: string, options: WriteOptions = {}): Promise<string> {
-    return this.#inSteps('move_resource', { resource_uri: uri(from), new_resource_uri: uri(to) }, options);
+    return inSteps(this.#session, 'move_resource', { resource_uri: uri(from), new_resource_uri: uri(to) }, options);
+  }
+
+  /** Previews who would gain and lose access, without applying the changes. */
+  dryRun(changes: readonly Change[], options: DryRunOptions = {}): Promise<Effect> {
+    return dryRun(this.#session, changes, options);
+  }
+
+  /**
+   * Follows the project's history, in order and without gaps or duplicates. It retries while no node is available.
+   *
+   * @example for await (const event of await remit.watch({ resource: '/ws/1', signal })) console.log(event.changes);
+   */
+  watch(options: WatchOptions = {}): Promise<Watch> {
+    return startWatch(this.#session, options);
+  }
+
+  /**
+   * Makes any REST call, with the client's project, failover, idempotency key and revision token.
+   *
+   * @param path The path, without a query. Escape names in it with `encodeURIComponent`.
+   * @param fields The body of a POST or PUT, or the query of a GET or DELETE.
+   * @example await remit.request('GET', '/access-service/v1/endings', { within: '7d' })
+   */
+  request(
+    method: HttpMethod,
+    path: string,
+    fields: Readonly<Record<string, unknown>> = {},
+    options: RequestOptions = {},
+  ): Promise<Record<string, unknown>> {
+    return rawRequest(this.#session, method, path, fields, options);
   }
 
   /** Closes the connections. Subsequent calls fail. A process can exit without calling it. */
@@ -290,74 +323,16 @@ export class Remit {
   }
 
   async #scoped(kind: 'roles' | 'groups', scope: string, options: ReadOptions): Promise<Answer[]> {
-    return this.#pages(`scoped-${kind}`, kind, { scope: validScope(scope) }, options, this.#session.begin(options));
+    const pages = await getPages(
+      this.#session,
+      `access-service/v1/scoped-${kind}`,
+      { scope: validScope(scope) },
+      options,
+    );
+    return recordsOf(pages, kind);
   }
-
-  async #pages(
-    path: string,
-    kind: string,
-    fields: Record<string, string>,
-    options: ReadOptions,
-    limits: Limits,
-  ): Promise<Answer[]> {
-    const query = { ...fields, limit: recordsPerPage };
-    const records: Answer[] = [];
-    let cursor = '';
-    do {
-      const page = await this.#session.get(`access-service/v1/${path}`, { ...query, cursor }, options, limits);
-      records.push(...field(page, kind, isObjects));
-      cursor = field(field(page, 'pagination', isObject), 'next_cursor', isString);
-    } while (cursor !== '');
-    return records;
-  }
-
-  /**
-   * Repeats a change of which a node makes only so much at a time. It goes through Apply, since only that takes
-   * `everywhere`, and since no URL can name the principal "..".
-   */
-  async #inSteps<
-    Kind extends 'remove_principal' | 'remove_principal_from_resource' | 'remove_resource' | 'move_resource',
-  >(kind: Kind, request: ChangeFields[Kind], options: WriteOptions): Promise<string> {
-    const limits = this.#session.begin(options);
-    // The operation and all ids follow from the first id. So who repeats the call sends the same requests.
-    const operation = options.requestId ?? crypto.randomUUID();
-    for (let requestId = operation; ; requestId = await idAfter(requestId)) {
-      const step = { ...options, operation, requestId };
-      const answer = await this.#session.write([{ [kind]: request }], step, limits).catch((error: unknown) => {
-        if (!hasReason(error, 'OUTCOME_UNKNOWN')) throw error;
-        const message = error.message.replaceAll(step.requestId, operation); // the caller repeats the whole call
-        throw new RemitError(error.code, error.reason, message, { request_id: operation }, { cause: error.cause });
-      });
-      const result = field(field(answer, 'results', isObjects)[0] ?? {}, kind, isObject);
-      // The answer to a repeated request has no count, and does not know whether there is more.
-      const hasCount = typeof (result.removed ?? result.moved) === 'number';
-      if (hasCount && !field(result, 'more', isBoolean)) return field(answer, 'token', isString);
-    }
-  }
-}
-
-/** Fails if a removal in a transaction is unfinished. Continuing it would also remove what later changes grant. */
-function requireFinished({ results }: Answer): void {
-  for (const [i, { remove_principal_from_resource: removal }] of (isObjects(results) ? results : []).entries()) {
-    if (!isObject(removal) || removal.more !== true) continue;
-    const message = `the transaction was applied, but change ${i + 1} was too large to finish: call removePrincipalFromResource to remove the rest`;
-    throw new RemitError('FAILED_PRECONDITION', 'REMOVAL_INCOMPLETE', message, { change: String(i + 1) });
-  }
-}
-
-async function idAfter(requestId: string): Promise<string> {
-  const hash = await crypto.subtle.digest('SHA-256', new TextEncoder().encode(requestId));
-  return Array.from(new Uint8Array(hash, 0, 16), (byte) => byte.toString(16).padStart(2, '0')).join('');
 }
 
 function questionFields(subject: SubjectFields, permission: string, resource: unknown): QuestionFields {
   return { ...subject, permission: name(permission, 'permission'), resource_uri: uri(resource) };
-}
-
-function uri(resource: unknown): string {
-  if (typeof resource === 'string') return resource;
-  throw invalid(
-    'INVALID_RESOURCE_URI',
-    `invalid resource ${quote(resource)}: expected a string such as "/documents/7"`,
-  );
 }

@@ -6,11 +6,12 @@ export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 export function fetchTransport(fetch: Fetch): Transport {
   return {
-    async send({ url, headers, body, signal }) {
+    async send({ url, method, headers, body, signal }) {
       let response;
       try {
         response = await fetch(url.href, {
-          ...(body === undefined ? { method: 'GET' } : { method: 'POST', body }),
+          method,
+          ...(body !== undefined && { body }),
           headers,
           signal,
           redirect: 'manual',

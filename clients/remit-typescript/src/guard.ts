@@ -1,6 +1,7 @@
 // What the middleware of all frameworks has in common.
+import { isObject } from './answer.js';
 import type { Remit } from './client.js';
-import { hasReason } from './errors.js';
+import { hasReason, RemitError } from './errors.js';
 import type { QuestionOptions } from './options.js';
 import type { Subject } from './subject.js';
 import { parseTemplate } from './template.js';
@@ -37,7 +38,10 @@ interface Route<Args extends unknown[]> {
   readonly paramsOf: (...args: Args) => unknown;
 }
 
-/** Makes the function that judges the requests of one route. That throws only what `onError` throws. */
+/**
+ * Makes the function that authorizes the requests of one route. That rethrows the application's own errors from
+ * `resource` and `options`, such as a 404, and whatever `onError` throws.
+ */
 export function judge<Args extends [unknown, ...unknown[]]>(
   remit: Remit,
   { subject, onError = logError }: GuardOptions<Args[0]>,
@@ -45,13 +49,18 @@ export function judge<Args extends [unknown, ...unknown[]]>(
 ): (...args: Args) => Promise<Refusal | 'allowed'> {
   const resourceOf = typeof resource === 'string' ? fromTemplate(resource, paramsOf) : resource;
   return async (...args) => {
+    let isInLookup = false;
     try {
       const who = await subject(args[0]);
       if (!who || (typeof who === 'object' && !who.principal)) return 401;
+      isInLookup = typeof resource !== 'string';
       const uri = await resourceOf(...args);
+      isInLookup = true;
       const asked = typeof options === 'function' ? await options(...args) : options;
+      isInLookup = false;
       return (await remit.check(who, permission, uri, asked)) ? 'allowed' : 403;
     } catch (error) {
+      if (isInLookup && !(error instanceof RemitError)) throw error;
       if (hasReason(error, 'INVALID_RESOURCE_URI')) return 400;
       onError(error, args[0]);
       return 503;
@@ -65,7 +74,9 @@ export function logError(error: unknown): void {
 
 /** Express and Fastify let a request go on if what they get as an error is falsy. */
 export function asError(thrown: unknown): Error {
-  return thrown instanceof Error ? thrown : new Error('the permission check failed', { cause: thrown });
+  if (thrown instanceof Error) return thrown;
+  // Error handlers read fields such as status from plain objects too.
+  return Object.assign(new Error('the permission check failed', { cause: thrown }), isObject(thrown) ? thrown : {});
 }
 
 function fromTemplate<Args extends unknown[]>(template: string, paramsOf: (...args: Args) => unknown) {

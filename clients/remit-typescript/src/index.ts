@@ -1,6 +1,21 @@
-export type { Change, Grant, Revocation } from './changes.js';
+export type {
+  Denial,
+  Explanation,
+  Granted,
+  Holder,
+  Holders,
+  ResourceGrant,
+  ResourceGrants,
+  Source,
+  StoredGrant,
+  UnmetCondition,
+} from './access.js';
+export type { Change, Grant, Precondition, Revocation } from './changes.js';
 export { type Question, Remit } from './client.js';
+export type { Group, Member, Permission, Role } from './definitions.js';
+export type { Difference, DryRunOptions, Effect } from './effect.js';
 export { type Code, RemitError } from './errors.js';
+export type { EventChange, EventRecord, HistoryEvent } from './events.js';
 export type { Fetch } from './fetch-transport.js';
 export type { Link, NewLink, Parents, ResourceDescription } from './links.js';
 export type { ColumnType, Comparison, Expression, FilterColumn, ListFilter, TableDescription } from './list-filter.js';
@@ -8,13 +23,23 @@ export { ResourceList } from './list.js';
 export type {
   CallOptions,
   FilterOptions,
+  GroupsOptions,
   ListFilterOptions,
+  MembersOptions,
+  PrincipalGrantsOptions,
   QuestionOptions,
   ReadOptions,
+  ResourceGrantsOptions,
+  RolesOptions,
   WhereOptions,
+  WhoOptions,
   WriteOptions,
 } from './options.js';
+export type { Listing } from './pages.js';
+export type { RequestOptions } from './raw.js';
 export { resource } from './resource.js';
 export { type ScopedGroup, scopedName, type ScopedRole } from './scopes.js';
 export type { CacheOptions, RemitOptions } from './settings.js';
 export { everyone, type Everyone, type Principal, type Subject, type Values } from './subject.js';
+export type { HttpMethod } from './transport.js';
+export type { Watch, WatchOptions } from './watch.js';

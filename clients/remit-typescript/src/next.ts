@@ -77,7 +77,11 @@ export function guard(remit: Remit, { subject, onError = logError, onRefusal }: 
       paramsOf: (_, context) => context.params,
     });
     return async (request: Req, context: Context) => {
-      const verdict = await decide(request, context);
+      const verdict = await decide(request, context).catch((thrown: unknown) => {
+        if (thrown instanceof Response) return thrown;
+        throw thrown;
+      });
+      if (verdict instanceof Response) return verdict;
       return verdict === 'allowed'
         ? handler(request, context)
         : new Response(statusTexts[verdict], { status: verdict });

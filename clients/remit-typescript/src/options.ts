@@ -55,3 +55,43 @@ export interface WriteOptions extends CallOptions {
   /** Waits until no node can serve data from before the write. It does not wait for client caches. */
   everywhere?: boolean | undefined;
 }
+
+export interface WhoOptions extends QuestionOptions {
+  /** Lists the members of each group instead of the group. */
+  expandGroups?: boolean | undefined;
+  /** Also lists principals whose access depends on conditions. The roles in their sources carry them. */
+  includeConditional?: boolean | undefined;
+  /** Lists only access that this actor also has. */
+  actor?: string | undefined;
+}
+
+export interface PrincipalGrantsOptions extends ReadOptions {
+  /** Lists only grants on or below this resource, including wildcard grants that match there. */
+  below?: string | undefined;
+}
+
+export interface ResourceGrantsOptions extends ReadOptions {
+  /** Also lists the grants that apply through ancestors, wildcards and links. */
+  inherited?: boolean | undefined;
+  /** With `inherited`, parents for this request in addition to the stored ones. */
+  parents?: Parents | undefined;
+}
+
+export interface RolesOptions extends ReadOptions {
+  /** Lists the roles whose scope is on or below this resource, instead of the unscoped ones. */
+  scope?: string | undefined;
+  /** Lists only names that contain this string, ignoring case. */
+  search?: string | undefined;
+}
+
+export interface GroupsOptions extends ReadOptions {
+  /** Lists the groups whose scope is on or below this resource. */
+  scope?: string | undefined;
+  /** Lists the groups of which this principal is a direct member. */
+  member?: string | undefined;
+}
+
+export interface MembersOptions extends ReadOptions {
+  /** Also lists the members of nested groups. */
+  recursive?: boolean | undefined;
+}

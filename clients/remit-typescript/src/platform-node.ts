@@ -34,7 +34,7 @@ export function platformTransport(ca: string | undefined): Transport {
   };
 }
 
-function respond({ url, address, headers, body, signal, isBackground }: HttpRequest, agent: http.Agent) {
+function respond({ url, address, method, headers, body, signal, isBackground }: HttpRequest, agent: http.Agent) {
   return new Promise<http.IncomingMessage>((resolve, reject) => {
     const isSecure = url.protocol === 'https:';
     const name = withoutBrackets(url.hostname);
@@ -42,7 +42,7 @@ function respond({ url, address, headers, body, signal, isBackground }: HttpRequ
       agent,
       hostname: address ?? name,
       servername: isIP(name) ? '' : name, // the certificate has to have the name, and not the address
-      method: body === undefined ? 'GET' : 'POST',
+      method,
       headers: { ...headers, host: url.host },
       signal,
     });

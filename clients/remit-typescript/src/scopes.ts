@@ -59,9 +59,14 @@ export function groupOf(record: Answer): ScopedGroup {
 }
 
 export function roleOf(record: Answer): ScopedRole {
+  return { ...groupOf(record), ...contentOf(record) };
+}
+
+/** Returns a role's own permissions and included roles. */
+export function contentOf(record: Answer): Pick<ScopedRole, 'permissions' | 'roles'> {
   const included = isObject(record.included_roles) ? record.included_roles : { roles: [], permissions: [] };
   const inherited = new Set(field(included, 'permissions', isStrings));
   const all = field(record, 'permissions', isObjects).map((permission) => field(permission, 'name', isString));
   const permissions = all.filter((name) => !inherited.has(name));
-  return { ...groupOf(record), permissions, roles: field(included, 'roles', isStrings) };
+  return { permissions, roles: field(included, 'roles', isStrings) };
 }

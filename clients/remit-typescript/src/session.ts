@@ -1,7 +1,7 @@
 import { platformTransport } from '#platform';
 
 import { type Answer, tokenOf } from './answer.js';
-import { Attempts, type Limits } from './attempts.js';
+import { Attempts, type Call, type Limits } from './attempts.js';
 import { Cache } from './cache.js';
 import type { ChangeFields } from './changes.js';
 import { invalid } from './errors.js';
@@ -16,6 +16,7 @@ import { isAtLeast, type Token } from './token.js';
 
 // The keys of a filter with a link for each resource would take quadratic time.
 const maxCachedParents = 100;
+export const changesPath = 'changes-service/v1/changes';
 const attemptMsPerChange = 0.2;
 // Nodes wait up to ten seconds for one that is away.
 const everywhereAttemptMs = 11_000;
@@ -23,7 +24,7 @@ const everywhereCallMs = 20_000;
 
 /** What the calls of one client share: its nodes, its revision token and its cache. */
 export class Session {
-  readonly #project: string;
+  readonly project: string;
   readonly #timeoutMs: number;
   readonly #attempts: Attempts;
   readonly #cache: Cache | undefined;
@@ -32,7 +33,7 @@ export class Session {
   constructor(options: RemitOptions) {
     const settings = settingsOf(options);
     const { project, timeoutMs, cache } = settings;
-    this.#project = project;
+    this.project = project;
     this.#timeoutMs = timeoutMs;
     this.#attempts = new Attempts(
       settings,
@@ -95,24 +96,21 @@ export class Session {
     options: WriteOptions & { operation?: string },
     limits: Limits,
   ): Promise<Answer> {
-    const { reason, onBehalfOf, everywhere, operation, requestId = crypto.randomUUID() } = options;
-    if (!/^([\da-f]{32}|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/i.test(requestId)) {
-      // A node ignores an empty one, and then a second attempt would write twice.
-      const message = `invalid requestId ${quote(requestId)}: give a UUID, or 32 hexadecimal digits`;
-      throw invalid('INVALID_REQUEST_ID', message, { request_id: requestId });
-    }
-    const { answer } = await this.#attempts
-      .call(
-        {
-          path: 'changes-service/v1/changes',
-          body: { project_name: this.#project, changes, reason, on_behalf_of: onBehalfOf, everywhere, operation },
-          requestId,
-          extraMs: changes.length * attemptMsPerChange + (everywhere ? everywhereAttemptMs : 0),
-        },
-        limits,
-      )
-      .catch(explainOlderNode);
-    this.#keep(tokenOf(answer));
+    const { reason, onBehalfOf, everywhere, operation } = options;
+    const call = {
+      path: changesPath,
+      body: { project_name: this.project, changes, reason, on_behalf_of: onBehalfOf, everywhere, operation },
+      requestId: requestIdOf(options),
+      extraMs: extraMsOf(changes.length, everywhere),
+    };
+    const answer = await this.send(call, limits);
+    this.keep(tokenOf(answer));
+    return answer;
+  }
+
+  /** Makes a call as it is, with failover. */
+  async send(call: Call, limits: Limits): Promise<Answer> {
+    const { answer } = await this.#attempts.call(call, limits).catch(explainOlderNode);
     return answer;
   }
 
@@ -122,11 +120,11 @@ export class Session {
   }
 
   async #ask(path: string, question: object, freshness: Freshness, limits: Limits, method = 'POST'): Promise<Answer> {
-    const body = { project_name: this.#project, ...question, ...freshnessFields(freshness) };
+    const body = { project_name: this.project, ...question, ...freshnessFields(freshness) };
     const call = method === 'GET' ? { path: `${path}?${new URLSearchParams(body).toString()}` } : { path, body };
     try {
       const { answer } = await this.#attempts.call(call, limits);
-      if (freshness.kind === 'consistent') this.#keep(tokenOf(answer));
+      if (freshness.kind === 'consistent') this.keep(tokenOf(answer));
       return answer;
     } catch (error) {
       if (!isOutdated(freshness, error)) explainOlderNode(error);
@@ -134,7 +132,22 @@ export class Session {
     }
   }
 
-  #keep(token: Token): void {
+  /** Makes later reads at least as fresh as a token. */
+  keep(token: Token): void {
     if (!this.#token || !isAtLeast(this.#token, token)) this.#token = token;
   }
+}
+
+export function requestIdOf({ requestId = crypto.randomUUID() }: WriteOptions): string {
+  if (!/^([\da-f]{32}|[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12})$/i.test(requestId)) {
+    // A node ignores an empty one, and then a second attempt would write twice.
+    const message = `invalid requestId ${quote(requestId)}: give a UUID, or 32 hexadecimal digits`;
+    throw invalid('INVALID_REQUEST_ID', message, { request_id: requestId });
+  }
+  return requestId;
+}
+
+/** How much longer than usual an attempt of a transaction may take. */
+export function extraMsOf(changes: number, everywhere = false): number {
+  return changes * attemptMsPerChange + (everywhere ? everywhereAttemptMs : 0);
 }

@@ -67,3 +67,12 @@ function valueText(key: string, value: unknown): string {
     name: key,
   });
 }
+
+/** Like `name`, for a resource. */
+export function uri(resource: unknown): string {
+  if (typeof resource === 'string') return resource;
+  throw invalid(
+    'INVALID_RESOURCE_URI',
+    `invalid resource ${quote(resource)}: expected a string such as "/documents/7"`,
+  );
+}

@@ -1,12 +1,14 @@
 import { unexpected } from './answer.js';
 
+export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'DELETE';
+
 /** One attempt of a call. */
 export interface HttpRequest {
   readonly url: URL;
   /** Where to connect, if the transport has looked up the host of the URL. */
   readonly address: string | undefined;
   readonly headers: Readonly<Record<string, string>>;
-  /** With a body, the method is POST. Otherwise it is GET. */
+  readonly method: HttpMethod;
   readonly body: string | undefined;
   readonly signal: AbortSignal;
   /** Whether the process may end before the answer comes. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 
 import { after } from './support/clock.js';
-import { answer, failure, grant, hang, key, question, refuse, scripted, yes } from './support/nodes.js';
+import { answer, failure, grant, hang, key, question, refuse, scripted, token, yes } from './support/nodes.js';
 
 test('nodes take turns, and get the key and the bound of staleness', async (t) => {
   const { remit, clock, sent } = scripted(t, yes);
@@ -150,4 +150,15 @@ test('a closed client makes no call', async (t) => {
   remit.close();
   await assert.rejects(remit.check(...question), { code: 'CANCELLED', reason: 'CLIENT_CLOSED' });
   assert.equal(sent.length, 0);
+});
+
+test('a watch outlasts an outage of all nodes, and keeps its position', async (t) => {
+  const event = { token: token(3), revision: '3', time: '2030-01-01T00:00:00Z', changes: [] };
+  const { remit, clock, sent } = scripted(t, ({ at }, count) =>
+    count === 1 ? hang() : at < 70_000 ? refuse() : answer({ events: [event] }),
+  );
+  const watch = await remit.watch({ after: token(2) });
+  await clock.run(watch[Symbol.asyncIterator]().next());
+  assert.equal(watch.position, token(3));
+  assert.deepEqual(new Set(sent.map(({ url }) => url.searchParams.get('after'))), new Set([token(2)]));
 });

@@ -89,3 +89,20 @@ test('the list of where covers what filter allows, with actors, wildcards and cl
   }
   assert.ok(allowed > 100);
 });
+
+test('calls that need a real node point to the fixture, and change nothing', async () => {
+  const remit = fake([{ kind: 'grant', ...grant }]);
+  const revoke = { kind: 'revoke', ...grant } as const;
+  for (const call of [
+    () => remit.who('/a'),
+    () => remit.roles({ scope: '/a' }),
+    () => remit.groups({ scope: '/a', member: 'anna' }),
+    () => remit.watch(),
+    () => remit.dryRun([revoke]),
+    () => remit.apply([revoke, { kind: 'require_grant', ...grant }]),
+    () => remit.apply([{ kind: 'delete_permission', name: 'read' }]),
+  ]) {
+    await assert.rejects(call, { code: 'UNIMPLEMENTED', message: /client\/fixture/ }, String(call));
+  }
+  assert.equal(await remit.check(...question), true);
+});

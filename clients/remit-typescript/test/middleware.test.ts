@@ -36,6 +36,15 @@ function rethrow(error: unknown): never {
   throw error;
 }
 
+/** What an application's lookup throws, and the resulting status. Express would continue after the last two. */
+const lookupErrors = [
+  [Object.assign(new Error('no such row'), { statusCode: 404 }), 404],
+  [{ status: 410 }, 410],
+  [undefined, 500],
+  ['route', 500],
+] as const;
+const lookUp = ({ url }: { url: string }) => Promise.reject(lookupErrors[Number(url.at(-1))]?.[0]);
+
 interface App {
   remit: Remit;
   onError: (error: unknown) => void;
@@ -51,6 +60,8 @@ function withExpress(express: typeof express5, files: string, template: string) 
       request.params.id satisfies string;
       response.send(handle());
     });
+    app.get('/resource/:i', can('read', lookUp), send);
+    app.get('/options/:i', can('read', '/documents/1', lookUp), send);
     app.get(files, can('read', template), send);
     app.get('/typo/:id', can('read', '/documents/{name}'), send);
     app.get(
@@ -71,6 +82,8 @@ async function withFastify({ remit, onError, handle }: App) {
   const app = fastify();
   app.addHook('onSend', async () => {}); // the reply is then not sent yet when a hook returns
   app.get<{ Params: { id: string } }>('/documents/:id', { preHandler: can('read', '/documents/{id}') }, handle);
+  app.get('/resource/:i', { preHandler: can('read', lookUp) }, handle);
+  app.get('/options/:i', { preHandler: can('read', '/documents/1', lookUp) }, handle);
   app.get('/files/*', { onRequest: can('read', '/files/{*...}') }, handle);
   app.get('/typo/:id', { preHandler: can('read', '/documents/{name}') }, handle);
   // This compiles only if the function gets the types of the route.
@@ -135,6 +148,17 @@ for (const [name, serve] of Object.entries({
     assert.deepEqual([app.handle.mock.callCount(), app.onError.mock.callCount()], [4, 4]);
   });
 
+  test(`${name} passes the application's own errors through`, async (t) => {
+    t.mock.method(console, 'error', () => {});
+    const app = { remit: double(), onError: t.mock.fn(), handle: t.mock.fn(() => 'secret') };
+    const get = await getter(t, await serve(app));
+    for (const [i, [, status]] of lookupErrors.entries()) {
+      for (const path of [`/resource/${i}`, `/options/${i}`])
+        assert.equal(parseInt(await get(path, 'anna')), status, path);
+    }
+    assert.deepEqual([app.handle.mock.callCount(), app.onError.mock.callCount()], [0, 0]);
+  });
+
   test(`${name} fails closed when onError throws`, async (t) => {
     t.mock.method(console, 'error', () => {});
     const get = await getter(t, await serve({ remit: double(), onError: rethrow, handle: () => 'secret' }));
@@ -176,4 +200,16 @@ test('assert returns only after a yes, whatever onRefusal does', async (t) => {
     onRefusal.mock.calls.map((call) => call.arguments),
     [[403]],
   );
+});
+
+test("Next.js gets the application's own error or response", async () => {
+  const can = nextGuard(double(), { subject: () => 'anna' });
+  const get = (thrown: unknown) =>
+    can(
+      'read',
+      () => rethrow(thrown),
+      () => new Response('secret'),
+    )(new Request('http://localhost'), { params: Promise.resolve({}) });
+  await assert.rejects(get(new Error('no such row')), /no such row/);
+  assert.equal((await get(new Response(null, { status: 404 }))).status, 404);
 });

@@ -50,7 +50,7 @@ interface Asked extends Who {
 }
 
 interface Changed extends Who {
-  kind: Change['kind'];
+  kind: Exclude<Change['kind'], `${'update' | 'delete' | 'require'}_${string}`>;
   name?: string;
   scope?: string;
   description?: string;
@@ -113,6 +113,7 @@ function changeOf(changed: Changed): Change {
     resource: '',
     parent: '',
     previousParent: changed.previous,
+    to: '',
     members: [],
     conditions: [],
     ...changed,

@@ -1,4 +1,4 @@
-import type { ChangeFields } from '../changes.js';
+import { type ChangeFields, maxChanges } from '../changes.js';
 import { codes, invalid, numbered, RemitError } from '../errors.js';
 import type { Fetch } from '../fetch-transport.js';
 import type { QuestionFields } from '../questions.js';
@@ -9,9 +9,8 @@ import { checkText } from './names.js';
 import { Project } from './project.js';
 import { type About, decider, list } from './reads.js';
 import { listGroups, listRoles } from './scopes.js';
+import { requireSupported, unsupported } from './unsupported.js';
 import { change } from './writes.js';
-
-const maxChanges = 10_000;
 
 /** The fields of all requests that the client sends. */
 interface Body extends About {
@@ -22,6 +21,7 @@ interface Body extends About {
   below?: string;
   scope?: string;
   changes?: ChangeFields[];
+  dry_run?: boolean;
   reason?: string;
   on_behalf_of?: string;
 }
@@ -51,6 +51,7 @@ export class FakeNode {
     const draft = new Project(this.#project);
     const results = changes.map((one, i) => {
       try {
+        requireSupported(one);
         return change(draft, one);
       } catch (error) {
         throw changes.length > 1 ? numbered(error, 'change', i + 1) : error;
@@ -67,6 +68,7 @@ export class FakeNode {
 
   #answer(path: string, body: Body, requestId: string): object {
     this.#project.expire(Date.now());
+    if (body.dry_run) throw unsupported('dry runs');
     if (body.changes) return this.#write(body.changes, body, requestId);
     if (body.token !== undefined) this.#checkToken(body.token);
     return { ...read(this.#project, path, body), token: this.#token };
@@ -94,9 +96,8 @@ export class FakeNode {
       );
     }
     const results = this.apply(changes);
-    // Like a node, it does not remember counts. So a removal that is repeated goes on.
-    const withoutCounts = results.map((result) => Object.fromEntries(Object.keys(result).map((kind) => [kind, {}])));
-    this.#applied.set(id, { content, answer: { results: withoutCounts, token: this.#token } });
+    // A node repeats the result of a single change only.
+    this.#applied.set(id, { content, answer: { results: changes.length === 1 ? results : [], token: this.#token } });
     return { results, token: this.#token };
   }
 
@@ -122,21 +123,19 @@ function read(p: Project, path: string, body: Body): object {
     case '/access-service/v1/resources':
       return { ...list(p, body, permission, below), pagination: { next_cursor: '' } };
     case '/access-service/v1/scoped-roles':
+      if ('search' in body) throw unsupported('roles()');
       return { roles: listRoles(p, scope), pagination: { next_cursor: '' } };
     case '/access-service/v1/scoped-groups':
+      if ('member' in body) throw unsupported('groups()');
       return { groups: listGroups(p, scope), pagination: { next_cursor: '' } };
     case '/access-service/v1/resource-descriptions':
       return { resources: resource_uris.map((uri) => describe(p, uri)) };
     case '/access-service/v1/links':
       return { links: linksTo(p, body.resource_uri ?? ''), pagination: { next_cursor: '' } };
     case '/access-service/v1/list-filter':
-      throw new RemitError(
-        'UNIMPLEMENTED',
-        'LIST_FILTERS_UNSUPPORTED',
-        'the fake does not compute list filters: run this test against a real node (remit serve)',
-      );
+      throw unsupported('list filters', 'LIST_FILTERS_UNSUPPORTED');
     default:
-      throw new RemitError('NOT_FOUND', 'UNKNOWN_PATH', `the fake does not support the path ${quote(path)}`, { path });
+      throw unsupported(`the call ${quote(path)}`);
   }
 }
 

@@ -35,12 +35,12 @@ const maxGroupDepth = 10;
 export function change(p: Project, c: ChangeFields): object {
   const until = endOf(c);
   if (c.create_permission) createPermission(p, c.create_permission.name);
-  if (c.create_role) createRole(p, c.create_role);
+  if (c.create_role) createRole(p, c.create_role, c.create_role.description);
   if (c.create_scoped_role) createRole(p, optIn(p, c.create_scoped_role), c.create_scoped_role.description);
   if (c.set_role_conditions) setConditions(p, c.set_role_conditions);
   if (c.grant) grant(p, c.grant, until);
   if (c.revoke) revoke(p, c.revoke, until);
-  if (c.create_group) createGroup(p, c.create_group.name);
+  if (c.create_group) createGroup(p, c.create_group.name, c.create_group.description);
   if (c.create_scoped_group) createGroup(p, optIn(p, c.create_scoped_group).name, c.create_scoped_group.description);
   if (c.add_members) addMembers(p, c.add_members, until);
   if (c.remove_members) removeMembers(p, c.remove_members, until);

@@ -1,0 +1,213 @@
+// Who has access and why, as reads return it.
+import {
+  type Answer,
+  field,
+  isBoolean,
+  isObject,
+  isObjects,
+  isString,
+  isStrings,
+  namesOf,
+  nested,
+  optional,
+  timeOf,
+} from './answer.js';
+import { type HistoryEvent, parseEvent, parsePrincipal } from './events.js';
+import type { Link } from './links.js';
+import type { Listing } from './pages.js';
+import { everyone, type Principal } from './subject.js';
+
+/** A permission or role in a grant. */
+export interface Granted {
+  name: string;
+  until: Date | undefined;
+  /** For a role, the conditions under which it applies. */
+  conditions: string[];
+}
+
+/** A grant as it was written. Its principal and resource are those that `revoke` takes. */
+export interface StoredGrant {
+  principal: Principal;
+  /** It may contain wildcards. */
+  resource: string;
+  permissions: Granted[];
+  roles: Granted[];
+}
+
+export interface ResourceGrant extends StoredGrant {
+  /** The chain of links through which the grant is inherited. */
+  links: Link[];
+  /** Whether the principal is stopped or deactivated, so that the grant has no effect. */
+  stopped: boolean;
+}
+
+export interface ResourceGrants extends Listing<ResourceGrant> {
+  /** Whether grants on linked resources are omitted because the API key cannot read them. */
+  redacted: boolean;
+}
+
+/** A grant that provides access, and how it reaches the holder. */
+export interface Source extends StoredGrant {
+  /** The holder is a member of the first group, each is a member of the next, and the last has the grant. */
+  groups: string[];
+  /** The chain of links through which the grant is inherited. Empty if it applies by its path. */
+  links: Link[];
+  /** Whether `links` is truncated. */
+  moreLinks: boolean;
+  /** The chain of included roles through which the first role has the permission. */
+  includedRoles: string[];
+  /** When this access expires, because the grant or a membership does. */
+  until: Date | undefined;
+  /** In an explanation, the event that granted it, if the history has it. */
+  granted: HistoryEvent | undefined;
+}
+
+export interface Holder {
+  principal: Principal;
+  sources: Source[];
+  /** Whether `sources` is truncated. */
+  moreSources: boolean;
+}
+
+export interface Holders extends Listing<Holder> {
+  /** With `expandGroups`, the groups that have access but no members in remit. */
+  unresolvedGroups: string[];
+  /** The nearest closed resource at or above this one. */
+  closedResource: string | undefined;
+  /** Whether others may have access through linked resources whose grants the API key cannot read. */
+  redacted: boolean;
+}
+
+export interface Explanation {
+  /** With an actor, whether both have the permission. The other fields describe only the principal. */
+  allowed: boolean;
+  sources: Source[];
+  /** Whether `sources` is truncated. */
+  moreSources: boolean;
+  denial: Denial | undefined;
+  /** The nearest closed resource at or above this one. */
+  closedResource: string | undefined;
+  /** Whether grants on linked resources are omitted because the API key cannot read them. */
+  redacted: boolean;
+  actor: Explanation | undefined;
+  token: string;
+}
+
+/** Why a check is denied, and the closest matches. */
+export interface Denial {
+  /** `NO_SUCH_PERMISSION`, `HOLDS_NOTHING`, `HELD_ELSEWHERE`, `NOT_HELD`, `STOPPED` or `CONDITION_NOT_MET`. */
+  reason: string;
+  similarPermissions: string[];
+  similarPrincipals: string[];
+  /** Other resources on which the principal has the permission. */
+  heldOn: string[];
+  /** Roles that would provide the permission. */
+  roles: string[];
+  unmetConditions: UnmetCondition[];
+  /** A grant that would apply if `closedResource` were open. */
+  closedOff: Source | undefined;
+  /** A closed resource that keeps a grant from being inherited through links. */
+  closedParent: { resource: string; source: Source } | undefined;
+  /** The event that revoked the permission, if the history has it. */
+  revoked: HistoryEvent | undefined;
+}
+
+export interface UnmetCondition {
+  role: string;
+  resource: string;
+  condition: string;
+  /** The name of the value that the condition tests, and that value in the request. */
+  name: string;
+  value: string | undefined;
+}
+
+function parseGranted(record: Answer): Granted {
+  return {
+    name: field(record, 'name', isString),
+    until: timeOf(record, 'until'),
+    conditions: optional(record, 'conditions', isStrings) ?? [],
+  };
+}
+
+export function parseGrant(record: Answer, principal: Principal): StoredGrant {
+  return {
+    principal,
+    resource: field(record, 'resource_uri', isString),
+    permissions: field(record, 'permissions', isObjects).map(parseGranted),
+    roles: field(record, 'roles', isObjects).map(parseGranted),
+  };
+}
+
+function parseLinks(source: Answer): Link[] {
+  return (optional(source, 'links', isObjects) ?? []).map((link) => ({
+    resource: field(link, 'resource_uri', isString),
+    parent: field(link, 'parent_uri', isString),
+  }));
+}
+
+function parseSource(source: Answer, holder: Principal): Source {
+  const groups = field(source, 'groups', isStrings);
+  return {
+    ...parseGrant(source, source.everyone === true ? everyone : (groups.at(-1) ?? holder)),
+    groups,
+    links: parseLinks(source),
+    moreLinks: source.more_links === true,
+    includedRoles: namesOf(source, 'included_roles'),
+    until: timeOf(source, 'until'),
+    granted: nested(source, 'granted', parseEvent),
+  };
+}
+
+function parseSources(record: Answer, holder: Principal): Omit<Holder, 'principal'> {
+  return {
+    sources: field(record, 'sources', isObjects).map((source) => parseSource(source, holder)),
+    moreSources: record.more_sources === true,
+  };
+}
+
+export function parseHolder(holder: Answer): Holder {
+  const principal = parsePrincipal(holder);
+  return { principal, ...parseSources(holder, principal) };
+}
+
+/** In a list of stored grants, each holder has one source. */
+export function parseResourceGrant(holder: Answer): ResourceGrant {
+  const [source = {}] = field(holder, 'sources', isObjects);
+  return { ...parseGrant(source, parsePrincipal(holder)), links: parseLinks(source), stopped: holder.stopped === true };
+}
+
+export function parseExplanation(answer: Answer, principal: Principal, actor = ''): Explanation {
+  const token = field(answer, 'token', isString);
+  return {
+    allowed: field(answer, 'allowed', isBoolean),
+    ...parseSources(answer, principal),
+    denial: nested(answer, 'denial', (denial) => parseDenial(denial, principal)),
+    closedResource: optional(answer, 'closed_resource', isString) || undefined,
+    redacted: answer.redacted === true,
+    actor: nested(answer, 'actor', (ofActor) => parseExplanation({ ...ofActor, token }, actor)),
+    token,
+  };
+}
+
+function parseDenial(denial: Answer, principal: Principal): Denial {
+  return {
+    reason: field(denial, 'reason', isString),
+    similarPermissions: field(denial, 'similar_permissions', isStrings),
+    similarPrincipals: field(denial, 'similar_principals', isStrings),
+    heldOn: field(denial, 'held_on', isStrings),
+    roles: namesOf(denial, 'roles'),
+    unmetConditions: (optional(denial, 'unmet_conditions', isObjects) ?? []).map((unmet) => ({
+      role: field(field(unmet, 'role', isObject), 'name', isString),
+      resource: field(unmet, 'resource_uri', isString),
+      condition: field(unmet, 'condition', isString),
+      name: field(unmet, 'name', isString),
+      value: optional(unmet, 'value', isString),
+    })),
+    closedOff: nested(denial, 'closed_off', (source) => parseSource(source, principal)),
+    closedParent: nested(denial, 'closed_parent', (closed) => ({
+      resource: field(closed, 'resource_uri', isString),
+      source: parseSource(field(closed, 'source', isObject), principal),
+    })),
+    revoked: nested(denial, 'revoked', parseEvent),
+  };
+}

@@ -1,0 +1,125 @@
+// The application's side of the transactional outbox, whose rows `remit sync` delivers.
+import { type Answer, isObject, isString } from './answer.js';
+import { type Change, changeFields, maxChanges, rejectMisplaced } from './changes.js';
+import { invalid, RemitError } from './errors.js';
+import type { CallOptions, WriteOptions } from './options.js';
+import { atLeast } from './settings.js';
+import { byteLength, quote } from './text.js';
+import { sleep, TimedOut, within } from './time.js';
+
+const maxKeyBytes = 2048;
+const firstPauseMs = 5;
+const maxPauseMs = 50;
+
+/** A client or pool of `pg`, or anything else with its `query` method. */
+export interface Queryable {
+  query(text: string, values: string[]): PromiseLike<{ rows: readonly unknown[] }>;
+}
+
+export type RowOptions = Pick<WriteOptions, 'reason' | 'onBehalfOf'>;
+
+/** The columns to insert into `remit_outbox`. */
+export interface Row {
+  ordering_key: string;
+  /** JSON text. Parse it first if your ORM serializes `jsonb` values itself. */
+  request: string;
+}
+
+/**
+ * Returns a row to insert with an ORM.
+ *
+ * @param orderingKey Usually the tenant. A rejected row blocks later rows with the same key.
+ */
+export function row(orderingKey: string, changes: readonly Change[], options: RowOptions = {}): Row {
+  rejectMisplaced(options);
+  if (changes.length === 0 || changes.length > maxChanges) {
+    throw invalid('INVALID_BATCH_SIZE', `the row has ${changes.length} changes: expected 1 to ${maxChanges}`);
+  }
+  const request = { changes: changeFields(changes), reason: options.reason, on_behalf_of: options.onBehalfOf };
+  return { ordering_key: validKey(orderingKey), request: JSON.stringify(request) };
+}
+
+/** Inserts a row and returns its ID. Pass the connection of your transaction: a pool would commit the row on its own. */
+export async function enqueue(
+  tx: Queryable,
+  orderingKey: string,
+  changes: readonly Change[],
+  options?: RowOptions,
+): Promise<string> {
+  const { ordering_key, request } = row(orderingKey, changes, options);
+  const sql = 'INSERT INTO remit_outbox (ordering_key, request) VALUES ($1, $2::text::jsonb) RETURNING id::text';
+  return column(await queryOne(tx, sql, [ordering_key, request]), 'id');
+}
+
+/**
+ * Waits until a row is delivered, for 10 seconds by default, and returns its revision token. Call it after the commit
+ * and outside any transaction, whose snapshot could hide the delivery.
+ *
+ * @throws {RemitError} `OUTBOX_ROW_REJECTED`, `OUTBOX_ROW_BLOCKED`, `OUTBOX_ROW_NOT_FOUND` or `OUTBOX_TIMEOUT`.
+ */
+export async function wait(db: Queryable, id: string | number | bigint, options: CallOptions = {}): Promise<string> {
+  const ms = atLeast(1, 'timeoutMs', options.timeoutMs ?? 10_000);
+  try {
+    return await within(ms, options, (signal) => poll(db, String(id), signal));
+  } catch (error) {
+    if (!(error instanceof TimedOut)) throw error;
+    const message = `outbox row ${id} was not delivered within ${ms} ms and stays queued: check that it is committed, that this connection is not in a transaction, and that remit sync is running`;
+    throw new RemitError('DEADLINE_EXCEEDED', 'OUTBOX_TIMEOUT', message, { row: String(id) });
+  }
+}
+
+/** Returns the revision token of the latest delivery for any of the keys. Pass it as `token` to checks and filters. */
+export async function token(db: Queryable, ...orderingKeys: string[]): Promise<string | undefined> {
+  if (orderingKeys.length === 0) return undefined;
+  const parameters = orderingKeys.map((_, i) => `$${i + 1}`).join(', ');
+  const sql = `SELECT token FROM remit_outbox_tokens WHERE ordering_key IN (${parameters}) ORDER BY batch DESC LIMIT 1`;
+  const latest = await queryOne(db, sql, orderingKeys.map(validKey));
+  return latest && column(latest, 'token');
+}
+
+async function poll(db: Queryable, id: string, signal: AbortSignal): Promise<string> {
+  const sql = 'SELECT state, token, rejected_id::text, error_reason, error FROM remit_outbox_status WHERE id = $1';
+  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
+    const status = await queryOne(db, sql, [id]);
+    if (!status) {
+      const message = `outbox row ${id} does not exist: it is not committed yet, or was rolled back, skipped or pruned`;
+      throw new RemitError('NOT_FOUND', 'OUTBOX_ROW_NOT_FOUND', message, { row: id });
+    }
+    if (status.state === 'delivered') return column(status, 'token');
+    if (status.state === 'rejected' || status.state === 'blocked') throw rejection(id, status);
+    await sleep(pauseMs, { signal });
+  }
+}
+
+function rejection(id: string, status: Answer): RemitError {
+  const rejected = column(status, 'rejected_id');
+  const metadata = {
+    row: id,
+    rejected_row: rejected,
+    error_reason: isString(status.error_reason) ? status.error_reason : '',
+  };
+  const [reason, what] =
+    status.state === 'rejected'
+      ? ['OUTBOX_ROW_REJECTED', 'was rejected']
+      : ['OUTBOX_ROW_BLOCKED', `is blocked by the rejected row ${rejected}`];
+  const message = `outbox row ${id} ${what} (${column(status, 'error')}): retry or skip row ${rejected} with remit sync`;
+  return new RemitError('FAILED_PRECONDITION', reason, message, metadata);
+}
+
+function validKey(key: unknown): string {
+  if (isString(key) && key !== '' && byteLength(key) <= maxKeyBytes) return key;
+  const message = `invalid ordering key ${quote(key)}: expected a string of 1 to ${maxKeyBytes} bytes, such as the tenant`;
+  throw invalid('INVALID_NAME', message, { field: 'ordering_key' });
+}
+
+async function queryOne(db: Queryable, sql: string, values: string[]): Promise<Answer | undefined> {
+  const [first] = (await db.query(sql, values)).rows;
+  if (first === undefined || isObject(first)) return first;
+  throw invalid('UNSUPPORTED_DATABASE', 'the query returned a row that is not an object: return rows as pg does');
+}
+
+function column(record: Answer | undefined, name: string): string {
+  const value = record?.[name];
+  if (isString(value)) return value;
+  throw invalid('UNSUPPORTED_DATABASE', `the query returned no text column "${name}": return rows as pg does`);
+}
