@@ -35,11 +35,16 @@ type call struct {
 	options         []grpc.CallOption
 
 	sent    time.Time // the last attempt
+	node    *node     // of the last attempt
 	last    *Error    // of the attempts so far: that of a node, if there is one
 	unknown bool      // whether a write may have been made
 }
 
 func (c *Client) invoke(ctx context.Context, call *call) *Error {
+	if !isPrintable(call.requestID) { // gRPC would not send it, which looks like nodes that fail
+		return &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST_ID", Message: fmt.Sprintf(
+			"invalid request ID %q: expected a UUID or 32 hexadecimal digits", call.requestID)}
+	}
 	headers := c.headers
 	if call.requestID != "" {
 		headers = metadata.Join(headers, metadata.Pairs("remit-request-id", call.requestID))
@@ -67,7 +72,7 @@ func (c *Client) invoke(ctx context.Context, call *call) *Error {
 			tried, limit, pause = nil, min(2*limit, c.timeout), min(2*pause, maxPause)
 			continue
 		}
-		call.sent = now
+		call.sent, call.node = now, node
 		err := call.attempt(ctx, node, min(limit+call.slow, call.deadline.Sub(now)))
 		if err == nil || !isTransient(err) {
 			c.nodes.note(node, true)

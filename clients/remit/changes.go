@@ -11,6 +11,9 @@ import (
 // A Change is a write that [Client.Apply] accepts, such as [Grant].
 type Change interface{ message() *changesv1.Change }
 
+// ChangeMessages returns changes as API messages, for example for a call through [Client.Conn].
+func ChangeMessages(changes []Change) []*changesv1.Change { return mapSlice(changes, Change.message) }
+
 // Grant grants permissions and roles on a resource and everything below it. A * segment is a wildcard that
 // matches any single segment.
 type Grant struct {
@@ -34,6 +37,12 @@ type Revoke struct {
 // CreatePermission creates a permission, or replaces its description.
 type CreatePermission struct{ Name, Description string }
 
+// UpdatePermission replaces the description of a permission, and renames it if NewName is set.
+type UpdatePermission struct{ Name, NewName, Description string }
+
+// DeletePermission deletes a permission, if it exists, and removes it from all roles and grants.
+type DeletePermission struct{ Name string }
+
 // CreateRole creates a role, or replaces its whole definition except its conditions.
 type CreateRole struct {
 	Name, Description string
@@ -50,6 +59,18 @@ type CreateScopedRole struct {
 	Roles             []string // the full names of the roles that it includes
 }
 
+// UpdateRole replaces the whole definition of an existing role except its conditions. Its grants remain.
+type UpdateRole struct {
+	Name        string // the full name or ID
+	NewName     string // the new full name, in the same scope, or empty to keep it
+	Description string
+	Permissions []string
+	Roles       []string // the roles that it includes
+}
+
+// DeleteRole deletes a role, if it exists, and removes it from all grants. It takes the full name or ID.
+type DeleteRole struct{ Name string }
+
 // SetRoleConditions replaces the conditions of a role, such as "amount <= 500". A role without conditions
 // always applies.
 type SetRoleConditions struct {
@@ -64,6 +85,9 @@ type CreateGroup struct{ Name, Description string }
 // scope, or replaces that group's description. The name must start with "group:". Other changes take its full
 // name: see [ScopedName].
 type CreateScopedGroup struct{ Scope, Name, Description string }
+
+// DeleteGroup deletes a group, if it exists, with its memberships and grants. It takes the full name.
+type DeleteGroup struct{ Name string }
 
 // AddMembers adds principals to a group.
 type AddMembers struct {
@@ -81,6 +105,15 @@ type RemoveMembers struct {
 // RemovePrincipalFromResource is [Client.RemovePrincipalFromResource] as part of a transaction, which removes
 // up to about 1,000 grants and memberships. If more remain, [Client.Apply] reports [RemovalIncomplete].
 type RemovePrincipalFromResource struct{ Principal, Resource string }
+
+// RemovePrincipal is [Client.RemovePrincipal] as part of a transaction. See [RemovalIncomplete].
+type RemovePrincipal struct{ Principal string }
+
+// RemoveResource is [Client.RemoveResource] as part of a transaction. See [RemovalIncomplete].
+type RemoveResource struct{ Resource string }
+
+// MoveResource is [Client.MoveResource] as part of a transaction. See [RemovalIncomplete].
+type MoveResource struct{ From, To string }
 
 // CloseResource blocks inheritance at a resource, so that only grants on or below it apply there.
 type CloseResource struct{ Resource string }
@@ -212,5 +245,55 @@ func (c UnlinkResource) message() *changesv1.Change {
 func (c SetDisplayName) message() *changesv1.Change {
 	return &changesv1.Change{Change: &changesv1.Change_SetDisplayName{
 		SetDisplayName: &changesv1.SetDisplayNameRequest{ResourceUri: c.Resource, DisplayName: c.Name},
+	}}
+}
+
+func (c UpdatePermission) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_UpdatePermission{
+		UpdatePermission: &permissionsv1.UpdatePermissionRequest{Name: c.Name, NewName: c.NewName, Description: c.Description},
+	}}
+}
+
+func (c DeletePermission) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_DeletePermission{
+		DeletePermission: &permissionsv1.DeletePermissionRequest{Name: c.Name},
+	}}
+}
+
+func (c UpdateRole) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_UpdateRole{
+		UpdateRole: &permissionsv1.UpdateRoleRequest{
+			Id: c.Name, Name: c.NewName, Description: c.Description, Permissions: c.Permissions, IncludedRoles: &permissionsv1.IncludedRoles{Roles: c.Roles},
+		},
+	}}
+}
+
+func (c DeleteRole) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_DeleteRole{
+		DeleteRole: &permissionsv1.DeleteRoleRequest{Id: c.Name},
+	}}
+}
+
+func (c DeleteGroup) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_DeleteGroup{
+		DeleteGroup: &accessv1.DeleteGroupRequest{Name: c.Name},
+	}}
+}
+
+func (c RemovePrincipal) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_RemovePrincipal{
+		RemovePrincipal: &changesv1.RemovePrincipalRequest{PrincipalId: c.Principal},
+	}}
+}
+
+func (c RemoveResource) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_RemoveResource{
+		RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: c.Resource},
+	}}
+}
+
+func (c MoveResource) message() *changesv1.Change {
+	return &changesv1.Change{Change: &changesv1.Change_MoveResource{
+		MoveResource: &changesv1.MoveResourceRequest{ResourceUri: c.From, NewResourceUri: c.To},
 	}}
 }

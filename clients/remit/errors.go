@@ -42,15 +42,15 @@ const (
 const (
 	// ScopesUnsupported means that the node runs an older release, and has changed nothing.
 	ScopesUnsupported = "SCOPES_UNSUPPORTED"
-	// RemovalIncomplete means that a transaction was applied, but a [RemovePrincipalFromResource] in it was too
-	// large to finish. [Client.RemovePrincipalFromResource] removes the rest.
+	// RemovalIncomplete means that a transaction was applied, but a removal or move in it was too large to
+	// finish. The client's method of the same name does the rest.
 	RemovalIncomplete = "REMOVAL_INCOMPLETE"
 )
 
 // LinksUnsupported is the reason if a node is too old for links and display names. It has changed nothing.
 const LinksUnsupported = "LINKS_UNSUPPORTED"
 
-// ListFiltersUnsupported is the reason if [Client.ListFilter] reaches an older node, or the fake.
+// ListFiltersUnsupported is the reason if [Client.ListFilter] reaches an older node.
 const ListFiltersUnsupported = "LIST_FILTERS_UNSUPPORTED"
 
 func (e *Error) Error() string { return "remit: " + e.Message }

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/clients/remit/internal/token"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -67,13 +68,33 @@ type answer interface {
 
 // ask makes a call. The pointers are to fields of its request.
 func (r *reading) ask(ctx context.Context, method string, request proto.Message, consistency *permissionsv1.Consistency, text *string, answer answer) *Error {
+	return r.send(ctx, method, request, answer, func(c permissionsv1.Consistency, t string) { *consistency, *text = c, t })
+}
+
+// read is ask for any request with the fields consistency and token, which it finds by reflection.
+func (r *reading) read(ctx context.Context, method string, request proto.Message, answer answer) *Error {
+	return r.send(ctx, method, request, answer, func(c permissionsv1.Consistency, t string) {
+		setField(request, "consistency", c.Number()) // each service has its own enum, with the same numbers
+		setField(request, "token", t)
+	})
+}
+
+func fieldOf(m proto.Message, name protoreflect.Name) protoreflect.FieldDescriptor {
+	return m.ProtoReflect().Descriptor().Fields().ByName(name)
+}
+
+func setField(m proto.Message, name protoreflect.Name, value any) {
+	m.ProtoReflect().Set(fieldOf(m, name), protoreflect.ValueOf(value))
+}
+
+func (r *reading) send(ctx context.Context, method string, request proto.Message, answer answer, setFreshness func(permissionsv1.Consistency, string)) *Error {
 	if r.deadline.IsZero() {
 		r.deadline = time.Now().Add(r.client.timeout)
 	}
 	call := call{method: method, request: request, answer: answer, deadline: r.deadline, options: r.options}
 	if !r.consistent {
 		if r.token != nil {
-			*text = r.token.Text
+			setFreshness(permissionsv1.Consistency_CONSISTENCY_UNSPECIFIED, r.token.Text)
 		}
 		err := r.client.invoke(ctx, &call)
 		// After a restore, only the newest state is known to be as fresh as the token.
@@ -82,7 +103,7 @@ func (r *reading) ask(ctx context.Context, method string, request proto.Message,
 		}
 		r.consistent = true
 	}
-	*consistency, *text = permissionsv1.Consistency_FULLY_CONSISTENT, ""
+	setFreshness(permissionsv1.Consistency_FULLY_CONSISTENT, "")
 	before := r.client.newest.Load()
 	if err := r.client.invoke(ctx, &call); err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -83,23 +82,11 @@ func (c *Client) DescribeResources(ctx context.Context, resources []string, opti
 
 // LinkedChildren returns the resources that have a stored link to exactly this parent, sorted.
 func (c *Client) LinkedChildren(ctx context.Context, parent string, options ...QuestionOption) ([]string, error) {
-	r, children := c.reading(questionOptionsOf(options)), []string{}
-	for cursor := ""; ; {
-		request, page := &accessv1.ListLinksRequest{
-			ProjectName: c.project, ResourceUri: parent, Children: true, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor},
-		}, new(accessv1.ListLinksResponse)
-		switch err := r.ask(ctx, accessv1.AccessService_ListLinks_FullMethodName, request, &request.Consistency, &request.Token, page); {
-		case err != nil && err.Reason == "LIST_EXPIRED" && cursor != "":
-			children, cursor = children[:0], ""
-			continue
-		case err != nil:
-			return nil, explainUnknownMethod(err, linksUnsupported)
-		}
-		for _, link := range page.Links {
-			children = append(children, link.ResourceUri)
-		}
-		if cursor = page.Pagination.GetNextCursor(); cursor == "" {
-			return children, nil
-		}
+	request := &accessv1.ListLinksRequest{ProjectName: c.project, ResourceUri: parent, Children: true}
+	pages, err := readPages[accessv1.ListLinksResponse](ctx, c.reading(questionOptionsOf(options)),
+		accessv1.AccessService_ListLinks_FullMethodName, request, pageSize)
+	if err != nil {
+		return nil, explainUnknownMethod(err, linksUnsupported)
 	}
+	return append([]string{}, listingOf(pages, (*accessv1.ListLinksResponse).GetLinks, (*permissionsv1.Link).GetResourceUri).Items...), nil
 }

@@ -58,8 +58,6 @@ func (c *Client) ListFilter(ctx context.Context, who Subject, permission string,
 	r, answer := c.reading(o), new(accessv1.GetListFilterResponse)
 	r.options = []grpc.CallOption{grpc.MaxCallRecvMsgSize(maxFilterBytes)}
 	switch err := r.ask(ctx, accessv1.AccessService_GetListFilter_FullMethodName, request, &request.Consistency, &request.Token, answer); {
-	case err != nil && err.Reason == ListFiltersUnsupported: // the fake has its own advice
-		return ListFilter{}, err
 	case err != nil:
 		return ListFilter{}, explainUnknownMethod(err, listFiltersUnsupported)
 	case answer.Filter == nil:

@@ -24,6 +24,12 @@ func scopesUnsupported() *Error {
 		Message: "the node runs an older release that does not support scopes: upgrade every node"}
 }
 
+// optionIgnored is the error for a response that does not confirm an option, and so means something else.
+func optionIgnored(feature string) *Error {
+	return &Error{Code: codes.Unimplemented, Reason: "UNIMPLEMENTED",
+		Message: "the node runs an older release that does not support " + feature + ": upgrade every node"}
+}
+
 // explainOlderNode replaces the error of a node that does not know a change, and so reports it as empty.
 func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
 	number, _ := strconv.Atoi(cmp.Or(err.Metadata["change"], "1"))

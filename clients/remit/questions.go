@@ -64,6 +64,9 @@ type questionOptions struct {
 	values     map[string]string
 	parents    []Link
 	below      string
+	actor      string
+
+	expandGroups, conditional, inherited bool
 }
 
 // AtLeast requests data at least as fresh as a revision token. An empty token has no effect.
@@ -79,7 +82,8 @@ func Values(values map[string]string) QuestionOption {
 	return func(o *questionOptions) { o.values = values }
 }
 
-// Below limits the result of [Client.ListFilter] or [Client.Where] to a resource and its descendants.
+// Below limits the result of [Client.ListFilter], [Client.Where] or [Client.PrincipalGrants] to a resource
+// and its descendants.
 func Below(resource string) QuestionOption { return func(o *questionOptions) { o.below = resource } }
 
 var noOptions questionOptions

@@ -3,14 +3,11 @@ package remit
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
 
 	"github.com/remit-io/remit/index"
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // ScopedName returns the full name of a scoped role or group, which grants, memberships and checks take:
@@ -19,17 +16,24 @@ import (
 // It rejects whatever could select another scope: a name with a slash, and a scope that is empty, has a
 // wildcard or ends with a slash. If the scope contains user input, build it with [Resource].
 func ScopedName(name, scope string) (string, error) {
-	if scope == "" || strings.HasSuffix(scope, "/") { // "/ws/" + "" would be the scope of all tenants
-		return "", invalidScope(scope)
-	}
-	if _, err := index.ParseURI(scope); err != nil {
-		return "", &Error{Code: codes.InvalidArgument, Reason: "INVALID_RESOURCE_URI", Message: err.Error(), Metadata: map[string]string{"resource": scope}}
+	if err := validateScope(scope); err != nil {
+		return "", err
 	}
 	if name == "" || strings.Contains(name, "/") {
 		return "", &Error{Code: codes.InvalidArgument, Reason: "INVALID_NAME", Metadata: map[string]string{"name": name},
 			Message: fmt.Sprintf("invalid name %q: the name of a scoped role or group cannot be empty or contain '/'", name)}
 	}
 	return index.ScopedName(name, scope), nil
+}
+
+func validateScope(scope string) *Error {
+	if scope == "" || strings.HasSuffix(scope, "/") { // "/ws/" + "" would be the scope of all tenants
+		return invalidScope(scope)
+	}
+	if _, err := index.ParseURI(scope); err != nil {
+		return &Error{Code: codes.InvalidArgument, Reason: "INVALID_RESOURCE_URI", Message: err.Error(), Metadata: map[string]string{"resource": scope}}
+	}
+	return nil
 }
 
 func invalidScope(scope string) *Error {
@@ -57,52 +61,34 @@ type ScopedGroup struct {
 
 // ScopedRoles returns the roles whose scope is on or below a resource, sorted by scope and name.
 func (c *Client) ScopedRoles(ctx context.Context, scope string, options ...QuestionOption) ([]ScopedRole, error) {
-	r := c.reading(questionOptionsOf(options))
-	return listScoped(scope, func(page *paginationv1.PaginationRequest) (roles []ScopedRole, next string, err *Error) {
-		request, answer := &accessv1.ListScopedRolesRequest{ProjectName: c.project, Scope: scope, Pagination: page}, new(accessv1.ListScopedRolesResponse)
-		err = r.ask(ctx, accessv1.AccessService_ListScopedRoles_FullMethodName, request, &request.Consistency, &request.Token, answer)
-		for _, m := range answer.Roles {
-			role := ScopedRole{Name: m.Name, Description: m.Description, Roles: m.IncludedRoles.GetRoles()}
-			role.LocalName, role.Scope = index.SplitScopedName(m.Name)
-			for _, permission := range m.Permissions {
-				if !slices.Contains(m.IncludedRoles.GetPermissions(), permission.Name) {
-					role.Permissions = append(role.Permissions, permission.Name)
-				}
-			}
-			roles = append(roles, role)
-		}
-		return roles, answer.Pagination.GetNextCursor(), err
-	})
+	if scope == "" {
+		return nil, invalidScope(scope)
+	}
+	list, err := c.Roles(ctx, scope, options...)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]ScopedRole, len(list.Items))
+	for i, item := range list.Items {
+		all[i] = ScopedRole{Name: item.Name, Description: item.Description, Permissions: item.Permissions, Roles: item.Roles}
+		all[i].LocalName, all[i].Scope = index.SplitScopedName(item.Name)
+	}
+	return all, nil
 }
 
 // ScopedGroups returns the groups whose scope is on or below a resource, sorted by scope and name.
 func (c *Client) ScopedGroups(ctx context.Context, scope string, options ...QuestionOption) ([]ScopedGroup, error) {
-	r := c.reading(questionOptionsOf(options))
-	return listScoped(scope, func(page *paginationv1.PaginationRequest) (groups []ScopedGroup, next string, err *Error) {
-		request, answer := &accessv1.ListScopedGroupsRequest{ProjectName: c.project, Scope: scope, Pagination: page}, new(accessv1.ListScopedGroupsResponse)
-		err = r.ask(ctx, accessv1.AccessService_ListScopedGroups_FullMethodName, request, &request.Consistency, &request.Token, answer)
-		for _, m := range answer.Groups {
-			group := ScopedGroup{Name: m.Name, Description: m.Description}
-			group.LocalName, group.Scope = index.SplitScopedName(m.Name)
-			groups = append(groups, group)
-		}
-		return groups, answer.Pagination.GetNextCursor(), err
-	})
-}
-
-// listScoped reads all pages of a scope's list.
-func listScoped[T any](scope string, read func(*paginationv1.PaginationRequest) (items []T, next string, err *Error)) ([]T, error) {
 	if scope == "" {
 		return nil, invalidScope(scope)
 	}
-	all := []T{}
-	for cursor := ""; ; {
-		items, next, err := read(&paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor})
-		if err != nil {
-			return nil, explainUnknownMethod(err, scopesUnsupported)
-		}
-		if all, cursor = append(all, items...), next; cursor == "" {
-			return all, nil
-		}
+	list, err := c.Groups(ctx, GroupFilter{Scope: scope}, options...)
+	if err != nil {
+		return nil, err
 	}
+	all := make([]ScopedGroup, len(list.Items))
+	for i, item := range list.Items {
+		all[i] = ScopedGroup{Name: item.Name, Description: item.Description}
+		all[i].LocalName, all[i].Scope = index.SplitScopedName(item.Name)
+	}
+	return all, nil
 }

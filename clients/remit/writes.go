@@ -83,28 +83,35 @@ func (c *Client) Revoke(ctx context.Context, revoke Revoke, options ...WriteOpti
 
 // Apply applies up to 10,000 changes as one atomic transaction and returns its revision token.
 func (c *Client) Apply(ctx context.Context, changes []Change, options ...WriteOption) (token string, err error) {
-	messages := make([]*changesv1.Change, len(changes))
-	for i, change := range changes {
-		messages[i] = change.message()
-	}
-	answer, failed := c.apply(ctx, writeOf(options), len(changes), messages...)
+	answer, failed := c.apply(ctx, writeOf(options), len(changes), ChangeMessages(changes)...)
 	for i, result := range answer.GetResults() {
 		// To continue it here would also remove what later changes of the transaction have granted.
-		if result.GetRemovePrincipalFromResource().GetMore() {
+		if method := unfinished(result); method != "" {
 			failed = &Error{Code: codes.FailedPrecondition, Reason: RemovalIncomplete, Message: fmt.Sprintf(
-				"the transaction was applied, but change %d was too large to finish: call RemovePrincipalFromResource to remove the rest", i+1)}
+				"the transaction was applied, but change %d was too large to finish: call %s for the rest", i+1, method)}
 			return "", failed.with("change", strconv.Itoa(i+1))
 		}
 	}
 	return answer.GetToken(), asError(failed)
 }
 
+// unfinished names the method that continues a removal or move, if more remains.
+func unfinished(result *changesv1.Result) string {
+	switch {
+	case result.GetRemovePrincipal().GetMore():
+		return "RemovePrincipal"
+	case result.GetRemovePrincipalFromResource().GetMore():
+		return "RemovePrincipalFromResource"
+	case result.GetRemoveResource().GetMore():
+		return "RemoveResource"
+	case result.GetMoveResource().GetMore():
+		return "MoveResource"
+	}
+	return ""
+}
+
 // apply makes one call, which changes about so many grants.
 func (c *Client) apply(ctx context.Context, w *write, size int, changes ...*changesv1.Change) (*changesv1.ApplyResponse, *Error) {
-	if !isPrintable(w.requestID) { // gRPC would not send it, which looks like nodes that fail
-		return nil, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST_ID", Message: fmt.Sprintf(
-			"invalid request ID %q: expected a UUID or 32 hexadecimal digits", w.requestID)}
-	}
 	answer := new(changesv1.ApplyResponse)
 	call := call{
 		method: changesv1.ChangesService_Apply_FullMethodName,
@@ -128,8 +135,7 @@ func (c *Client) apply(ctx context.Context, w *write, size int, changes ...*chan
 // RemovePrincipal removes all grants and memberships of a principal, for example to offboard a user. Large
 // removals run in batches, each with its own timeout.
 func (c *Client) RemovePrincipal(ctx context.Context, principal string, options ...WriteOption) (token string, err error) {
-	change := &changesv1.Change_RemovePrincipal{RemovePrincipal: &changesv1.RemovePrincipalRequest{PrincipalId: principal}}
-	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {
+	return c.inParts(ctx, options, RemovePrincipal{principal}.message(), func(r *changesv1.Result) bool {
 		part := r.GetRemovePrincipal()
 		return part != nil && part.Removed != nil && !part.More
 	})
@@ -147,8 +153,7 @@ func (c *Client) RemovePrincipalFromResource(ctx context.Context, principal, res
 // RemoveResource removes all grants, links and display names on and below a resource, and deletes the roles and
 // groups whose scope is there. Call it when you delete the resource. Large removals run in batches.
 func (c *Client) RemoveResource(ctx context.Context, resource string, options ...WriteOption) (token string, err error) {
-	change := &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: resource}}
-	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {
+	return c.inParts(ctx, options, RemoveResource{resource}.message(), func(r *changesv1.Result) bool {
 		part := r.GetRemoveResource()
 		return part != nil && part.Removed != nil && !part.More
 	})
@@ -158,8 +163,7 @@ func (c *Client) RemoveResource(ctx context.Context, resource string, options ..
 // moves run in batches. A move cannot change a scope, or take a grant out of one. It fails if there are links on
 // or below either path: see [Client.Link].
 func (c *Client) MoveResource(ctx context.Context, from, to string, options ...WriteOption) (token string, err error) {
-	change := &changesv1.Change_MoveResource{MoveResource: &changesv1.MoveResourceRequest{ResourceUri: from, NewResourceUri: to}}
-	return c.inParts(ctx, options, &changesv1.Change{Change: change}, func(r *changesv1.Result) bool {
+	return c.inParts(ctx, options, MoveResource{from, to}.message(), func(r *changesv1.Result) bool {
 		part := r.GetMoveResource()
 		return part != nil && part.Moved != nil && !part.More
 	})

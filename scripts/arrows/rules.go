@@ -176,6 +176,9 @@ var rooms = []room{
 	{folder: "scripts/judge"}, // so that it shares no mistake with what it judges
 	// What it imports, its tests too, comes into the programs and the go.sum of its users.
 	{folder: "clients/remit", rooms: []string{"index", "index/sqlfilter", "proto"}, modules: []string{grpc, protobuf}},
+	// The fake runs the server's handlers. No other package of the SDK imports it, even in tests, which go mod tidy follows.
+	{folder: "clients/remit/remittest", rooms: []string{"clients/remit", "fsm", "proto", "server", "server/seed"}, modules: []string{grpc, protobuf}},
+	{folder: "clients/remit/internal/integration", testRooms: []string{"clients/remit", "clients/remit/remittest", "proto"}, testModules: []string{grpc}},
 	{folder: "clients", rooms: []string{"proto"}, modules: []string{grpc, protobuf}},
 }
 

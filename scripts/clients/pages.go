@@ -38,8 +38,9 @@ type way struct {
 
 const (
 	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1"
-	// onlyClient fails if something of the server has come into a module.
-	onlyClient = "! grep -E 'raft|memberlist|bbolt|msgpack|prometheus|cobra' go.sum"
+	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
+	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|fsm|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
+		` && rm main_test.go && go mod tidy && ! grep -E 'msgpack|tidwall' go.sum`
 )
 
 // ways are those of each package.

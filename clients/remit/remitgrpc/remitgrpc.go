@@ -8,11 +8,14 @@
 //
 // A method without a rule is denied. A call fails with Unauthenticated if there is no subject,
 // PermissionDenied if the check is denied, InvalidArgument if the resource is invalid, and Unavailable on any
-// other error, which is logged with [log/slog].
+// other error, which is logged with [log/slog]. If one of your own functions returns a status error with the
+// code NotFound, InvalidArgument, FailedPrecondition, PermissionDenied or Unauthenticated, the call fails with it.
 package remitgrpc
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -36,7 +39,7 @@ type Guard struct {
 	// Rules maps full method names, such as "/documents.v1.Documents/Get", to their rules.
 	Rules map[string]Rule
 	// Parents, if set, looks up the parents of the resource in your database. Never take them from the
-	// request: see [remit.Link]. For a resource that does not exist, return none.
+	// request: see [remit.Link]. For a resource that does not exist, return none or a NotFound status.
 	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
 }
 
@@ -117,8 +120,25 @@ func (g Guard) judge(ctx context.Context, method string, request any) error {
 	if _, isEarly := request.(notYet); isEarly && !rule.isFixed {
 		resource = nil
 	}
-	code := route.Judge(ctx, g.Client, func() (remit.Subject, error) { return g.Subject(ctx) }, rule.permission, resource, g.Parents)
-	return status.Error(code, messages[code])
+	var own error
+	code := route.Judge(ctx, g.Client, func() (remit.Subject, error) { return g.Subject(ctx) }, rule.permission, resource, g.Parents,
+		func(err error) bool {
+			own = rejectionOf(err)
+			return own != nil
+		})
+	return cmp.Or(own, status.Error(code, messages[code]))
+}
+
+// rejectionOf returns the status in an error if it is about the request. Others may describe internal failures.
+func rejectionOf(err error) error {
+	var carrier interface{ GRPCStatus() *status.Status }
+	if errors.As(err, &carrier) {
+		switch s := carrier.GRPCStatus(); s.Code() {
+		case codes.NotFound, codes.InvalidArgument, codes.FailedPrecondition, codes.PermissionDenied, codes.Unauthenticated:
+			return s.Err()
+		}
+	}
+	return nil
 }
 
 // Unary is a [grpc.UnaryServerInterceptor].

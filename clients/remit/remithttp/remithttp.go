@@ -5,11 +5,13 @@
 //
 // A handler runs only if the check passes. Otherwise the response is 401 if there is no subject, 403 if the
 // check is denied, 400 if the resource is invalid, and 503 on any other error, which is logged with
-// [log/slog].
+// [log/slog]. Your own functions can choose another status with a [StatusError].
 package remithttp
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"strings"
@@ -29,9 +31,15 @@ type Guard struct {
 	// Refuse writes the response to a rejected request. By default, the body is the status text.
 	Refuse func(w http.ResponseWriter, r *http.Request, status int)
 	// Parents, if set, looks up the parents of the resource in your database. Never take them from the
-	// request: see [remit.Link]. For a resource that does not exist, return none.
+	// request: see [remit.Link]. For a resource that does not exist, return none or a [StatusError].
 	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
 }
+
+// A StatusError rejects a request with an HTTP status from 400 to 599. Return it, wrapped or not, from a
+// function that looks up the subject, resource or parents: StatusError(http.StatusNotFound) for a missing row.
+type StatusError int
+
+func (e StatusError) Error() string { return fmt.Sprintf("%d %s", int(e), http.StatusText(int(e))) }
 
 var statuses = map[codes.Code]int{
 	codes.Unauthenticated:  http.StatusUnauthorized,
@@ -64,15 +72,22 @@ func (g Guard) RequireFunc(permission string, resource func(*http.Request) (stri
 	}
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			var own int
 			code := route.Judge(r.Context(), g.Client,
-				func() (remit.Subject, error) { return g.Subject(r) }, permission, func() (string, error) { return resource(r) }, g.Parents)
-			switch {
+				func() (remit.Subject, error) { return g.Subject(r) }, permission, func() (string, error) { return resource(r) }, g.Parents,
+				func(err error) bool {
+					if status, _ := errors.AsType[StatusError](err); status >= 400 && status <= 599 {
+						own = int(status)
+					}
+					return own != 0
+				})
+			switch status := cmp.Or(own, statuses[code]); {
 			case code == codes.OK:
 				next.ServeHTTP(w, r)
 			case g.Refuse != nil:
-				g.Refuse(w, r, statuses[code])
+				g.Refuse(w, r, status)
 			default:
-				http.Error(w, http.StatusText(statuses[code]), statuses[code])
+				http.Error(w, http.StatusText(status), status)
 			}
 		})
 	}

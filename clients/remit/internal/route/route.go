@@ -84,16 +84,16 @@ func (t Template) Fill(value func(parameter string) (string, error)) (string, er
 }
 
 // Judge says what becomes of a request: OK, Unauthenticated, InvalidArgument, PermissionDenied or Unavailable. Without a resource, it only
-// wants a subject. parents may be nil.
+// wants a subject. parents may be nil. An error for which isResponse is true is the application's own response, and is not logged.
 func Judge(
 	ctx context.Context, client *remit.Client, subject func() (remit.Subject, error), permission string, resource func() (string, error),
-	parents func(ctx context.Context, resource string) ([]remit.Link, error),
+	parents func(ctx context.Context, resource string) ([]remit.Link, error), isResponse func(error) bool,
 ) codes.Code {
 	failed := func(err error) codes.Code {
 		if errors.Is(err, errNoResource) {
 			return codes.InvalidArgument
 		}
-		if ctx.Err() != context.Canceled { // else the caller has gone
+		if !isResponse(err) && ctx.Err() != context.Canceled { // a caller that has gone is no failure
 			slog.ErrorContext(ctx, "request rejected because the permission check failed", "permission", permission, "error", err)
 		}
 		return codes.Unavailable

@@ -1,4 +1,4 @@
-package remithttp_test
+package integration
 
 import (
 	"context"
@@ -43,6 +43,9 @@ func TestRequire(t *testing.T) {
 	mux.Handle("/query", guard.RequireFunc("read", func(r *http.Request) (string, error) { return remit.Resource("files", r.FormValue("name")), nil })(secret))
 	linked := guard
 	linked.Parents = func(_ context.Context, resource string) ([]remit.Link, error) {
+		if status := map[string]int{"/notes/missing": 404, "/notes/success": 200}[resource]; status != 0 {
+			return nil, fmt.Errorf("lookup: %w", remithttp.StatusError(status))
+		}
 		if resource == "/notes/broken" {
 			return nil, errors.New("the database is gone")
 		}
@@ -72,6 +75,7 @@ func TestRequire(t *testing.T) {
 		{"anna", "/flat/board/minutes", 400}, {"anna", "/documents/a%2Fb", 400}, {"anna", "/typo/board", 503}, {"anna", "/files/", 400},
 		{"anna", "/files/a/%2E%2E/board", 400}, {"anna", "/documents/%00", 400}, {"anna", "/documents/%FF", 400},
 		{"anna", "/query?name=a", 200}, {"anna", "/query?name=board", 403}, {"anna", "/query", 400},
+		{"anna", "/notes/missing", 404}, {"", "/notes/missing", 401}, {"anna", "/notes/success", 503},
 		{"ben", "/notes/1", 200}, {"ben", "/notes/2", 403}, {"ben", "/notes/3", 400}, {"anna", "/notes/broken", 503}, {"", "/notes/broken", 401},
 	} {
 		try(test.user, test.path, test.status)

@@ -1,4 +1,4 @@
-package remitgrpc_test
+package integration
 
 import (
 	"context"
@@ -128,11 +128,14 @@ func TestParents(t *testing.T) {
 		Subject: func(context.Context) (remit.Subject, error) { return remit.Principal("anna"), nil },
 		Rules:   map[string]remitgrpc.Rule{"/Test/Get": remitgrpc.Require("read", "/documents/{project_name}")},
 		Parents: func(_ context.Context, resource string) ([]remit.Link, error) {
+			if code, fails := map[string]codes.Code{"/documents/missing": codes.NotFound, "/documents/broken": codes.Internal}[resource]; fails {
+				return nil, status.Error(code, "lookup")
+			}
 			return map[string][]remit.Link{"/documents/7": {{Parent: "/folders/1"}}}[resource], nil
 		},
 	}
 	echo := func(_ context.Context, r any) (any, error) { return r, nil }
-	for id, want := range map[string]codes.Code{"7": codes.OK, "8": codes.PermissionDenied} {
+	for id, want := range map[string]codes.Code{"7": codes.OK, "8": codes.PermissionDenied, "missing": codes.NotFound, "broken": codes.Unavailable} {
 		if _, err := guard.Unary(t.Context(), &request{ProjectName: id}, &grpc.UnaryServerInfo{FullMethod: "/Test/Get"}, echo); status.Code(err) != want {
 			t.Errorf("document %s: got %v, want %s", id, err, want)
 		}

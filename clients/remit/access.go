@@ -1,0 +1,119 @@
+package remit
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+// ExpandGroups makes [Client.Who] list the members of a group instead of the group, and [Client.Members]
+// include the members of nested groups.
+func ExpandGroups() QuestionOption { return func(o *questionOptions) { o.expandGroups = true } }
+
+// IncludeConditional makes [Client.Who] also list access that depends on conditions. The roles of its sources
+// have the conditions.
+func IncludeConditional() QuestionOption { return func(o *questionOptions) { o.conditional = true } }
+
+// SharedWithActor limits [Client.Who] to the access that an actor also has. Other reads take [Subject.Actor].
+func SharedWithActor(actor string) QuestionOption {
+	return func(o *questionOptions) { o.actor = actor }
+}
+
+// A Source is a grant that provides access, and the way by which it does.
+type Source struct {
+	Resource           string // of the grant, which may have wildcards
+	Permissions, Roles []Granted
+	Everyone           bool // it is a grant to everyone
+	// Groups is the chain from the principal's own group to the one that has the grant.
+	Groups []string
+	// IncludedRoles is the chain through which the first role has the permission.
+	IncludedRoles []string
+	// Links is the chain through which the resource inherits the grant. MoreLinks means that it is truncated.
+	Links     []Link
+	MoreLinks bool
+	Until     time.Time // when the grant or a membership on the way expires, or zero
+}
+
+// Granted is a permission or role in a grant.
+type Granted struct {
+	Name       string
+	Until      time.Time // zero for no expiry
+	Conditions []string  // of a role
+}
+
+func grantedOf(m *historyv1.NamedRecord) Granted {
+	return Granted{m.Name, timeOf(m.Until), m.Conditions}
+}
+
+func namesOf(records []*historyv1.NamedRecord) []string {
+	return mapSlice(records, (*historyv1.NamedRecord).GetName)
+}
+
+func linkOf(m *permissionsv1.Link) Link { return Link{m.ResourceUri, m.ParentUri} }
+
+func sourceOf(m *accessv1.Source) Source {
+	return Source{
+		Resource: m.ResourceUri, Permissions: mapSlice(m.Permissions, grantedOf), Roles: mapSlice(m.Roles, grantedOf), Everyone: m.Everyone,
+		Groups: m.Groups, IncludedRoles: namesOf(m.IncludedRoles), Links: mapSlice(m.Links, linkOf), MoreLinks: m.GetMoreLinks(), Until: timeOf(m.Until),
+	}
+}
+
+// A Holder has access to a resource.
+type Holder struct {
+	Principal   string // empty for everyone
+	Everyone    bool
+	Sources     []Source
+	MoreSources bool // Sources is truncated
+}
+
+// Holders is the result of [Client.Who].
+type Holders struct {
+	Listing[Holder]
+	// ClosedResource is the nearest closed resource at or above the requested one, if any.
+	ClosedResource string
+	// UnresolvedGroups, with [ExpandGroups], have access but no members in remit.
+	UnresolvedGroups []string
+}
+
+// Who returns who has a permission on a resource now, and why. An empty permission matches any. To revoke or
+// copy access, read [Client.ResourceGrants] instead.
+func (c *Client) Who(ctx context.Context, resource, permission string, options ...QuestionOption) (Holders, error) {
+	o := questionOptionsOf(options)
+	request := &accessv1.ListHoldersRequest{
+		ProjectName: c.project, ResourceUri: resource, Permission: permission, Values: o.values, Parents: linkMessages(o.parents),
+		ExpandGroups: o.expandGroups, IncludeConditional: o.conditional, ActorId: o.actor,
+	}
+	pages, err := readPages[accessv1.ListHoldersResponse](ctx, c.reading(o),
+		accessv1.AccessService_ListHolders_FullMethodName, request, snapshotPageSize)
+	if err != nil {
+		return Holders{}, err
+	}
+	var unresolved []string
+	for _, p := range pages {
+		if o.actor != "" && p.ActorId == "" {
+			return Holders{}, optionIgnored("lists for an actor")
+		}
+		unresolved = append(unresolved, p.UnresolvedGroups...)
+	}
+	slices.Sort(unresolved)
+	list := listingOf(pages, (*accessv1.ListHoldersResponse).GetHolders, func(m *accessv1.Holder) Holder {
+		return Holder{m.PrincipalId, m.Everyone, mapSlice(m.Sources, sourceOf), m.MoreSources}
+	})
+	return Holders{list, pages[0].ClosedResource, slices.Compact(unresolved)}, nil
+}
+
+// HeldPermissions returns the permissions that a subject has on a resource, sorted by name.
+func (c *Client) HeldPermissions(ctx context.Context, who Subject, resource string, options ...QuestionOption) (Listing[string], error) {
+	o := questionOptionsOf(options)
+	request := &accessv1.ListHeldPermissionsRequest{
+		ProjectName: c.project, ResourceUri: resource, Groups: who.Groups, Values: o.values, Parents: linkMessages(o.parents),
+	}
+	request.PrincipalId, request.Everyone, request.Acting = who.fields()
+	pages, err := readPages[accessv1.ListHeldPermissionsResponse](ctx, c.reading(o),
+		accessv1.AccessService_ListHeldPermissions_FullMethodName, request, pageSize)
+	return listingOf(pages, (*accessv1.ListHeldPermissionsResponse).GetPermissions, func(name string) string { return name }), asError(err)
+}

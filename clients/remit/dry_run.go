@@ -1,0 +1,87 @@
+package remit
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
+)
+
+// An Effect says who would gain and lose access.
+type Effect struct {
+	// These count principals. Members are counted instead of their groups, and everyone counts as one.
+	Gaining, Losing, ExpiringEarlier, ExpiringLater int64
+
+	EveryoneGains, EveryoneLoses bool
+
+	Differences       []Difference
+	MovedDifferences  []Difference // between a moved resource's old and new path
+	ExpiryDifferences []Difference // access that remains, with another expiry
+	// More means that the effect may be incomplete: it is too large, or the API key cannot see all of it.
+	More bool
+	// Token is the revision token of the first page, for [RequireEffectUnchanged].
+	Token string
+}
+
+// A Difference is a permission that a principal would gain or lose on and below a resource.
+type Difference struct {
+	Principal            string // empty for everyone
+	Everyone             bool
+	Permission, Resource string
+	Gained               bool // otherwise it is lost. For an expiry, whether it is later
+	Conditions           []string
+	OtherConditions      []string  // those on the other side of the change, if only the conditions differ
+	PreviousResource     string    // the path before a move
+	Until, PreviousUntil time.Time // zero for no expiry
+}
+
+func differenceOf(m *changesv1.Difference) Difference {
+	return Difference{
+		Principal: m.PrincipalId, Everyone: m.Everyone, Permission: m.Permission, Resource: m.ResourceUri, Gained: m.Gained,
+		Conditions: m.Conditions, OtherConditions: m.OtherConditions, PreviousResource: m.GetPreviousResourceUri(),
+		Until: timeOf(cmp.Or(m.Until, m.GainedUntil)), PreviousUntil: timeOf(m.PreviousUntil),
+	}
+}
+
+// maxEffectPages bounds a dry run, because a node computes the effect again for each page.
+const maxEffectPages = 10
+
+// DryRun returns the effect of a transaction without applying it, with up to 10,000 differences.
+func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
+	request := &changesv1.ApplyRequest{
+		ProjectName: c.project, Changes: ChangeMessages(changes), DryRun: true,
+		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(snapshotPageSize))},
+	}
+	var effect Effect
+	deadline := time.Now().Add(c.timeout)
+	for i := range maxEffectPages {
+		response := new(changesv1.ApplyResponse)
+		// A node cuts the preview short when the attempt's time is up.
+		call := call{method: changesv1.ChangesService_Apply_FullMethodName, request: request, answer: response, deadline: deadline, slow: c.timeout / 3}
+		if err := c.invoke(ctx, &call); err != nil {
+			return Effect{}, explainOlderNode(err, request.Changes)
+		}
+		m := response.Effect
+		if m == nil {
+			return Effect{}, unexpected("it has no effect")
+		}
+		if i == 0 {
+			effect = Effect{
+				Gaining: m.Gaining, Losing: m.Losing, ExpiringEarlier: m.ExpiringEarlier, ExpiringLater: m.ExpiringLater,
+				EveryoneGains: m.EveryoneGains, EveryoneLoses: m.EveryoneLoses, Token: response.Token,
+			}
+		}
+		effect.Differences = append(effect.Differences, mapSlice(m.Differences, differenceOf)...)
+		effect.MovedDifferences = append(effect.MovedDifferences, mapSlice(m.MovedDifferences, differenceOf)...)
+		effect.ExpiryDifferences = append(effect.ExpiryDifferences, mapSlice(m.ExpiryDifferences, differenceOf)...)
+		effect.More = effect.More || m.More
+		if m.Pagination.GetNextCursor() == "" || m.TimedOut {
+			return effect, nil
+		}
+		request.Pagination.Cursor = &m.Pagination.NextCursor
+	}
+	effect.More = true
+	return effect, nil
+}

@@ -1,0 +1,85 @@
+package remit
+
+import (
+	"context"
+
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
+)
+
+// An Explanation says why a check is allowed or denied.
+type Explanation struct {
+	Allowed     bool
+	Sources     []Source
+	MoreSources bool    // Sources is truncated
+	Denial      *Denial // nil if the principal has the permission
+	// Actor explains the actor's access, if the subject has one. Allowed then requires both.
+	Actor          *Explanation
+	ClosedResource string // the nearest closed resource at or above this one, if any
+	Redacted       bool   // as in [Listing]
+	Token          string
+}
+
+// A Denial has the reason for a denied check, and up to 10 near matches of each kind.
+type Denial struct {
+	Reason          accessv1.DenialReason
+	HeldOn          []string // other resources on which the principal has the permission
+	Roles           []string // roles that would provide it
+	UnmetConditions []UnmetCondition
+	// Blocked is a grant that would apply if the resource BlockedBy were not closed.
+	Blocked   *Source
+	BlockedBy string
+	Revoked   *Event // the event that took the access away, if known
+
+	SimilarPermissions, SimilarPrincipals []string
+}
+
+// An UnmetCondition prevents a role that is granted on a resource from applying.
+type UnmetCondition struct {
+	Role, Resource, Condition string
+	Name                      string  // of the value that it tests
+	Value                     *string // nil if the request has none
+}
+
+// Explain is like [Client.Check], but also returns why. It does not use the cache.
+func (c *Client) Explain(ctx context.Context, who Subject, permission, resource string, options ...QuestionOption) (Explanation, error) {
+	o := questionOptionsOf(options)
+	request := &accessv1.ExplainRequest{
+		ProjectName: c.project, Permission: permission, ResourceUri: resource, Groups: who.Groups, Values: o.values, Parents: linkMessages(o.parents),
+	}
+	request.PrincipalId, request.Everyone, request.Acting = who.fields()
+	r, response := c.reading(o), new(accessv1.ExplainResponse)
+	if err := r.read(ctx, accessv1.AccessService_Explain_FullMethodName, request, response); err != nil {
+		return Explanation{}, err
+	}
+	return explanationOf(response), nil
+}
+
+func explanationOf(m *accessv1.ExplainResponse) Explanation {
+	e := Explanation{
+		Allowed: m.Allowed, Sources: mapSlice(m.Sources, sourceOf), MoreSources: m.MoreSources,
+		ClosedResource: m.ClosedResource, Redacted: m.GetRedacted(), Token: m.Token,
+	}
+	if m.Actor != nil {
+		e.Actor = new(explanationOf(m.Actor))
+	}
+	if m.Denial != nil {
+		e.Denial = denialOf(m.Denial, m.ClosedResource)
+	}
+	return e
+}
+
+func denialOf(m *accessv1.Denial, closed string) *Denial {
+	d := &Denial{Reason: m.Reason, HeldOn: m.HeldOn, Roles: namesOf(m.Roles), SimilarPermissions: m.SimilarPermissions, SimilarPrincipals: m.SimilarPrincipals}
+	for _, u := range m.UnmetConditions {
+		d.UnmetConditions = append(d.UnmetConditions, UnmetCondition{u.Role.GetName(), u.ResourceUri, u.Condition, u.Name, u.Value})
+	}
+	if m.ClosedOff != nil {
+		d.Blocked, d.BlockedBy = new(sourceOf(m.ClosedOff)), closed
+	} else if source := m.ClosedParent.GetSource(); source != nil {
+		d.Blocked, d.BlockedBy = new(sourceOf(source)), m.ClosedParent.ResourceUri
+	}
+	if m.Revoked != nil {
+		d.Revoked = new(eventOf(m.Revoked))
+	}
+	return d
+}

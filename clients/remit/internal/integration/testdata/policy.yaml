@@ -1,0 +1,5 @@
+permissions:
+  read: Read documents
+  write: Change documents
+roles:
+  reader: [read]

@@ -1,0 +1,9 @@
+//go:build !linux
+
+package remittest
+
+import (
+	"os/exec"
+)
+
+func killWithParent(*exec.Cmd) {}
