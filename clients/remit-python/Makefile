@@ -2,7 +2,7 @@ PYTHON ?= python3
 DIST ?= dist
 BIN := .venv/bin
 
-.PHONY: install lint test test-databases package
+.PHONY: install lint test test-node test-databases package
 
 install: .venv/installed
 
@@ -18,7 +18,11 @@ lint: install
 	$(BIN)/mypy
 
 test: install
-	$(BIN)/pytest --quiet
+	$(BIN)/pytest --quiet --ignore tests/node
+
+# Needs ../../bin/remit and PostgreSQL.
+test-node: install
+	$(BIN)/pytest --quiet tests/node
 
 # The target of the same name in the repository's root starts the servers, and writes the cases.
 test-databases: install

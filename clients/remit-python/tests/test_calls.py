@@ -243,6 +243,10 @@ def test_errors_can_go_to_other_processes():
 def test_both_clients_have_the_same_calls():
     def calls(client):
         methods = inspect.getmembers(client, inspect.isfunction)
-        return {name: inspect.signature(f) for name, f in methods if name[0] != "_" and "close" not in name}
+        return {
+            name: str(inspect.signature(f)).replace("Async", "")
+            for name, f in methods
+            if name[0] != "_" and "close" not in name
+        }
 
     assert calls(Remit) == calls(AsyncRemit)

@@ -15,7 +15,10 @@ from remit_client import (
     NotFoundError,
     Question,
     Remit,
+    RemitError,
+    RequireGrant,
     UnauthenticatedError,
+    UnimplementedError,
 )
 from remit_client.testing import async_fake, fake, patch
 
@@ -74,3 +77,22 @@ def test_async():
             assert await remit.check("anna", "document.read", "/documents/1")
 
     asyncio.run(main())
+
+
+@pytest.mark.parametrize(
+    "call", [("remove_principal", "anna"), ("remove_resource", "/a"), ("move_resource", "/a", "/b")]
+)
+def test_a_repeated_removal_keeps_later_grants(call):
+    remit = fake(Grant("anna", "/a", permissions="read"))
+    for repeated in False, True:
+        remit.grant("anna", "/a", permissions="read")
+        getattr(remit, call[0])(*call[1:], request_id="a" * 32)
+        assert remit.check("anna", "read", "/a") == repeated
+    with pytest.raises(RemitError, match="REQUEST_ID_REUSED"):
+        remit.remove_principal("ben", request_id="a" * 32)
+
+
+@pytest.mark.parametrize(("call", "argument"), [("who", "/a"), ("apply", [RequireGrant("a", "/a")]), ("dry_run", [])])
+def test_other_calls_point_to_the_fixture(call, argument):
+    with pytest.raises(UnimplementedError, match="start_node"):
+        getattr(fake(), call)(argument)

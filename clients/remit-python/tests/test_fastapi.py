@@ -2,7 +2,7 @@ import uuid
 from typing import Annotated
 
 import pytest
-from fastapi import APIRouter, Depends, FastAPI, Header, HTTPException, Path
+from fastapi import APIRouter, Depends, FastAPI, Header, HTTPException, Path, Response
 from fastapi.testclient import TestClient
 
 from remit_client import EVERYONE, CloseResource, CreateRole, Grant, Remit, SetRoleConditions, resource
@@ -124,3 +124,10 @@ def test_only_the_log_hears_of_an_error(caplog):
 def test_a_wrong_template_fails_at_once(template):
     with pytest.raises(ValueError, match="invalid template"):
         Guard(fake(), subject=user)("read", template)
+
+
+def test_an_error_with_a_handler_passes_through():
+    app, requires = FastAPI(), Guard(fake(*CHANGES), subject=lambda: "anna")
+    app.add_exception_handler(LookupError, lambda *_: Response(status_code=404))
+    app.get("/{id}", dependencies=[requires("read", lambda _, id: {"1": "/documents/1"}[id])])(lambda: "ok")
+    assert [TestClient(app).get(path).status_code for path in ("/1", "/2")] == [200, 404]

@@ -8,7 +8,7 @@ from django.test import RequestFactory
 from fastapi import FastAPI
 from fastapi.testclient import TestClient
 
-from remit_client import Grant, Link, LinkResource, Question, RemitError, django, fastapi
+from remit_client import Grant, Link, LinkResource, Question, RemitError, _queries, django, fastapi
 from remit_client.testing import fake
 from world import World, error, ok
 
@@ -39,7 +39,7 @@ def test_an_older_node(world: World) -> None:
         (error(3, "INVALID_BODY", field="link_resource"), world.core.apply([LinkResource("/a", "/b")], {})),
         (
             error(5, "UNKNOWN_PATH", path="/access-service/v1/links"),
-            world.core.linked_children("/b", None, False, None),
+            _queries.linked_children(world.core, "/b"),
         ),
     ):
         world.script(reply)
@@ -51,7 +51,7 @@ def test_an_older_node(world: World) -> None:
 def test_an_expired_list_of_children_is_read_again(world: World) -> None:
     first = ok(links=[{"resource_uri": "/old"}], pagination={"next_cursor": "2"})
     world.script(first, error(9, "LIST_EXPIRED"), ok(links=[{"resource_uri": "/new"}], pagination={}))
-    assert world.run(world.core.linked_children("/a", None, False, None)) == ["/new"]
+    assert world.run(_queries.linked_children(world.core, "/a")) == ["/new"]
 
 
 def test_fastapi_looks_up_parents() -> None:

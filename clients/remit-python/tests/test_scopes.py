@@ -4,7 +4,7 @@ from collections.abc import Callable
 
 import pytest
 
-from remit_client import CreateScopedRole, Grant, RemitError, RemovePrincipalFromResource, scoped_name
+from remit_client import CreateScopedRole, Grant, RemitError, RemovePrincipalFromResource, _queries, scoped_name
 from remit_client._core import Core
 from remit_client._steps import Reply, Steps
 from world import World, error, ok
@@ -17,7 +17,7 @@ ROLE = CreateScopedRole("reviewer", "/ws/1")
     [
         (
             error(5, "UNKNOWN_PATH", path="/access-service/v1/scoped-roles"),
-            lambda core: core.scoped_roles("/ws/1", None, False, None),
+            lambda core: _queries.scoped_roles(core, "/ws/1"),
             "SCOPES_UNSUPPORTED",
         ),
         (

@@ -1,16 +1,8 @@
 """Conditions of both libraries, in both databases, against Where.covers."""
 
-import os
 import random
-import shutil
-import signal
-import subprocess
-import tempfile
-import time
 from itertools import product
-from pathlib import Path
 
-import psycopg
 import pytest
 import sqlalchemy as sa
 from django.db import connections, models
@@ -51,33 +43,6 @@ class Document(models.Model):
     class Meta:
         app_label = "tests"
         db_table = "documents"
-
-
-def postgres(name, *args):
-    found = shutil.which(name) or max(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"), default=None)
-    assert found, f"{name} is missing: install PostgreSQL"
-    # It refuses to run as root.
-    user = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
-    return subprocess.Popen([found, *args], cwd="/", stdout=subprocess.DEVNULL, **user)
-
-
-@pytest.fixture(scope="module")
-def postgres_folder():
-    with tempfile.TemporaryDirectory() as folder:  # tmp_path is closed to other users
-        if os.geteuid() == 0:
-            shutil.chown(folder, "postgres")
-        data = f"{folder}/data"
-        assert not postgres("initdb", data, "-Upostgres", "-EUTF8", "--locale=C", "--auth=trust", "--no-sync").wait()
-        server = postgres("postgres", "-D", data, "-k", folder, "-h", "", "-F", "-c", "jit=off")
-        try:
-            deadline = time.monotonic() + 60
-            while psycopg.pq.PGconn.ping(f"host={folder} user=postgres".encode()) != psycopg.pq.Ping.OK:
-                assert time.monotonic() < deadline, "PostgreSQL does not answer"
-                time.sleep(0.02)
-            yield folder
-        finally:
-            server.send_signal(signal.SIGINT)
-            server.wait()
 
 
 class Database:

@@ -2,28 +2,42 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from collections.abc import Callable, Coroutine, Iterable, Sequence
+from functools import wraps
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
 
+from . import _queries
 from ._async_runner import AsyncRunner
 from ._cache import Cache
 from ._changes import Change, Grant, LinkResource, Revoke, SetDisplayName, UnlinkResource, Until
-from ._core import Core, WriteOptions
+from ._core import Core
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import ListFilter, TableDescription
+from ._options import WriteOptions
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
-from ._scopes import ScopedGroup, ScopedRole
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
+from ._watch import AsyncWatch, WatchFilters
 from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
+P = ParamSpec("P")
 T = TypeVar("T")
+
+
+def _method(
+    query: Callable[Concatenate[Core, P], Steps[T]],
+) -> Callable[Concatenate[AsyncRemit, P], Coroutine[Any, Any, T]]:
+    @wraps(query)
+    async def method(self: AsyncRemit, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return await self._run(query(self._core, *args, **kwargs))
+
+    return method
 
 
 class AsyncRemit:
@@ -168,18 +182,6 @@ class AsyncRemit:
             self._core.where(subject, permission, below, values, token, consistent, timeout, parents)
         )
 
-    async def scoped_roles(
-        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[ScopedRole]:
-        """Return the roles whose scope is on or below a resource, sorted by scope and name."""
-        return await self._run(self._core.scoped_roles(scope, token, consistent, timeout))
-
-    async def scoped_groups(
-        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[ScopedGroup]:
-        """Return the groups whose scope is on or below a resource, sorted by scope and name."""
-        return await self._run(self._core.scoped_groups(scope, token, consistent, timeout))
-
     async def describe_resources(
         self,
         resources: Iterable[str],
@@ -191,11 +193,26 @@ class AsyncRemit:
         """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
         return await self._run(self._core.describe_resources(resources, token, consistent, timeout))
 
-    async def linked_children(
-        self, parent: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[str]:
-        """Return the resources that have a stored link to exactly this parent, sorted."""
-        return await self._run(self._core.linked_children(parent, token, consistent, timeout))
+    who = _method(_queries.who)
+    explain = _method(_queries.explain)
+    held_permissions = _method(_queries.held_permissions)
+    principal_grants = _method(_queries.principal_grants)
+    resource_grants = _method(_queries.resource_grants)
+    permissions = _method(_queries.permissions)
+    roles = _method(_queries.roles)
+    role = _method(_queries.role)
+    groups = _method(_queries.groups)
+    group = _method(_queries.group)
+    members = _method(_queries.members)
+    scoped_roles = _method(_queries.scoped_roles)
+    scoped_groups = _method(_queries.scoped_groups)
+    linked_children = _method(_queries.linked_children)
+    dry_run = _method(_queries.dry_run)
+    request = _method(_queries.request)
+
+    def watch(self, *, after: str | None = None, **filters: Unpack[WatchFilters]) -> AsyncWatch:
+        """Iterate with `async for` over the events after a revision token. To stop, cancel the task."""
+        return AsyncWatch(self._run, self._core, after, filters)
 
     async def grant(
         self,

@@ -29,6 +29,8 @@ class Call:
     method: str = "POST"
     request_id: str | None = None  # of a write
     extra_seconds: float = 0.0  # for each attempt
+    headers: tuple[tuple[str, str], ...] = ()
+    in_project: bool = True
 
 
 @dataclass(frozen=True)
@@ -98,15 +100,17 @@ class Attempts:
             "Accept-Encoding": "identity",  # the size of a packed answer says nothing
             "User-Agent": "remit-python",
             "Remit-Bounded-Staleness": "true",
+            **dict(call.headers),
         }
         if call.request_id:
             headers["Remit-Request-Id"] = call.request_id
-        fields = {"project_name": self._settings.project, **call.fields} if self._settings.project else call.fields
+        project = call.in_project and self._settings.project
+        fields = {"project_name": project, **call.fields} if project else call.fields
         url = _url_of(node, call.path)
         # The connection goes to one address, and the certificate has to have the name.
         extensions = {"sni_hostname": node.url.raw_host.decode(), "timeout": httpx.Timeout(seconds).as_dict()}
-        if call.method == "GET":
-            return httpx.Request("GET", url, params=fields, headers=headers, extensions=extensions)
+        if call.method in ("GET", "DELETE"):
+            return httpx.Request(call.method, url, params=fields, headers=headers, extensions=extensions)
         headers["Content-Type"] = "application/json"
         return httpx.Request(call.method, url, content=encode(fields), headers=headers, extensions=extensions)
 

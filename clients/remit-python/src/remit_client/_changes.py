@@ -1,11 +1,11 @@
-"""The changes that `apply` accepts, and their request fields."""
+"""The changes that `apply` accepts."""
 
 from collections.abc import Sequence
 from dataclasses import KW_ONLY, dataclass
-from datetime import datetime, timedelta, timezone
+from datetime import datetime, timedelta
 from typing import TypeAlias
 
-from ._questions import Everyone, Json, as_names, principal_fields
+from ._questions import Everyone, as_names
 
 Until: TypeAlias = datetime | timedelta | None
 
@@ -20,6 +20,25 @@ class CreatePermission:
     """Create a permission, such as `document.read`."""
 
     name: str
+    _: KW_ONLY
+    description: str = ""
+
+
+@dataclass(frozen=True)
+class UpdatePermission:
+    """Replace the description of a permission, and optionally rename it."""
+
+    name: str
+    _: KW_ONLY
+    description: str = ""
+    new_name: str = ""
+
+
+@dataclass(frozen=True)
+class DeletePermission:
+    """Delete a permission, and remove it from all roles and grants."""
+
+    name: str
 
 
 @dataclass(frozen=True)
@@ -30,6 +49,7 @@ class CreateRole:
     _: KW_ONLY
     permissions: Sequence[str] = ()
     roles: Sequence[str] = ()
+    description: str = ""
 
     def __post_init__(self) -> None:
         _freeze(self, "permissions", "roles")
@@ -51,6 +71,28 @@ class CreateScopedRole:
 
     def __post_init__(self) -> None:
         _freeze(self, "permissions", "roles")
+
+
+@dataclass(frozen=True)
+class UpdateRole:
+    """Replace the description, permissions and included roles of an existing role. Both names are full names."""
+
+    name: str
+    _: KW_ONLY
+    description: str = ""
+    new_name: str = ""
+    permissions: Sequence[str] = ()
+    roles: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
+        _freeze(self, "permissions", "roles")
+
+
+@dataclass(frozen=True)
+class DeleteRole:
+    """Delete a role, if it exists, and remove it from all grants."""
+
+    name: str
 
 
 @dataclass(frozen=True)
@@ -98,6 +140,8 @@ class CreateGroup:
     """Create a group. The name must start with `group:`."""
 
     name: str
+    _: KW_ONLY
+    description: str = ""
 
 
 @dataclass(frozen=True)
@@ -111,6 +155,13 @@ class CreateScopedGroup:
     scope: str
     _: KW_ONLY
     description: str = ""
+
+
+@dataclass(frozen=True)
+class DeleteGroup:
+    """Delete a group, if it exists, with its grants and memberships."""
+
+    name: str
 
 
 @dataclass(frozen=True)
@@ -146,6 +197,28 @@ class RemovePrincipalFromResource:
 
     principal: str
     resource: str
+
+
+@dataclass(frozen=True)
+class RemovePrincipal:
+    """`remove_principal` as part of a transaction, limited like `RemovePrincipalFromResource`."""
+
+    principal: str
+
+
+@dataclass(frozen=True)
+class RemoveResource:
+    """`remove_resource` as part of a transaction, limited like `RemovePrincipalFromResource`."""
+
+    resource: str
+
+
+@dataclass(frozen=True)
+class MoveResource:
+    """`move_resource` as part of a transaction. Beyond about 500 grants, `apply` raises `REMOVAL_INCOMPLETE`."""
+
+    resource: str
+    to: str
 
 
 @dataclass(frozen=True)
@@ -205,6 +278,48 @@ class StartPrincipal:
     principal: str
 
 
+@dataclass(frozen=True)
+class RequireGrant:
+    """A precondition: all of these are granted on exactly this resource. If none is listed, any grant matches."""
+
+    principal: str
+    resource: str
+    _: KW_ONLY
+    permissions: Sequence[str] = ()
+    roles: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
+        _freeze(self, "permissions", "roles")
+
+
+@dataclass(frozen=True)
+class RequireNoGrant:
+    """A precondition: none of these is granted on exactly this resource. If none is listed, nothing is."""
+
+    principal: str
+    resource: str
+    _: KW_ONLY
+    permissions: Sequence[str] = ()
+    roles: Sequence[str] = ()
+
+    def __post_init__(self) -> None:
+        _freeze(self, "permissions", "roles")
+
+
+@dataclass(frozen=True)
+class RequireUnchanged:
+    """A precondition: nothing that the transaction touches has changed since the read that returned this token."""
+
+    token: str
+
+
+@dataclass(frozen=True)
+class RequireEffectUnchanged:
+    """Like `RequireUnchanged`, and the transaction still has the effect that a dry run with this token showed."""
+
+    token: str
+
+
 Change: TypeAlias = (
     CreatePermission
     | CreateRole
@@ -224,64 +339,16 @@ Change: TypeAlias = (
     | SetDisplayName
     | StopPrincipal
     | StartPrincipal
+    | UpdatePermission
+    | DeletePermission
+    | UpdateRole
+    | DeleteRole
+    | DeleteGroup
+    | RemovePrincipal
+    | RemoveResource
+    | MoveResource
+    | RequireGrant
+    | RequireNoGrant
+    | RequireUnchanged
+    | RequireEffectUnchanged
 )
-
-
-def change_fields(change: Change) -> Json:
-    match change:
-        case CreatePermission(name):
-            return {"create_permission": {"name": name}}
-        case CreateRole(name, permissions=permissions, roles=roles):
-            return {"create_role": {"name": name, "permissions": permissions, "included_roles": {"roles": roles}}}
-        case CreateScopedRole(name, scope, permissions=permissions, roles=roles, description=description):
-            role = {"name": name, "scope": scope, "description": description, "permissions": permissions}
-            return {"create_scoped_role": {**role, "included_roles": {"roles": roles}}}
-        case SetRoleConditions(name, conditions):
-            return {"set_role_conditions": {"role": name, "conditions": conditions, "always": not conditions}}
-        case Grant(until=until):
-            return {"grant": _grant_fields(change), **_until_field(until)}
-        case Revoke():
-            return {"revoke": _grant_fields(change)}
-        case CreateGroup(name):
-            return {"create_group": {"name": name}}
-        case CreateScopedGroup(name, scope, description=description):
-            return {"create_scoped_group": {"name": name, "scope": scope, "description": description}}
-        case AddMembers(name, members, until=until):
-            return {"add_members": {"name": name, "members": members}, **_until_field(until)}
-        case RemoveMembers(name, members):
-            return {"remove_members": {"name": name, "members": members}}
-        case RemovePrincipalFromResource(principal, resource):
-            return {"remove_principal_from_resource": {**principal_fields(principal), "resource_uri": resource}}
-        case CloseResource(resource):
-            return {"close_resource": {"resource_uri": resource}}
-        case OpenResource(resource):
-            return {"open_resource": {"resource_uri": resource}}
-        case LinkResource(resource, parent, previous_parent=previous):
-            move = {} if previous is None else {"previous_parent_uri": previous}
-            return {"link_resource": {"resource_uri": resource, "parent_uri": parent, **move}}
-        case UnlinkResource(resource, parent):
-            return {"unlink_resource": {"resource_uri": resource, "parent_uri": parent}}
-        case SetDisplayName(resource, name):
-            return {"set_display_name": {"resource_uri": resource, "display_name": name}}
-        case StopPrincipal(principal):
-            return {"stop_principal": principal_fields(principal)}
-        case StartPrincipal(principal):
-            return {"start_principal": principal_fields(principal)}
-    raise TypeError(f"invalid change {change!r}: expected a Grant, a Revoke or another remit_client change")
-
-
-def _grant_fields(change: Grant | Revoke) -> Json:
-    rest = {"resource_uri": change.resource, "permissions": change.permissions, "roles": change.roles}
-    return principal_fields(change.principal, "user_id") | rest
-
-
-def _until_field(until: Until) -> Json:
-    if until is None:
-        return {}
-    if isinstance(until, timedelta):  # by the clock of the cluster, and the same text if the write is repeated
-        return {"until": f"{until.total_seconds():.3f}s"}
-    if not isinstance(until, datetime):
-        raise TypeError(f"invalid until {until!r}: expected a timezone-aware datetime or a timedelta")
-    if until.utcoffset() is None:
-        raise ValueError(f"until {until} has no time zone: add one, such as tzinfo=timezone.utc")
-    return {"until": until.astimezone(timezone.utc).isoformat()}

@@ -3,28 +3,40 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from functools import wraps
+from typing import TYPE_CHECKING, Any, Concatenate, ParamSpec, TypeVar, overload
 
 import httpx
 
+from . import _queries
 from ._cache import Cache
 from ._changes import Change, Grant, LinkResource, Revoke, SetDisplayName, UnlinkResource, Until
-from ._core import Core, WriteOptions
+from ._core import Core
 from ._links import Link, Parents, ResourceDescription
 from ._list_filter import ListFilter, TableDescription
+from ._options import WriteOptions
 from ._process import PerProcess
 from ._questions import Everyone, Question, Values, Who
-from ._scopes import ScopedGroup, ScopedRole
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
 from ._sync_runner import SyncRunner
 from ._sync_sender import SyncSender
+from ._watch import Watch, WatchFilters
 from ._where import Where
 
 if TYPE_CHECKING:
     from typing_extensions import Self, Unpack
 
+P = ParamSpec("P")
 T = TypeVar("T")
+
+
+def _method(query: Callable[Concatenate[Core, P], Steps[T]]) -> Callable[Concatenate[Remit, P], T]:
+    @wraps(query)
+    def method(self: Remit, /, *args: P.args, **kwargs: P.kwargs) -> T:
+        return self._run(query(self._core, *args, **kwargs))
+
+    return method
 
 
 class Remit:
@@ -188,18 +200,6 @@ class Remit:
         """
         return self._run(self._core.where(subject, permission, below, values, token, consistent, timeout, parents))
 
-    def scoped_roles(
-        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[ScopedRole]:
-        """Return the roles whose scope is on or below a resource, sorted by scope and name."""
-        return self._run(self._core.scoped_roles(scope, token, consistent, timeout))
-
-    def scoped_groups(
-        self, scope: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[ScopedGroup]:
-        """Return the groups whose scope is on or below a resource, sorted by scope and name."""
-        return self._run(self._core.scoped_groups(scope, token, consistent, timeout))
-
     def describe_resources(
         self,
         resources: Iterable[str],
@@ -211,11 +211,30 @@ class Remit:
         """Return the display names and stored parents of resources, except those whose grants the key cannot read."""
         return self._run(self._core.describe_resources(resources, token, consistent, timeout))
 
-    def linked_children(
-        self, parent: str, *, token: str | None = None, consistent: bool = False, timeout: float | None = None
-    ) -> list[str]:
-        """Return the resources that have a stored link to exactly this parent, sorted."""
-        return self._run(self._core.linked_children(parent, token, consistent, timeout))
+    who = _method(_queries.who)
+    explain = _method(_queries.explain)
+    held_permissions = _method(_queries.held_permissions)
+    principal_grants = _method(_queries.principal_grants)
+    resource_grants = _method(_queries.resource_grants)
+    permissions = _method(_queries.permissions)
+    roles = _method(_queries.roles)
+    role = _method(_queries.role)
+    groups = _method(_queries.groups)
+    group = _method(_queries.group)
+    members = _method(_queries.members)
+    scoped_roles = _method(_queries.scoped_roles)
+    scoped_groups = _method(_queries.scoped_groups)
+    linked_children = _method(_queries.linked_children)
+    dry_run = _method(_queries.dry_run)
+    request = _method(_queries.request)
+
+    def watch(self, *, after: str | None = None, **filters: Unpack[WatchFilters]) -> Watch:
+        """Iterate over the events after a revision token, or from the first iteration on, in order and exactly once.
+
+        It keeps retrying while nodes fail. `principal`, `resource`, `role` and `permission` select the changes that
+        can affect them. To resume in another process, store the iterator's `position`.
+        """
+        return Watch(self._run, self._core, after, filters)
 
     def grant(
         self,

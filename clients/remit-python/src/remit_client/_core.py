@@ -1,27 +1,29 @@
 """The calls of a client, as steps that `Remit` and `AsyncRemit` carry out."""
 
-import re
 import time
 import uuid
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable
+from dataclasses import replace
 from itertools import compress
-from typing import TypeAlias, TypedDict, TypeVar, cast
+from typing import TypeAlias, TypeVar, cast
 
 from ._answers import error_in, field, texts, token_in, unexpected
 from ._attempts import FIRST_PAUSE, Attempts, Call, encode
+from ._batches import split
 from ._cache import Cache, CachedAnswers
-from ._changes import Change, change_fields
+from ._change_fields import change_fields
+from ._changes import Change
 from ._errors import FailedPreconditionError, InvalidArgumentError, RemitError, error_of
 from ._links import Parents, ResourceDescription, parents_field
 from ._list_filter import ListFilter, TableDescription, node_in, table_fields
 from ._older_nodes import reject_older_node
+from ._options import ReadOptions, WriteOptions, reject_unknown, valid_request_id
 from ._process import PerProcess
 from ._questions import Json, Question, Values, Who, as_names, principal_fields, subject_fields
 from ._resources import parse
-from ._scopes import ScopedGroup, ScopedRole, group_in, invalid_scope, role_in
 from ._settings import Settings, valid_timeout
 from ._steps import Follow, Sleep, Steps
-from ._tokens import FULLY_CONSISTENT, Freshness, OwnToken, Token
+from ._tokens import FULLY_CONSISTENT, Freshness, OwnToken, Token, parse_token
 from ._where import Where
 
 T = TypeVar("T")
@@ -37,29 +39,14 @@ DESCRIBE_RESOURCES = "/access-service/v1/resource-descriptions"
 LIST_LINKS = "/access-service/v1/links"
 APPLY = "/changes-service/v1/changes"
 
-MAX_PART_QUESTIONS = 1000
-MAX_PART_TEXTS = 10_000
-MAX_PART_BYTES = 1 << 20
 MAX_CACHED_PARENTS = 100  # the keys of a filter with a link for each resource would take quadratic space
 PAGE_SIZE = 100
 SECONDS_PER_CHANGE = 0.0002
 EVERYWHERE_ATTEMPT_SECONDS = 11.0
 EVERYWHERE_CALL_SECONDS = 20.0
 
-_REQUEST_ID = re.compile("[0-9a-f]{32}|[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}", re.IGNORECASE)
-
 # Sends the questions at some places of a list. It returns their answers, and the token of these.
 _Ask: TypeAlias = Callable[[list[int], Freshness], Steps[tuple[list[bool], Token]]]
-
-
-class WriteOptions(TypedDict, total=False):
-    """What all writes take. `Remit.apply` describes it."""
-
-    reason: str | None
-    on_behalf_of: str | None
-    request_id: str | uuid.UUID | None
-    everywhere: bool
-    timeout: float | None
 
 
 class Core:
@@ -79,7 +66,7 @@ class Core:
         return str(self._own.value or "")
 
     def check(self, question: Question, token: str | None, consistent: bool, timeout: float | None) -> Steps[bool]:
-        deadline = self._deadline(timeout)
+        deadline = self.deadline(timeout)
         about = subject_fields(question.subject, question.values) | parents_field(question.parents)
 
         def ask(_: list[int], freshness: Freshness) -> Steps[tuple[list[bool], Token]]:
@@ -94,7 +81,7 @@ class Core:
     def check_many(
         self, questions: Iterable[Question], token: str | None, consistent: bool, timeout: float | None
     ) -> Steps[list[bool]]:
-        deadline = self._deadline(timeout)
+        deadline = self.deadline(timeout)
         asked = [
             _question_fields(subject_fields(q.subject, q.values) | parents_field(q.parents), q.permission, q.resource)
             for q in questions
@@ -121,7 +108,7 @@ class Core:
         timeout: float | None,
         parents: Parents | Callable[[T], Parents] = (),
     ) -> Steps[list[T]]:
-        deadline = self._deadline(timeout)
+        deadline = self.deadline(timeout)
         about = subject_fields(subject, values)
         given = [cast(T, items)] if isinstance(items, str) else list(items)
         uris = [key(item) if key else cast(str, item) for item in given]
@@ -160,7 +147,7 @@ class Core:
     ) -> Steps[Where]:
         if not permission:  # to a node, that would mean any permission
             raise InvalidArgumentError("INCOMPLETE_REQUEST", "permission is required, such as document.read")
-        deadline = self._deadline(timeout)
+        deadline = self.deadline(timeout)
         fields = subject_fields(subject, values) | parents_field(parents)
         fields |= {"permission": permission, "below": below, "accept_closed_resources": True}
         too_large: RemitError | None = None
@@ -189,28 +176,16 @@ class Core:
         consistent: bool,
         timeout: float | None,
     ) -> Steps[ListFilter]:
-        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        freshness, deadline = self._own.freshness(token, consistent), self.deadline(timeout)
         # To a node, an empty `below` would mean all tenants.
         fields = {"permission": permission, "below": parse(below or ""), **subject_fields(subject, values)}
         message = yield from self._read(LIST_FILTER, fields | table_fields(table), freshness, deadline)
         return ListFilter(table, node_in(field(message, "filter", dict)), str(token_in(message)))
 
-    def scoped_roles(
-        self, scope: str, token: str | None, consistent: bool, timeout: float | None
-    ) -> Steps[list[ScopedRole]]:
-        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
-        return list(map(role_in, (yield from self._read_scoped(SCOPED_ROLES, "roles", scope, freshness, deadline))))
-
-    def scoped_groups(
-        self, scope: str, token: str | None, consistent: bool, timeout: float | None
-    ) -> Steps[list[ScopedGroup]]:
-        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
-        return list(map(group_in, (yield from self._read_scoped(SCOPED_GROUPS, "groups", scope, freshness, deadline))))
-
     def describe_resources(
         self, resources: Iterable[str], token: str | None, consistent: bool, timeout: float | None
     ) -> Steps[list[ResourceDescription]]:
-        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
+        freshness, deadline = self._own.freshness(token, consistent), self.deadline(timeout)
         uris = as_names(resources)
         described: list[ResourceDescription] = []
         for start in range(0, len(uris), PAGE_SIZE):
@@ -219,19 +194,49 @@ class Core:
             described += map(_description_in, field(message, "resources", list))
         return described
 
-    def linked_children(
-        self, parent: str, token: str | None, consistent: bool, timeout: float | None
-    ) -> Steps[list[str]]:
-        freshness, deadline = self._own.freshness(token, consistent), self._deadline(timeout)
-        query = {"resource_uri": parse(parent), "children": "true"}
-        while True:
+    def read(self, method: str, path: str, fields: Json, options: ReadOptions) -> Steps[Json]:
+        return self._read(path, fields, *self._begin_read(options), method)
+
+    def read_pages(self, method: str, path: str, fields: Json, options: ReadOptions) -> Steps[list[Json]]:
+        """Return all pages of a list. None is older than the first, whose token therefore stands for the list."""
+        first, deadline = self._begin_read(options)
+        pages: list[Json] = []
+        while not pages or next_cursor(pages[-1]):
+            page = {"limit": PAGE_SIZE, **({"cursor": next_cursor(pages[-1])} if pages else {})}
+            paged = fields | (page if method == "GET" else {"pagination": page})
+            freshness = Freshness(token_in(pages[0])) if pages else first
             try:
-                links = yield from self._read_pages(LIST_LINKS, "links", query, freshness, deadline)
-                return [field(link, "resource_uri", str) for link in links]
+                pages.append((yield from self._read(path, paged, freshness, deadline, method)))
             except RemitError as error:
                 if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
                     raise
-            yield Sleep(FIRST_PAUSE)
+                pages.clear()
+                yield Sleep(FIRST_PAUSE)
+        return pages
+
+    def request(self, call: Call, request_id: str | uuid.UUID | None, options: ReadOptions) -> Steps[Json]:
+        """Make a call that may be a read or a write. Headers carry the token, as not every request has the field."""
+        freshness, deadline = self._begin_read(options)
+        if call.method != "GET":
+            call = replace(call, request_id=valid_request_id(request_id))
+        refused = None
+        try:
+            message = yield from self.send(replace(call, headers=freshness.headers()), deadline)
+        except RemitError as error:
+            if not freshness.is_outdated(error.reason):
+                raise
+            refused = freshness.token
+            message = yield from self.send(replace(call, headers=FULLY_CONSISTENT.headers()), deadline)
+        if (call.request_id or freshness.consistent or refused) and (token := parse_token(str(message.get("token")))):
+            self._own.keep(token, refused=refused)
+        return message
+
+    def send(self, call: Call, deadline: float) -> Steps[Json]:
+        try:
+            return (yield from self._attempts.make(call, deadline)).message
+        except RemitError as error:
+            reject_older_node(error)
+            raise
 
     def apply(self, changes: Iterable[Change], options: WriteOptions) -> Steps[str]:
         request_id, deadline = self._begin_write(options)
@@ -256,7 +261,7 @@ class Core:
         fields = {"resource_uri": resource, "new_resource_uri": to}
         return self._write_in_parts("move_resource", fields, "moved", options)
 
-    def _deadline(self, timeout: float | None, extra: float = 0) -> float:
+    def deadline(self, timeout: float | None, extra: float = 0) -> float:
         return self._clock() + (self._timeout + extra if timeout is None else valid_timeout(timeout))
 
     def _decide(
@@ -277,7 +282,7 @@ class Core:
         if cache:
             answers, freshness = cache.get(keys, freshness)
             yield Follow(cache.follow)
-        for places in _parts([i for i, answer in enumerate(answers) if answer is None], item_at, common):
+        for places in split([i for i, answer in enumerate(answers) if answer is None], item_at, common):
             results, token = yield from ask(places, freshness)
             for i, allowed in zip(places, results, strict=True):
                 answers[i] = allowed
@@ -292,8 +297,7 @@ class Core:
             answer = yield from self._attempts.make(Call(path, fields | freshness.fields(), method), deadline)
         except RemitError as error:
             reject_older_node(error)
-            is_own_refused = error.reason == "INVALID_REVISION_TOKEN" and not freshness.of_caller
-            if not freshness.token or not (is_own_refused or error.reason == "REVISION_TOKEN_EXPIRED"):
+            if not freshness.is_outdated(error.reason):
                 raise
             # The data was replaced, as by a restore. A fully consistent answer is as fresh as any token.
             answer = yield from self._attempts.make(Call(path, fields | FULLY_CONSISTENT.fields(), method), deadline)
@@ -320,37 +324,17 @@ class Core:
         except InvalidArgumentError as error:
             raise unexpected("it contains an invalid resource") from error
 
-    def _read_scoped(
-        self, path: str, kind: str, scope: str, freshness: Freshness, deadline: float
-    ) -> Steps[list[Json]]:
-        if not scope:
-            raise invalid_scope(scope)
-        return (yield from self._read_pages(path, kind, {"scope": parse(scope)}, freshness, deadline))
-
-    def _read_pages(
-        self, path: str, kind: str, query: Json, freshness: Freshness, deadline: float
-    ) -> Steps[list[Json]]:
-        records: list[Json] = []
-        query = {**query, "limit": PAGE_SIZE}
-        while True:
-            message = yield from self._read(path, query, freshness, deadline, "GET")
-            records += field(message, kind, list)
-            pagination = field(message, "pagination", dict)
-            if not pagination.get("next_cursor"):
-                return records
-            query["cursor"] = field(pagination, "next_cursor", str)
+    def _begin_read(self, options: ReadOptions) -> tuple[Freshness, float]:
+        reject_unknown(options, ReadOptions, "reads")
+        freshness = self._own.freshness(options.get("token"), options.get("consistent", False))
+        return freshness, self.deadline(options.get("timeout"))
 
     def _begin_write(self, options: WriteOptions) -> tuple[str, float]:
         """Return the request id of a write, and its deadline."""
-        if unknown := options.keys() - WriteOptions.__optional_keys__:
-            known = ", ".join(WriteOptions.__annotations__)
-            raise TypeError(f"unexpected keyword argument {min(unknown)!r}: writes accept {known}")
-        request_id = str(options.get("request_id") or uuid.uuid4())
-        if not _REQUEST_ID.fullmatch(request_id):
-            message = f"invalid request ID {request_id!r}: expected a UUID or 32 random hexadecimal digits"
-            raise InvalidArgumentError("INVALID_REQUEST_ID", message, {"request_id": request_id})
+        reject_unknown(options, WriteOptions, "writes")
+        request_id = valid_request_id(options.get("request_id"))
         extra = EVERYWHERE_CALL_SECONDS if options.get("everywhere") else 0
-        return request_id, self._deadline(options.get("timeout"), extra)
+        return request_id, self.deadline(options.get("timeout"), extra)
 
     def _write(self, fields: Json, options: WriteOptions, request_id: str, deadline: float) -> Steps[Json]:
         fields = fields | {name: v for name in ("reason", "on_behalf_of", "everywhere") if (v := options.get(name))}
@@ -358,13 +342,9 @@ class Core:
         if options.get("everywhere"):
             extra += EVERYWHERE_ATTEMPT_SECONDS
         call = Call(APPLY, fields, request_id=request_id, extra_seconds=extra)
-        try:
-            answer = yield from self._attempts.make(call, deadline)
-        except RemitError as error:
-            reject_older_node(error)
-            raise
-        self._own.keep(token_in(answer.message))
-        return answer.message
+        message = yield from self.send(call, deadline)
+        self._own.keep(token_in(message))
+        return message
 
     def _write_in_parts(self, kind: str, change: Json, count: str, options: WriteOptions) -> Steps[str]:
         """Make a change again and again, until nothing is left. As a change of Apply, it can wait for all nodes."""
@@ -394,11 +374,16 @@ def _require_finished(message: Json) -> None:
     """Fail if a removal in a transaction is unfinished. Continuing it would also remove what later changes grant."""
     results = message.get("results")
     for number, result in enumerate(results if isinstance(results, list) else (), 1):
-        match result:
-            case {"remove_principal_from_resource": {"more": True}}:
+        for kind, fields in result.items() if isinstance(result, dict) else ():
+            if isinstance(fields, dict) and fields.get("more"):
                 text = f"the transaction was applied, but change {number} was too large to finish"
-                text += ": call remove_principal_from_resource to remove the rest"
+                text += f": call {kind} for the rest"
                 raise FailedPreconditionError("REMOVAL_INCOMPLETE", text, {"change": str(number)})
+
+
+def next_cursor(message: Json) -> str:
+    pagination = field(message, "pagination", dict)
+    return field(pagination, "next_cursor", str) if pagination.get("next_cursor") else ""
 
 
 def _question_fields(about: Json, permission: str, resource: str) -> Json:
@@ -421,29 +406,3 @@ def _allowed_in(result: object, place: int) -> bool:
     if isinstance(result, dict) and result.get("error") is not None:
         raise unexpected("a result has a malformed error")
     return field(result, "allowed", bool)
-
-
-def _parts(places: Sequence[int], item_at: Callable[[int], object], common: object) -> Iterator[list[int]]:
-    """Split questions into parts that a node takes."""
-    common_texts, common_bytes = _count_texts(common), len(encode(common))
-    part: list[int] = []
-    text_count, byte_count = common_texts, common_bytes
-    for place in places:
-        item = item_at(place)
-        more_texts, more_bytes = _count_texts(item), len(encode(item)) + 1
-        is_full = text_count + more_texts > MAX_PART_TEXTS or byte_count + more_bytes > MAX_PART_BYTES
-        if part and (is_full or len(part) == MAX_PART_QUESTIONS):
-            yield part
-            part, text_count, byte_count = [], common_texts, common_bytes
-        part.append(place)
-        text_count, byte_count = text_count + more_texts, byte_count + more_bytes
-    if part:
-        yield part
-
-
-def _count_texts(value: object) -> int:
-    if isinstance(value, dict):
-        return len(value) + sum(map(_count_texts, value.values()))
-    if isinstance(value, list):
-        return sum(map(_count_texts, value))
-    return len(value) if isinstance(value, tuple) else 1

@@ -85,9 +85,11 @@ def subject_fields(subject: Who, values: Values | None) -> Json:
         fields = {"acting": {**fields, "actor_id": subject.actor}}
     if subject.groups:
         fields["groups"] = subject.groups
-    if values:
-        fields["values"] = {name: _value_text(name, values[name]) for name in sorted(values)}
-    return fields
+    return fields | values_field(values)
+
+
+def values_field(values: Values | None) -> Json:
+    return {"values": {name: _value_text(name, values[name]) for name in sorted(values)}} if values else {}
 
 
 def _value_text(name: str, value: object) -> str:

@@ -7,6 +7,7 @@ import threading
 import zlib
 from dataclasses import dataclass
 from functools import lru_cache
+from urllib.parse import quote
 
 from ._process import PerProcess
 from ._questions import Json
@@ -53,6 +54,16 @@ class Freshness:
         if self.consistent:
             return {"consistency": "FULLY_CONSISTENT"}
         return {"token": str(self.token)} if self.token else {}
+
+    def headers(self) -> tuple[tuple[str, str], ...]:
+        if self.consistent:
+            return (("Remit-Consistency", "fully_consistent"),)
+        return (("Remit-Token", quote(str(self.token))),) if self.token else ()
+
+    def is_outdated(self, reason: str) -> bool:
+        """Say whether an error means that the token's data was replaced, as by a restore."""
+        is_own_refused = reason == "INVALID_REVISION_TOKEN" and not self.of_caller
+        return bool(self.token) and (is_own_refused or reason == "REVISION_TOKEN_EXPIRED")
 
     def is_met_by(self, token: Token) -> bool:
         if self.consistent or isinstance(self.token, str):

@@ -72,6 +72,8 @@ class Guard:
             except (Http404, PermissionDenied, BadRequest):
                 raise
             except Exception as error:
+                if getattr(error, "status_code", None) in range(400, 500):  # as in Django REST framework
+                    raise
                 return _response(status_of(error, permission))
             if not allowed:
                 raise PermissionDenied  # for the site's own page

@@ -16,6 +16,7 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 
 from ._async_client import AsyncRemit
 from ._client import Remit
+from ._errors import RemitError
 from ._guard import Template, is_nobody, status_of
 from ._links import Parents
 from ._questions import Values, Who
@@ -73,12 +74,20 @@ class Guard:
             except StarletteHTTPException:
                 raise
             except Exception as error:
+                if _has_handler(request, error):
+                    raise
                 raise HTTPException(status_of(error, permission).value) from None
             if not allowed:
                 raise HTTPException(HTTPStatus.FORBIDDEN.value)
             return who
 
         return Depends(require)
+
+
+def _has_handler(request: HTTPConnection, error: Exception) -> bool:
+    """Return whether this is an error of the application, for which it has registered a response."""
+    handled = request.app.exception_handlers.keys() - {Exception}
+    return not isinstance(error, RemitError) and not handled.isdisjoint(type(error).__mro__)
 
 
 async def _call(function: Callable[..., Any], /, *args: object, **kwargs: object) -> Any:

@@ -1,4 +1,4 @@
-"""A fake of remit for tests: the real client with an in-memory transport.
+"""Test helpers: a real node, and a fake, which is the real client with an in-memory transport.
 
 The fake makes the same decisions as a server and rejects the same requests, with the same reasons. It has no API keys,
 quotas or rate limits. Expiry is based on `time.time()`.
@@ -13,9 +13,10 @@ import httpx
 from .._async_client import AsyncRemit
 from .._changes import Change, CreatePermission, CreateRole, CreateScopedRole, Grant, Revoke
 from .._client import Remit
+from ._fixture import LocalNode, start_node
 from ._node import Node
 
-__all__ = ["async_fake", "fake", "patch"]
+__all__ = ["LocalNode", "async_fake", "fake", "patch", "start_node"]
 
 _Client = TypeVar("_Client", Remit, AsyncRemit)
 

@@ -31,6 +31,10 @@ class Condition:
     operands: tuple[str, ...] = ()
     other: str = ""  # the value on the right. With neither this nor operands, the principal is
 
+    def __str__(self) -> str:
+        right = ", ".join(self.operands) or (f"${self.other}" if self.other else "principal")
+        return f"{self.name} {self.operator} {right}"
+
     def is_met_by(self, values: Mapping[str, str], user: str | None) -> bool:
         value, operands = values.get(self.name), self.operands
         if not operands and (right := values.get(self.other) if self.other else user) is not None:

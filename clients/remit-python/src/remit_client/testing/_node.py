@@ -47,12 +47,14 @@ class Node:
             return httpx.Response(400, content=json.dumps(_error_fields(error)))
 
     def _answer(self, request: httpx.Request) -> Json:
-        fields = dict(request.url.params) if request.method == "GET" else json.loads(request.content)
+        fields = dict(request.url.params) if not request.content else json.loads(request.content)
         try:
             json.dumps(fields, ensure_ascii=False).encode()
         except UnicodeEncodeError:
             raise InvalidArgumentError("INVALID_BODY", "a string in the request is not valid Unicode") from None
         self._project.end_what_is_due(time.time())
+        if fields.get("dry_run"):
+            raise _writes.unsupported("dry runs")
         if request.url.path == APPLY:
             return self._apply_once(uuid.UUID(request.headers["Remit-Request-Id"]), fields)
         if text := fields.get("token"):
@@ -74,16 +76,16 @@ class Node:
             return _reads.list_resources(self._project, fields)
         if path == SCOPED_ROLES:
             return {"roles": _scopes.list_roles(self._project, fields["scope"]), "pagination": {}}
-        if path == SCOPED_GROUPS:
+        if path == SCOPED_GROUPS and "member" not in fields:
             return {"groups": _scopes.list_groups(self._project, fields["scope"]), "pagination": {}}
         if path == DESCRIBE_RESOURCES:
             return {"resources": [_links.describe(self._project, parse(uri)) for uri in fields["resource_uris"]]}
         if path == LIST_LINKS:
             return {"links": _links.links_to(self._project, fields["resource_uri"]), "pagination": {}}
         if path == LIST_FILTER:
-            message = "the fake does not compute list filters: run this test against a real node"
+            message = "the fake does not compute list filters: use a real node, from remit_client.testing.start_node"
             raise UnimplementedError("LIST_FILTERS_UNSUPPORTED", message)
-        raise UnimplementedError("UNKNOWN_METHOD", f"the fake does not support {path}")
+        raise _writes.unsupported(path)
 
     def _filter(self, question: Json, resources: list[str]) -> list[str]:
         if not question["permission"]:
@@ -106,8 +108,8 @@ class Node:
         if fields != first:
             message = f"request ID {request_id} was already used for a different request: generate a new one"
             raise InvalidArgumentError("REQUEST_ID_REUSED", message, {"request_id": request_id.hex})
-        # A node does not remember what a write came to.
-        return {**answer, "results": [{kind: {} for kind in result} for result in answer["results"]]}
+        # A node repeats the result of a single change, so that a client does not continue a finished removal.
+        return answer if len(fields["changes"]) == 1 else {**answer, "results": []}
 
     def _apply(self, fields: Json) -> Json:
         for name in ("reason", "on_behalf_of"):

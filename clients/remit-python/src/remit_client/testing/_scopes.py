@@ -84,16 +84,20 @@ def delete_scoped(project: Project, uri: str) -> None:
 
 
 def list_roles(project: Project, scope: str) -> list[Json]:
-    return [
-        {
-            "name": name,
-            "scope": scope_of(project, name),
-            "description": project.roles[name].description,
-            "permissions": [{"name": permission} for permission in sorted(project.roles[name].permissions)],
-            "included_roles": {"roles": sorted(project.roles[name].includes), "permissions": []},
-        }
-        for name in scoped_in(project, project.roles, parse(scope))
-    ]
+    return [_role_fields(project, name) for name in scoped_in(project, project.roles, parse(scope))]
+
+
+def _role_fields(project: Project, name: str) -> Json:
+    role = project.roles[name]
+    included = project.permissions_of(role.includes, {}, None) - role.permissions
+    return {
+        "name": name,
+        "scope": scope_of(project, name),
+        "description": role.description,
+        "permissions": [{"name": permission} for permission in sorted(included | role.permissions)],
+        "included_roles": {"roles": sorted(role.includes), "permissions": sorted(included)},
+        "conditions": list(map(str, role.conditions)),
+    }
 
 
 def list_groups(project: Project, scope: str) -> list[Json]:

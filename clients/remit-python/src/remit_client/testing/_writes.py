@@ -5,7 +5,13 @@ from collections.abc import Callable, Iterable, Sized
 from dataclasses import replace
 from datetime import datetime
 
-from .._errors import FailedPreconditionError, InvalidArgumentError, NotFoundError, ResourceExhaustedError
+from .._errors import (
+    FailedPreconditionError,
+    InvalidArgumentError,
+    NotFoundError,
+    ResourceExhaustedError,
+    UnimplementedError,
+)
 from .._questions import Json
 from .._resources import covers, invalid_resource, parse
 from . import _links as links
@@ -44,7 +50,7 @@ def make(project: Project, change: Json, now: float) -> Json:
             for right in _rights(project, fields):
                 project.rights.pop(right, None)
         case "create_group":
-            _create_group(project, fields["name"], "")
+            _create_group(project, fields["name"], fields.get("description", ""))
         case "create_scoped_group":
             _create_group(project, scopes.opt_in(project, fields), fields["description"])
         case "add_members":
@@ -83,7 +89,14 @@ def make(project: Project, change: Json, now: float) -> Json:
             scopes.delete_scoped(project, uri)
         case "move_resource":
             result = {"moved": _move(project, fields["resource_uri"], fields["new_resource_uri"]), "more": False}
+        case _:
+            raise unsupported(f"the change {kind}")
     return {kind: result}
+
+
+def unsupported(what: str) -> UnimplementedError:
+    message = f"the fake does not support {what}: use a real node, from remit_client.testing.start_node"
+    return UnimplementedError("UNKNOWN_METHOD", message)
 
 
 def _end_of(until: str | None, now: float) -> float:

@@ -1,0 +1,294 @@
+"""The results of queries and dry runs, and how to read them from responses."""
+
+import re
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
+from datetime import datetime, timezone
+from typing import TypeVar
+
+from ._answers import field, texts, unexpected
+from ._links import Link
+from ._questions import EVERYONE, Everyone, Json
+
+T = TypeVar("T")
+
+
+class Listing(list[T]):
+    """A list with the revision token at which it was read, for `RequireUnchanged` or `watch`.
+
+    If `redacted` is true, it omits grants on linked resources that the API key cannot read.
+    """
+
+    def __init__(self, items: Iterable[T] = (), token: str = "", redacted: bool = False) -> None:
+        super().__init__(items)
+        self.token = token
+        self.redacted = redacted
+
+
+@dataclass(frozen=True)
+class Source:
+    """A grant that provides access, and how it reaches the principal and the resource."""
+
+    resource: str
+    permissions: tuple[str, ...]
+    roles: tuple[str, ...]
+    conditions: tuple[tuple[str, ...], ...]
+    """The conditions of each entry in `roles`."""
+    groups: tuple[str, ...]
+    """The principal is a member of the first group, and the last one holds the grant."""
+    links: tuple[Link, ...]
+    """The links that lead from the requested resource to the grant, up to 100."""
+    everyone: bool
+    until: datetime | None
+    """When the grant, or a membership that provides it, expires."""
+
+
+@dataclass(frozen=True)
+class Holder:
+    """A principal that has access, and why."""
+
+    principal: str | Everyone
+    sources: tuple[Source, ...]
+    more_sources: bool
+
+
+class Holders(Listing[Holder]):
+    """The result of `who`."""
+
+    unresolved_groups: tuple[str, ...] = ()
+    """Groups that have access but no members in remit. A check can still name them."""
+
+
+@dataclass(frozen=True)
+class Denial:
+    """Why a check is denied, and the closest matches."""
+
+    reason: str
+    """Such as `HELD_ELSEWHERE` or `CONDITION_NOT_MET`."""
+    held_on: tuple[str, ...]
+    roles: tuple[str, ...]
+    """Roles that contain the permission."""
+    unmet_conditions: tuple[str, ...]
+
+
+@dataclass(frozen=True)
+class Explanation:
+    """The result of `explain`. It is truthy if the check is allowed."""
+
+    allowed: bool
+    sources: tuple[Source, ...]
+    more_sources: bool
+    denial: Denial | None
+    closed_resource: str | None
+    actor: "Explanation | None"
+    redacted: bool
+    token: str
+
+    def __bool__(self) -> bool:
+        return self.allowed
+
+
+@dataclass(frozen=True)
+class StoredGrant:
+    """One granted role or permission, as it was written."""
+
+    principal: str | Everyone
+    resource: str
+    role: str | None = None
+    permission: str | None = None
+    until: datetime | None = None
+
+
+@dataclass(frozen=True)
+class Permission:
+    """A permission of the project."""
+
+    name: str
+    description: str
+
+
+@dataclass(frozen=True)
+class Group:
+    """A group. The `name` of a scoped one ends in its scope, and its `local_name` does not."""
+
+    name: str
+    local_name: str
+    scope: str | None
+    description: str
+    until: datetime | None
+    """In the groups of one member, when that membership expires."""
+    token: str
+
+
+@dataclass(frozen=True)
+class Role:
+    """A role. The `name` of a scoped one ends in its scope, and its `local_name` does not."""
+
+    name: str
+    local_name: str
+    scope: str | None
+    description: str
+    permissions: tuple[str, ...]
+    """Its own permissions, as `UpdateRole` takes them."""
+    roles: tuple[str, ...]
+    included_permissions: tuple[str, ...]
+    """What the included `roles` add without further conditions."""
+    conditions: tuple[str, ...]
+    token: str
+
+
+@dataclass(frozen=True)
+class Member:
+    """A principal's direct membership in a group."""
+
+    principal: str
+    group: str
+    until: datetime | None
+
+
+@dataclass(frozen=True)
+class Difference:
+    """A permission that a principal would gain or lose on a resource, and on whatever inherits from it."""
+
+    principal: str | Everyone
+    permission: str
+    resource: str
+    gained: bool
+    conditions: tuple[str, ...]
+    until: datetime | None
+    previous_until: datetime | None
+    previous_resource: str | None
+    """For a moved resource, its path before the move."""
+
+
+@dataclass(frozen=True)
+class Effect:
+    """The result of `dry_run`. `gaining` and `losing` count principals."""
+
+    gaining: int
+    losing: int
+    differences: tuple[Difference, ...]
+    expiry_differences: tuple[Difference, ...]
+    """Access that remains, with another expiry."""
+    more: bool
+    """Whether the effect may be incomplete."""
+    token: str
+
+
+def time_in(message: Json, name: str) -> datetime | None:
+    if message.get(name) is None:
+        return None
+    match = re.fullmatch(r"(.{19})(?:\.(\d+))?Z", field(message, name, str))
+    try:  # Python 3.10 parses neither Z nor nanoseconds
+        text = f"{match[1]}.{match[2] or '':0<6.6}" if match else ""
+        return datetime.fromisoformat(text).replace(tzinfo=timezone.utc)
+    except ValueError:
+        raise unexpected(f"expected a time in {name!r}") from None
+
+
+def number_in(message: Json, name: str) -> int:
+    if not (text := field(message, name, str)).isdecimal():
+        raise unexpected(f"expected a number in {name!r}")
+    return int(text)
+
+
+def objects_in(message: Json, name: str) -> list[Json]:
+    """Return a list that a node omits if it is empty."""
+    values = field(message, name, list) if name in message else []
+    if not all(isinstance(value, dict) for value in values):
+        raise unexpected(f"{name!r} contains values that are not objects")
+    return values
+
+
+def names_in(message: Json, name: str) -> tuple[str, ...]:
+    return tuple(field(record, "name", str) for record in objects_in(message, name))
+
+
+def conditions_in(message: Json) -> tuple[str, ...]:
+    return tuple(texts(message, "conditions")) if "conditions" in message else ()
+
+
+def principal_in(message: Json) -> str | Everyone:
+    return EVERYONE if message.get("everyone") is True else field(message, "principal_id", str)
+
+
+def sources_in(message: Json) -> tuple[Source, ...]:
+    return tuple(
+        Source(
+            resource=field(source, "resource_uri", str),
+            permissions=names_in(source, "permissions"),
+            roles=names_in(source, "roles"),
+            conditions=tuple(map(conditions_in, objects_in(source, "roles"))),
+            groups=tuple(texts(source, "groups")),
+            links=tuple(
+                Link(field(link, "resource_uri", str), field(link, "parent_uri", str))
+                for link in objects_in(source, "links")
+            ),
+            everyone=bool(source.get("everyone")),
+            until=time_in(source, "until"),
+        )
+        for source in objects_in(message, "sources")
+    )
+
+
+def holder_in(message: Json) -> Holder:
+    return Holder(principal_in(message), sources_in(message), bool(message.get("more_sources")))
+
+
+def explanation_in(message: Json, token: str) -> Explanation:
+    return Explanation(
+        allowed=field(message, "allowed", bool),
+        sources=sources_in(message),
+        more_sources=bool(message.get("more_sources")),
+        denial=_denial_in(field(message, "denial", dict)) if message.get("denial") else None,
+        closed_resource=message.get("closed_resource") or None,
+        actor=explanation_in(message["actor"], token) if message.get("actor") else None,
+        redacted=bool(message.get("redacted")),
+        token=token,
+    )
+
+
+def _denial_in(message: Json) -> Denial:
+    unmet = tuple(field(condition, "condition", str) for condition in objects_in(message, "unmet_conditions"))
+    return Denial(field(message, "reason", str), tuple(texts(message, "held_on")), names_in(message, "roles"), unmet)
+
+
+def grants_in(message: Json, principal: str | Everyone) -> Iterator[StoredGrant]:
+    resource = field(message, "resource_uri", str)
+    for role in objects_in(message, "roles"):
+        yield StoredGrant(principal, resource, role=field(role, "name", str), until=time_in(role, "until"))
+    for granted in objects_in(message, "permissions"):
+        yield StoredGrant(principal, resource, permission=field(granted, "name", str), until=time_in(granted, "until"))
+
+
+def _identity_in(message: Json) -> tuple[str, str, str | None, str]:
+    name, scope = field(message, "name", str), message.get("scope") or None
+    return name, name.removesuffix(f"@{scope}") if scope else name, scope, field(message, "description", str)
+
+
+def group_in(message: Json, token: str) -> Group:
+    return Group(*_identity_in(message), time_in(message, "until"), token)
+
+
+def role_in(message: Json, token: str) -> Role:
+    included = message.get("included_roles") or {"roles": [], "permissions": []}
+    inherited = tuple(texts(included, "permissions"))
+    own = tuple(name for name in names_in(message, "permissions") if name not in inherited)
+    return Role(*_identity_in(message), own, tuple(texts(included, "roles")), inherited, conditions_in(message), token)
+
+
+def member_in(message: Json) -> Member:
+    return Member(field(message, "principal_id", str), field(message, "group", str), time_in(message, "until"))
+
+
+def difference_in(message: Json) -> Difference:
+    return Difference(
+        principal=principal_in(message),
+        permission=field(message, "permission", str),
+        resource=field(message, "resource_uri", str),
+        gained=field(message, "gained", bool),
+        conditions=conditions_in(message),
+        until=time_in(message, "until") or time_in(message, "gained_until"),
+        previous_until=time_in(message, "previous_until"),
+        previous_resource=message.get("previous_resource_uri"),
+    )
