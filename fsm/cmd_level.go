@@ -31,7 +31,8 @@ import "fmt"
 // stops and kept deletions; EndAccessInProjects; a lower estimate of bytes.
 // Level 19: LinkResource, UnlinkResource, SetDisplayName.
 // Level 20: conditions with !=, not in, <, >, the principal or another value; included roles with conditions.
-const MaxLevel = 20
+// Level 21: SetCursor.
+const MaxLevel = 21
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

@@ -67,6 +67,7 @@ func recount(o *Organisation) Usage {
 		for r := range p.NamedResources("/", "") {
 			u.Bytes += r.bytes()
 		}
+		u.Bytes += cursorBytes * int64(len(p.cursors))
 		var links index.Loader
 		for l := range p.LinksFrom("/", Link{}) {
 			links.Add(l.Child, l.Parent, "")

@@ -60,9 +60,13 @@ func (c *Transaction) apply(b *batch) Result { return b.atomically(levelOfTransa
 func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 	existed := false
 	var bytes, sizedChanges, sizedCauses int // each change is sized once, however many parts follow
+	var removals removalGuard
 	for i, part := range c.Parts {
-		r := b.part(part)
-		if r.Err != nil {
+		r := failed(removals.admit(part.Body))
+		if r.Err == nil {
+			r = b.part(part)
+		}
+		if removals.add(&r); r.Err != nil {
 			if existed && r.Err.Code == CodeNotFound {
 				// Somebody else has created a record first, and later parts have the id that it was to get.
 				return result, namesChanged.with()

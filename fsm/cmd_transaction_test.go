@@ -220,7 +220,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 29 {
+	if possible != 30 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

@@ -65,6 +65,7 @@ const (
 	KindLinkResource
 	KindUnlinkResource
 	KindSetDisplayName
+	KindSetCursor
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -136,6 +137,7 @@ var commandTypes = [...]struct {
 	KindLinkResource:        {new(LinkResource), inTransaction},
 	KindUnlinkResource:      {new(UnlinkResource), inTransaction},
 	KindSetDisplayName:      {new(SetDisplayName), inTransaction},
+	KindSetCursor:           {new(SetCursor), inTransaction},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -10,6 +10,7 @@ type Trial struct {
 	changes []Change
 	// bytes is what the first sized changes take in the history.
 	bytes, sized int
+	removals     removalGuard
 }
 
 // Try carries commands out on a copy of this state, one after the other. If one of them fails, it returns no Trial. It fails as
@@ -28,6 +29,9 @@ func (s *State) Try(commands ...*Command) (*Trial, error) {
 
 // Add carries one more command out. If it fails, it has changed nothing, unless all of them together are too much for the history.
 func (t *Trial) Add(c *Command) (*Result, error) {
+	if err := t.removals.admit(c.Body); err != nil {
+		return nil, err
+	}
 	r, repeated := t.batch.findRepetition(&c.Envelope)
 	if !repeated {
 		r = t.batch.execute(c)
@@ -35,6 +39,7 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 	if r.Err != nil && !t.batch.failsInLog {
 		return nil, r.Err
 	}
+	t.removals.add(&r)
 	if t.changes == nil {
 		t.changes = slices.Clip(r.Changes) // most dry runs have one command
 	} else {

@@ -127,6 +127,7 @@ var goldenCommands = map[string]Body{
 	"52_link_resource_with_previous":     &LinkResource{goldenScope, "/f/büro", "/f/2", new("/f/1")},
 	"53_unlink_resource":                 &UnlinkResource{goldenScope, "/f/büro", "/f/2"},
 	"54_set_display_name":                &SetDisplayName{goldenScope, "/f/büro", "Gehälter"},
+	"55_set_cursor":                      &SetCursor{goldenScope, "outbox", "1", "2"},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
 	"40_change_grants": &ChangeGrants{
@@ -492,6 +493,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_12": goldenStateOfLevel12(t), "_of_level_13": goldenStateOfLevel13(t), "_of_level_14": goldenStateOfLevel14(t),
 		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
 		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t), "_of_level_20": goldenStateOfLevel20(t),
+		"_of_level_21": goldenStateOfLevel21(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

@@ -389,6 +389,14 @@ var (
 		"nothing was changed because %q has a grant on %q", "principal", "resource")
 	grantMissing = newProblem("CONDITION_NOT_MET.GRANT_MISSING", CodeFailedPrecondition,
 		"nothing was changed because %q does not have the required grant on %q", "principal", "resource")
+	cursorMoved = newProblem("CURSOR_MOVED", CodeFailedPrecondition,
+		"nothing was changed because cursor %q is at %q, not %q: continue from there", "name", "value", "expected_value")
+	cursorInvalid = newProblem("INVALID_CURSOR_TEXT", CodeInvalidArgument,
+		"invalid cursor name or value %q: expected 1 to %s printable ASCII characters", "value", "limit")
+	cursorAfterRemoval = newProblem("CURSOR_AFTER_REMOVAL", CodeFailedPrecondition,
+		"nothing was changed because change %s is too large to finish in one transaction: send it after the cursor until nothing remains", "removal")
+	tooManyCursors = newProblem("LIMIT_REACHED.CURSORS", CodeResourceExhausted,
+		"the project has reached the limit of %s cursors: delete one by setting it to the empty value", "limit")
 )
 
 // Temporary problems, or problems of this node alone.

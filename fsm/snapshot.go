@@ -50,6 +50,7 @@ const (
 	recordDeletedGroup
 	recordLinks // from level 19 on, like the next one; of the project before it
 	recordDisplayName
+	recordCursor             // from level 21 on; of the project before it
 	recordTrailer recordKind = 0xff
 )
 
@@ -230,6 +231,9 @@ func (w *snapshotWriter) project(p *Project, level uint32) {
 	if !p.IsBuiltIn() {
 		w.catalogue(p)
 		w.resources(p)
+	}
+	for _, cursor := range p.cursors {
+		w.record(recordCursor, &cursor)
 	}
 	for principal := range p.Stopped("") {
 		w.record(recordStopped, &stoppedRecord{principal})

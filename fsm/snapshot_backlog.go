@@ -25,7 +25,8 @@ const maxBacklogBytes = 256 << 20
 
 func (k recordKind) isOfCatalogue() bool {
 	switch k {
-	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup, recordLinks, recordDisplayName:
+	case recordPermission, recordRole, recordGroup, recordClosed, recordStopped, recordDeletions, recordDeletedGroup, recordLinks, recordDisplayName,
+		recordCursor:
 		return true
 	}
 	return false

@@ -66,6 +66,7 @@ var recordLoaders = [...]struct {
 	recordDeletedGroup:          {decoding((*snapshotLoader).addDeletedGroup), true},
 	recordLinks:                 {decoding((*snapshotLoader).addLinks), true},
 	recordDisplayName:           {decoding((*snapshotLoader).addDisplayName), true},
+	recordCursor:                {decoding((*snapshotLoader).addCursor), true},
 }
 
 func (b *snapshotLoader) add(kind recordKind, data []byte) error {

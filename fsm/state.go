@@ -81,7 +81,8 @@ type Project struct {
 	closed        *eval.Closed       // nil if no resource is closed
 	links         *eval.Links        // nil if there are none
 	displayNames  orderedMap[string] // by canonical URI
-	resourceBytes int64              // what closed resources and display names count as in quotas
+	cursors       []cursorRecord     // by name
+	resourceBytes int64              // what closed resources, display names and cursors count as in quotas
 	nextNumber    number             // the next that is free
 	toEveryone    bool               // whether everyone was granted something
 	stopped       stops

@@ -160,6 +160,9 @@ func (d digest) project(p *Project, level uint32) {
 	for r := range p.NamedResources("/", "") {
 		d.add("display name", []byte(r.URI), []byte(r.Name))
 	}
+	for _, cursor := range p.cursors {
+		d.add("cursor", []byte(cursor.Name), []byte(cursor.Value))
+	}
 	for g := range p.Groups("") {
 		d.add("group", []byte(g.Name), []byte(g.Description))
 		for member := range p.Members(g.Name, "") {

@@ -22,6 +22,7 @@ var snapshotRecords = map[recordKind]any{
 	recordGroup: groupRecord{}, recordMembership: membershipRecord{}, recordClosed: closedRecord{}, recordStopped: stoppedRecord{},
 	recordProvider: ProviderSettings{}, recordProvisioned: Pushed{}, recordProvisionedMembership: membershipRecord{},
 	recordDeletions: deletionsRecord{}, recordDeletedGroup: deletedGroupRecord{}, recordLinks: linksRecord{}, recordDisplayName: displayNameRecord{},
+	recordCursor: cursorRecord{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
@@ -122,7 +123,7 @@ func alter(v reflect.Value, path []string) bool {
 func TestDigestCoversSnapshots(t *testing.T) {
 	t.Parallel()
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
-	m.store.publish(goldenStateOfLevel19(t))
+	m.store.publish(goldenStateOfLevel21(t))
 	m.index = m.store.Revision()
 	m.must(&BeginRestore{backupID, 10})
 	m.must(&RestoreChunk{backupID, 0, []byte("abc")})

@@ -93,6 +93,8 @@ var routes = map[string]struct{ verb, path string }{
 	"LinkResource":        {"POST", "/resources/link"},
 	"UnlinkResource":      {"POST", "/resources/unlink"},
 	"SetDisplayName":      {"POST", "/resources/display-name"},
+	"GetCursor":           {"GET", "/cursor"},
+	"SetCursor":           {"POST", "/cursor"},
 	"CloseResource":       {"POST", "/resources/close"},
 	"OpenResource":        {"POST", "/resources/open"},
 	"Undo":                {"POST", "/undo"},

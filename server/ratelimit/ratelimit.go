@@ -48,6 +48,11 @@ type Balance struct {
 
 // Take takes one call from a bucket, if there is one. The time is that of any clock that never goes back.
 func (l *Limiter) Take(key [16]byte, class Class, perMinute int32, now time.Duration) Balance {
+	return l.TakeShare(key, class, perMinute, 1, now)
+}
+
+// TakeShare is Take for a fraction of a call.
+func (l *Limiter) TakeShare(key [16]byte, class Class, perMinute int32, share float64, now time.Duration) Balance {
 	found, ok := l.buckets.Load(key)
 	if !ok {
 		found, _ = l.buckets.LoadOrStore(key, new(buckets))
@@ -56,7 +61,7 @@ func (l *Limiter) Take(key [16]byte, class Class, perMinute int32, now time.Dura
 	cost := time.Minute / time.Duration(perMinute)
 	for {
 		before := full.Load()
-		after := max(time.Duration(before), now) + cost
+		after := max(time.Duration(before), now) + time.Duration(share*float64(cost))
 		missing := after - now
 		b := Balance{Class: class, PerMinute: perMinute, Reset: missing}
 		if missing > time.Minute {

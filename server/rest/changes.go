@@ -35,6 +35,7 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 		service.at("/resources/link", methods{http.MethodPost: unary(client.LinkResource)}),
 		service.at("/resources/unlink", methods{http.MethodPost: unary(client.UnlinkResource)}),
 		service.at("/resources/display-name", methods{http.MethodPost: unary(client.SetDisplayName)}),
+		service.at("/cursor", methods{http.MethodGet: unary(client.GetCursor), http.MethodPost: unary(client.SetCursor)}),
 	}
 }
 

@@ -397,6 +397,7 @@ type Change struct {
 	//	*Change_LinkResource
 	//	*Change_UnlinkResource
 	//	*Change_SetDisplayName
+	//	*Change_SetCursor
 	Change isChange_Change `protobuf_oneof:"change"`
 	// The expiry of what the change grants or creates: a time, such as 2027-01-05T17:00, or a
 	// duration (TTL), such as 8h or 14d. A date without a time includes that whole day. A time
@@ -726,6 +727,15 @@ func (x *Change) GetSetDisplayName() *SetDisplayNameRequest {
 	return nil
 }
 
+func (x *Change) GetSetCursor() *SetCursorRequest {
+	if x != nil {
+		if x, ok := x.Change.(*Change_SetCursor); ok {
+			return x.SetCursor
+		}
+	}
+	return nil
+}
+
 func (x *Change) GetUntil() string {
 	if x != nil && x.Until != nil {
 		return *x.Until
@@ -893,6 +903,11 @@ type Change_SetDisplayName struct {
 	SetDisplayName *SetDisplayNameRequest `protobuf:"bytes,32,opt,name=set_display_name,json=setDisplayName,proto3,oneof"`
 }
 
+type Change_SetCursor struct {
+	// Compare and set a cursor.
+	SetCursor *SetCursorRequest `protobuf:"bytes,33,opt,name=set_cursor,json=setCursor,proto3,oneof"`
+}
+
 func (*Change_CreatePermission) isChange_Change() {}
 
 func (*Change_UpdatePermission) isChange_Change() {}
@@ -954,6 +969,8 @@ func (*Change_LinkResource) isChange_Change() {}
 func (*Change_UnlinkResource) isChange_Change() {}
 
 func (*Change_SetDisplayName) isChange_Change() {}
+
+func (*Change_SetCursor) isChange_Change() {}
 
 // ApplyResponse contains the results of a transaction.
 type ApplyResponse struct {
@@ -1367,6 +1384,7 @@ type Result struct {
 	//	*Result_LinkResource
 	//	*Result_UnlinkResource
 	//	*Result_SetDisplayName
+	//	*Result_SetCursor
 	Result        isResult_Result `protobuf_oneof:"result"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1679,6 +1697,15 @@ func (x *Result) GetSetDisplayName() *SetDisplayNameResponse {
 	return nil
 }
 
+func (x *Result) GetSetCursor() *SetCursorResponse {
+	if x != nil {
+		if x, ok := x.Result.(*Result_SetCursor); ok {
+			return x.SetCursor
+		}
+	}
+	return nil
+}
+
 type isResult_Result interface {
 	isResult_Result()
 }
@@ -1833,6 +1860,11 @@ type Result_SetDisplayName struct {
 	SetDisplayName *SetDisplayNameResponse `protobuf:"bytes,32,opt,name=set_display_name,json=setDisplayName,proto3,oneof"`
 }
 
+type Result_SetCursor struct {
+	// The cursor was set.
+	SetCursor *SetCursorResponse `protobuf:"bytes,33,opt,name=set_cursor,json=setCursor,proto3,oneof"`
+}
+
 func (*Result_CreatePermission) isResult_Result() {}
 
 func (*Result_UpdatePermission) isResult_Result() {}
@@ -1892,6 +1924,8 @@ func (*Result_LinkResource) isResult_Result() {}
 func (*Result_UnlinkResource) isResult_Result() {}
 
 func (*Result_SetDisplayName) isResult_Result() {}
+
+func (*Result_SetCursor) isResult_Result() {}
 
 // RemovePrincipalRequest identifies the principal to remove.
 type RemovePrincipalRequest struct {
@@ -4773,6 +4807,253 @@ func (x *SetDisplayNameResponse) GetToken() string {
 	return ""
 }
 
+// GetCursorRequest identifies a cursor.
+type GetCursorRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name of the cursor.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The consistency level of the read.
+	Consistency v13.Consistency `protobuf:"varint,110,opt,name=consistency,proto3,enum=organisation.v1.Consistency" json:"consistency,omitempty"`
+	// With AT_LEAST_AS_FRESH, the revision token from an earlier response.
+	Token         string `protobuf:"bytes,111,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetCursorRequest) Reset() {
+	*x = GetCursorRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetCursorRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetCursorRequest) ProtoMessage() {}
+
+func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
+func (*GetCursorRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *GetCursorRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *GetCursorRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *GetCursorRequest) GetConsistency() v13.Consistency {
+	if x != nil {
+		return x.Consistency
+	}
+	return v13.Consistency(0)
+}
+
+func (x *GetCursorRequest) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// GetCursorResponse contains the value of a cursor.
+type GetCursorResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The value, which is empty if the cursor does not exist.
+	Value string `protobuf:"bytes,1,opt,name=value,proto3" json:"value,omitempty"`
+	// The revision token of this read.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GetCursorResponse) Reset() {
+	*x = GetCursorResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GetCursorResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GetCursorResponse) ProtoMessage() {}
+
+func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
+func (*GetCursorResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *GetCursorResponse) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *GetCursorResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+// SetCursorRequest contains the expected and the new value of a cursor.
+type SetCursorRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The name of the cursor, up to 128 printable ASCII characters.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The current value. Empty if the cursor must not exist.
+	ExpectedValue string `protobuf:"bytes,3,opt,name=expected_value,json=expectedValue,proto3" json:"expected_value,omitempty"`
+	// The new value, up to 128 printable ASCII characters. An empty value deletes the cursor.
+	Value         string `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCursorRequest) Reset() {
+	*x = SetCursorRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCursorRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCursorRequest) ProtoMessage() {}
+
+func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
+func (*SetCursorRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *SetCursorRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *SetCursorRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SetCursorRequest) GetExpectedValue() string {
+	if x != nil {
+		return x.ExpectedValue
+	}
+	return ""
+}
+
+func (x *SetCursorRequest) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+// SetCursorResponse confirms that the cursor was set.
+type SetCursorResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The revision token of this write.
+	Token         string `protobuf:"bytes,1,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SetCursorResponse) Reset() {
+	*x = SetCursorResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SetCursorResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SetCursorResponse) ProtoMessage() {}
+
+func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
+func (*SetCursorResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *SetCursorResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
@@ -4805,7 +5086,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12!\n" +
 	"\fresource_uri\x18\x03 \x01(\tR\vresourceUri\x12 \n" +
 	"\vpermissions\x18\x04 \x03(\tR\vpermissions\x12\x14\n" +
-	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xaa\x13\n" +
+	"\x05roles\x18\x05 \x03(\tR\x05roles\"\xe9\x13\n" +
 	"\x06Change\x12V\n" +
 	"\x11create_permission\x18\x01 \x01(\v2'.permissions.v1.CreatePermissionRequestH\x00R\x10createPermission\x12V\n" +
 	"\x11update_permission\x18\x02 \x01(\v2'.permissions.v1.UpdatePermissionRequestH\x00R\x10updatePermission\x12V\n" +
@@ -4843,7 +5124,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2..changes.v1.RemovePrincipalFromResourceRequestH\x00R\x1bremovePrincipalFromResource\x12F\n" +
 	"\rlink_resource\x18\x1e \x01(\v2\x1f.changes.v1.LinkResourceRequestH\x00R\flinkResource\x12L\n" +
 	"\x0funlink_resource\x18\x1f \x01(\v2!.changes.v1.UnlinkResourceRequestH\x00R\x0eunlinkResource\x12M\n" +
-	"\x10set_display_name\x18  \x01(\v2!.changes.v1.SetDisplayNameRequestH\x00R\x0esetDisplayName\x12\x19\n" +
+	"\x10set_display_name\x18  \x01(\v2!.changes.v1.SetDisplayNameRequestH\x00R\x0esetDisplayName\x12=\n" +
+	"\n" +
+	"set_cursor\x18! \x01(\v2\x1c.changes.v1.SetCursorRequestH\x00R\tsetCursor\x12\x19\n" +
 	"\x05until\x18\x14 \x01(\tH\x01R\x05until\x88\x01\x01B\b\n" +
 	"\x06changeB\b\n" +
 	"\x06_until\"\x8f\x01\n" +
@@ -4893,7 +5176,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x16_previous_resource_uriB\b\n" +
 	"\x06_untilB\x11\n" +
 	"\x0f_previous_untilB\x0f\n" +
-	"\r_gained_until\"\xf0\x12\n" +
+	"\r_gained_until\"\xb0\x13\n" +
 	"\x06Result\x12W\n" +
 	"\x11create_permission\x18\x01 \x01(\v2(.permissions.v1.CreatePermissionResponseH\x00R\x10createPermission\x12W\n" +
 	"\x11update_permission\x18\x02 \x01(\v2(.permissions.v1.UpdatePermissionResponseH\x00R\x10updatePermission\x12W\n" +
@@ -4930,7 +5213,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x1eremove_principal_from_resource\x18\x1d \x01(\v2/.changes.v1.RemovePrincipalFromResourceResponseH\x00R\x1bremovePrincipalFromResource\x12G\n" +
 	"\rlink_resource\x18\x1e \x01(\v2 .changes.v1.LinkResourceResponseH\x00R\flinkResource\x12M\n" +
 	"\x0funlink_resource\x18\x1f \x01(\v2\".changes.v1.UnlinkResourceResponseH\x00R\x0eunlinkResource\x12N\n" +
-	"\x10set_display_name\x18  \x01(\v2\".changes.v1.SetDisplayNameResponseH\x00R\x0esetDisplayNameB\b\n" +
+	"\x10set_display_name\x18  \x01(\v2\".changes.v1.SetDisplayNameResponseH\x00R\x0esetDisplayName\x12>\n" +
+	"\n" +
+	"set_cursor\x18! \x01(\v2\x1d.changes.v1.SetCursorResponseH\x00R\tsetCursorB\b\n" +
 	"\x06result\"\xb6\x01\n" +
 	"\x16RemovePrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
@@ -5207,7 +5492,23 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\achanged\x18\x01 \x01(\bH\x00R\achanged\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05tokenB\n" +
 	"\n" +
-	"\b_changed2\x8a\t\n" +
+	"\b_changed\"\x9f\x01\n" +
+	"\x10GetCursorRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12>\n" +
+	"\vconsistency\x18n \x01(\x0e2\x1c.organisation.v1.ConsistencyR\vconsistency\x12\x14\n" +
+	"\x05token\x18o \x01(\tR\x05token\"?\n" +
+	"\x11GetCursorResponse\x12\x14\n" +
+	"\x05value\x18\x01 \x01(\tR\x05value\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\"\x86\x01\n" +
+	"\x10SetCursorRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12%\n" +
+	"\x0eexpected_value\x18\x03 \x01(\tR\rexpectedValue\x12\x14\n" +
+	"\x05value\x18\x04 \x01(\tR\x05value\")\n" +
+	"\x11SetCursorResponse\x12\x14\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token2\x9e\n" +
+	"\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
 	"\x0fRemovePrincipal\x12\".changes.v1.RemovePrincipalRequest\x1a#.changes.v1.RemovePrincipalResponse\x12~\n" +
@@ -5222,7 +5523,9 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x06Import\x12\x19.changes.v1.ImportRequest\x1a\x1a.changes.v1.ImportResponse(\x01\x12Q\n" +
 	"\fLinkResource\x12\x1f.changes.v1.LinkResourceRequest\x1a .changes.v1.LinkResourceResponse\x12W\n" +
 	"\x0eUnlinkResource\x12!.changes.v1.UnlinkResourceRequest\x1a\".changes.v1.UnlinkResourceResponse\x12W\n" +
-	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
+	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponse\x12H\n" +
+	"\tGetCursor\x12\x1c.changes.v1.GetCursorRequest\x1a\x1d.changes.v1.GetCursorResponse\x12H\n" +
+	"\tSetCursor\x12\x1c.changes.v1.SetCursorRequest\x1a\x1d.changes.v1.SetCursorResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
 
 var (
 	file_proto_changes_v1_changes_service_proto_rawDescOnce sync.Once
@@ -5236,7 +5539,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -5281,72 +5584,76 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*UnlinkResourceResponse)(nil),                              // 40: changes.v1.UnlinkResourceResponse
 	(*SetDisplayNameRequest)(nil),                               // 41: changes.v1.SetDisplayNameRequest
 	(*SetDisplayNameResponse)(nil),                              // 42: changes.v1.SetDisplayNameResponse
-	(*v1.PaginationRequest)(nil),                                // 43: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 44: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 45: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 46: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 47: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 48: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 49: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 50: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 51: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 52: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 53: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 54: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 55: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 56: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 57: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 58: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 59: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 60: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 61: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 62: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 63: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 64: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 65: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 66: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 67: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 68: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 69: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 70: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 71: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 72: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 73: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 74: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 75: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 76: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 77: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 78: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 79: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 80: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 81: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 82: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 83: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 84: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 85: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 86: history.v1.Event
-	(v13.Consistency)(0),                                        // 87: organisation.v1.Consistency
-	(*v11.Link)(nil),                                            // 88: permissions.v1.Link
+	(*GetCursorRequest)(nil),                                    // 43: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 44: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 45: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 46: changes.v1.SetCursorResponse
+	(*v1.PaginationRequest)(nil),                                // 47: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 48: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 49: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 50: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 51: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 52: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 53: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 54: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 55: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 56: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 57: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 58: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 59: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 60: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 61: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 62: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 63: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 64: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 65: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 66: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 67: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 68: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 69: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 70: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 71: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 72: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 73: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 74: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 75: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 76: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 77: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 78: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 79: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 80: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 81: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 82: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 83: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 84: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 85: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 86: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 87: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 88: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 89: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 90: history.v1.Event
+	(v13.Consistency)(0),                                        // 91: organisation.v1.Consistency
+	(*v11.Link)(nil),                                            // 92: permissions.v1.Link
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	43,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	47,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	44,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	45,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	46,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	47,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	48,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	49,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	50,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	51,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	52,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	53,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	54,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	55,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	56,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	57,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	48,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	49,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	50,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	51,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	52,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	53,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	54,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	55,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	56,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	57,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	58,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	59,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	60,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	61,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -5354,112 +5661,119 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
 	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	58,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	59,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	60,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	61,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	62,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	63,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	62,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	63,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	64,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	65,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	66,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	67,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
 	37,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
 	39,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
 	41,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	7,   // 35: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
-	5,   // 36: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,   // 37: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	64,  // 38: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	6,   // 39: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	6,   // 40: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	65,  // 41: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	65,  // 42: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	65,  // 43: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	66,  // 44: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	67,  // 45: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	68,  // 46: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	69,  // 47: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	70,  // 48: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	71,  // 49: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	72,  // 50: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	73,  // 51: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	74,  // 52: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	75,  // 53: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	76,  // 54: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	77,  // 55: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	78,  // 56: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	79,  // 57: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,   // 58: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	13,  // 59: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	15,  // 60: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	24,  // 61: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	17,  // 62: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	19,  // 63: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	80,  // 64: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	81,  // 65: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	82,  // 66: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	83,  // 67: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	84,  // 68: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	85,  // 69: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	11,  // 70: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	38,  // 71: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	40,  // 72: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	42,  // 73: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	65,  // 74: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	43,  // 75: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	86,  // 76: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	22,  // 77: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,   // 78: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	43,  // 79: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	87,  // 80: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	36,  // 81: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	64,  // 82: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	31,  // 83: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	27,  // 84: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	36,  // 85: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	44,  // 86: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	47,  // 87: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	52,  // 88: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	35,  // 89: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	33,  // 90: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	34,  // 91: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	88,  // 92: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	32,  // 93: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	47,  // 94: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	52,  // 95: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	47,  // 96: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	65,  // 97: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	0,   // 98: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,   // 99: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10,  // 100: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12,  // 101: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14,  // 102: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16,  // 103: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18,  // 104: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20,  // 105: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23,  // 106: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25,  // 107: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28,  // 108: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	37,  // 109: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	39,  // 110: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	41,  // 111: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	4,   // 112: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,   // 113: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11,  // 114: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13,  // 115: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15,  // 116: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17,  // 117: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19,  // 118: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21,  // 119: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24,  // 120: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26,  // 121: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29,  // 122: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	38,  // 123: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	40,  // 124: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	42,  // 125: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	112, // [112:126] is the sub-list for method output_type
-	98,  // [98:112] is the sub-list for method input_type
-	98,  // [98:98] is the sub-list for extension type_name
-	98,  // [98:98] is the sub-list for extension extendee
-	0,   // [0:98] is the sub-list for field type_name
+	45,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	7,   // 36: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	5,   // 37: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
+	6,   // 38: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	68,  // 39: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	6,   // 40: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	6,   // 41: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	69,  // 42: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	69,  // 43: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	69,  // 44: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	70,  // 45: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	71,  // 46: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	72,  // 47: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	73,  // 48: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	74,  // 49: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	75,  // 50: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	76,  // 51: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	77,  // 52: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	78,  // 53: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	79,  // 54: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	80,  // 55: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	81,  // 56: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	82,  // 57: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	83,  // 58: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	9,   // 59: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	13,  // 60: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	15,  // 61: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	24,  // 62: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	17,  // 63: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	19,  // 64: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	84,  // 65: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	85,  // 66: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	86,  // 67: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	87,  // 68: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	88,  // 69: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	89,  // 70: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	11,  // 71: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	38,  // 72: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	40,  // 73: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	42,  // 74: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	46,  // 75: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	69,  // 76: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	47,  // 77: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	90,  // 78: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	22,  // 79: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,   // 80: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	47,  // 81: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	91,  // 82: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	36,  // 83: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	68,  // 84: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	31,  // 85: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	27,  // 86: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	36,  // 87: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	48,  // 88: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	51,  // 89: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	56,  // 90: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	35,  // 91: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	33,  // 92: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	34,  // 93: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	92,  // 94: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	32,  // 95: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	51,  // 96: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	56,  // 97: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	51,  // 98: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	69,  // 99: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	91,  // 100: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 101: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,   // 102: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10,  // 103: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12,  // 104: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14,  // 105: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16,  // 106: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18,  // 107: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20,  // 108: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23,  // 109: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25,  // 110: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28,  // 111: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	37,  // 112: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	39,  // 113: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	41,  // 114: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	43,  // 115: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	45,  // 116: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	4,   // 117: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,   // 118: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11,  // 119: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13,  // 120: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15,  // 121: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17,  // 122: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19,  // 123: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21,  // 124: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24,  // 125: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26,  // 126: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29,  // 127: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	38,  // 128: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	40,  // 129: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	42,  // 130: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	44,  // 131: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	46,  // 132: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	117, // [117:133] is the sub-list for method output_type
+	101, // [101:117] is the sub-list for method input_type
+	101, // [101:101] is the sub-list for extension type_name
+	101, // [101:101] is the sub-list for extension extendee
+	0,   // [0:101] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -5506,6 +5820,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Change_LinkResource)(nil),
 		(*Change_UnlinkResource)(nil),
 		(*Change_SetDisplayName)(nil),
+		(*Change_SetCursor)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
@@ -5541,6 +5856,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_LinkResource)(nil),
 		(*Result_UnlinkResource)(nil),
 		(*Result_SetDisplayName)(nil),
+		(*Result_SetCursor)(nil),
 	}
 	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
@@ -5564,7 +5880,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   47,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

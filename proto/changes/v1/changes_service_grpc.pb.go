@@ -35,6 +35,8 @@ const (
 	ChangesService_LinkResource_FullMethodName                = "/changes.v1.ChangesService/LinkResource"
 	ChangesService_UnlinkResource_FullMethodName              = "/changes.v1.ChangesService/UnlinkResource"
 	ChangesService_SetDisplayName_FullMethodName              = "/changes.v1.ChangesService/SetDisplayName"
+	ChangesService_GetCursor_FullMethodName                   = "/changes.v1.ChangesService/GetCursor"
+	ChangesService_SetCursor_FullMethodName                   = "/changes.v1.ChangesService/SetCursor"
 )
 
 // ChangesServiceClient is the client API for ChangesService service.
@@ -96,6 +98,13 @@ type ChangesServiceClient interface {
 	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
 	// access.
 	SetDisplayName(ctx context.Context, in *SetDisplayNameRequest, opts ...grpc.CallOption) (*SetDisplayNameResponse, error)
+	// GetCursor returns the value of a cursor: a named position that a consumer, such as remit sync,
+	// stores in the project.
+	GetCursor(ctx context.Context, in *GetCursorRequest, opts ...grpc.CallOption) (*GetCursorResponse, error)
+	// SetCursor sets a cursor if it has the expected value. Send it as the last change of a
+	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
+	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
+	SetCursor(ctx context.Context, in *SetCursorRequest, opts ...grpc.CallOption) (*SetCursorResponse, error)
 }
 
 type changesServiceClient struct {
@@ -249,6 +258,26 @@ func (c *changesServiceClient) SetDisplayName(ctx context.Context, in *SetDispla
 	return out, nil
 }
 
+func (c *changesServiceClient) GetCursor(ctx context.Context, in *GetCursorRequest, opts ...grpc.CallOption) (*GetCursorResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(GetCursorResponse)
+	err := c.cc.Invoke(ctx, ChangesService_GetCursor_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *changesServiceClient) SetCursor(ctx context.Context, in *SetCursorRequest, opts ...grpc.CallOption) (*SetCursorResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SetCursorResponse)
+	err := c.cc.Invoke(ctx, ChangesService_SetCursor_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ChangesServiceServer is the server API for ChangesService service.
 // All implementations should embed UnimplementedChangesServiceServer
 // for forward compatibility.
@@ -308,6 +337,13 @@ type ChangesServiceServer interface {
 	// SetDisplayName sets or removes the name by which people find a resource. It does not affect
 	// access.
 	SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error)
+	// GetCursor returns the value of a cursor: a named position that a consumer, such as remit sync,
+	// stores in the project.
+	GetCursor(context.Context, *GetCursorRequest) (*GetCursorResponse, error)
+	// SetCursor sets a cursor if it has the expected value. Send it as the last change of a
+	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
+	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
+	SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error)
 }
 
 // UnimplementedChangesServiceServer should be embedded to have
@@ -358,6 +394,12 @@ func (UnimplementedChangesServiceServer) UnlinkResource(context.Context, *Unlink
 }
 func (UnimplementedChangesServiceServer) SetDisplayName(context.Context, *SetDisplayNameRequest) (*SetDisplayNameResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetDisplayName not implemented")
+}
+func (UnimplementedChangesServiceServer) GetCursor(context.Context, *GetCursorRequest) (*GetCursorResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method GetCursor not implemented")
+}
+func (UnimplementedChangesServiceServer) SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SetCursor not implemented")
 }
 func (UnimplementedChangesServiceServer) testEmbeddedByValue() {}
 
@@ -620,6 +662,42 @@ func _ChangesService_SetDisplayName_Handler(srv interface{}, ctx context.Context
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ChangesService_GetCursor_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetCursorRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).GetCursor(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_GetCursor_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).GetCursor(ctx, req.(*GetCursorRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ChangesService_SetCursor_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SetCursorRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).SetCursor(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_SetCursor_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).SetCursor(ctx, req.(*SetCursorRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ChangesService_ServiceDesc is the grpc.ServiceDesc for ChangesService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -678,6 +756,14 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetDisplayName",
 			Handler:    _ChangesService_SetDisplayName_Handler,
+		},
+		{
+			MethodName: "GetCursor",
+			Handler:    _ChangesService_GetCursor_Handler,
+		},
+		{
+			MethodName: "SetCursor",
+			Handler:    _ChangesService_SetCursor_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

@@ -273,6 +273,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 		scenarios: []scenario{
 			{"sweep", "", same, commands{deleteReader}, &fsm.Sweep{Scope: production, Limit: 100, All: true}, nil},
 			{"checkpoint", "", same, nil, &fsm.Checkpoint{}, nil},
+			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},
 		},
 	},

@@ -216,6 +216,8 @@ var Rules = map[string]Rule{
 		Note: "also on the parent, and the admin permissions to [grant every permission and role](../concepts/links.md#admin-permissions); a move also needs those of `UnlinkResource`"},
 	"ChangesService/UnlinkResource": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resourceOrParent}}},
 	"ChangesService/SetDisplayName": {Reach: InProject, Rights: []Right{{grant, resource}}},
+	"ChangesService/GetCursor":      {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}}},
+	"ChangesService/SetCursor":      {Reach: InProject, Rights: []Right{{"principal.assignment.get", allResources}, {"principal.assignment.delete", allResources}}},
 	"ChangesService/Undo":           {Reach: InProject, Note: "the caller must be able to see the events, and each inverse change requires the admin permissions of the equivalent single call"},
 	"ChangesService/Undelete": {Reach: InProject, Rights: []Right{
 		{"permission.create", unlessScopedRole}, {"permission.get", unlessScopedRole},

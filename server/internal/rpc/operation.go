@@ -33,6 +33,8 @@ type Operation struct {
 	Patterns func(request any) []*string
 	// Class is the rate limit that a request counts toward, if that is not the one for management.
 	Class func(request any) ratelimit.Class
+	// Share is the part of one call that a request counts as there, if that can be less than 1.
+	Share func(request any) float64
 	// Weigh estimates a write, if namesIn does not say all.
 	Weigh func(request any) Weight
 	// Finish runs on the node that was asked, after the write has succeeded. It replaces the wait for all nodes that a request can ask for.

@@ -56,7 +56,11 @@ func (r *rates) take(ctx context.Context, c *Call) error {
 	if limit <= 0 {
 		return nil
 	}
-	balance := r.limiter.Take(c.Caller.ID(), class, limit, time.Since(r.started))
+	share := 1.0
+	if c.Op.Share != nil {
+		share = c.Op.Share(c.Request)
+	}
+	balance := r.limiter.TakeShare(c.Caller.ID(), class, limit, share, time.Since(r.started))
 	// Over gRPC, headers would cost each call more than the count itself.
 	if _, isLocal := grpc.ServerTransportStreamFromContext(ctx).(*local.CallStream); isLocal || balance.Wait > 0 {
 		_ = grpc.SetHeader(ctx, rateHeader(balance)) // fails once a stream has answered

@@ -37,11 +37,12 @@ func New(p *rpc.Pipeline, self grpc.ClientConnInterface, ending func() error) *S
 // Operations declares the methods of the service.
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
-		"Export": {Needs: rpc.Project},
+		"Export":    {Needs: rpc.Project},
+		"GetCursor": {Needs: rpc.Project},
 
 		"Apply": {
 			Runs: rpc.AsWrite, Replay: rpc.ReplayWith(s.replayApply), Prepare: prepareApply, Class: classOfApply, Weigh: s.weighApply,
-			Patterns: rpc.PatternsOf(patternsOfApply),
+			Patterns: rpc.PatternsOf(patternsOfApply), Share: s.shareOfApply,
 		},
 		"RemovePrincipal": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipal), Change: rpc.AsChange("remove_principal", s.RemovePrincipal),
@@ -60,6 +61,7 @@ func (s *Service) Operations() rpc.Operations {
 		},
 		"UnlinkResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("unlink_resource", s.UnlinkResource)},
 		"SetDisplayName": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_display_name", s.SetDisplayName)},
+		"SetCursor":      {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_cursor", s.SetCursor)},
 		"Undo": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUndo),
 			Weigh: func(any) rpc.Weight { return rpc.Weight{Changes: MaxChanges, IsLarge: true} },
