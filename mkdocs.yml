@@ -41,6 +41,7 @@ nav:
       - guides/api-keys.md
       - guides/list-filtering.md
       - guides/transactions.md
+      - guides/database-sync.md
       - guides/watch.md
       - guides/authzen.md
       - guides/reverse-proxy.md

@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/definitions"
 	"github.com/remit-io/remit/cmd/remit/group"
 	"github.com/remit-io/remit/cmd/remit/history"
+	"github.com/remit-io/remit/cmd/remit/internal/dbsync"
 	"github.com/remit-io/remit/cmd/remit/login"
 	"github.com/remit-io/remit/cmd/remit/operate"
 	"github.com/remit-io/remit/cmd/remit/organisation"
@@ -46,7 +47,7 @@ func sections() []section {
 		{"Access management:", commands{
 			"grant": with(access.NewGrantCommand), "revoke": with(access.NewRevokeCommand), "group": with(group.NewCommand),
 			"principal": with(access.NewPrincipalCommand), "resource": with(access.NewResourceCommand),
-			"import": with(transfer.NewImportCommand), "export": with(transfer.NewExportCommand),
+			"import": with(transfer.NewImportCommand), "export": with(transfer.NewExportCommand), "sync": with(dbsync.NewCommand),
 			"undo": with(history.NewUndoCommand), "stop": with(history.NewStopCommand), "start": with(history.NewStartCommand),
 		}},
 		{"Policy files:", commands{

@@ -264,8 +264,17 @@ func (c *Connection) encrypted() bool { return c.TLS || c.tlsCA != "" }
 
 // transport encrypts the connection and checks the node's certificate, if that is asked for.
 func (c *Connection) transport() (credentials.TransportCredentials, error) {
+	config, err := c.tlsConfig()
+	if config == nil {
+		return insecure.NewCredentials(), err
+	}
+	return credentials.NewTLS(config), nil
+}
+
+// tlsConfig is nil without encryption.
+func (c *Connection) tlsConfig() (*tls.Config, error) {
 	if !c.encrypted() {
-		return insecure.NewCredentials(), nil
+		return nil, nil
 	}
 	config := &tls.Config{MinVersion: tls.VersionTLS12}
 	if c.tlsCA != "" {
@@ -278,7 +287,7 @@ func (c *Connection) transport() (credentials.TransportCredentials, error) {
 			return nil, cli.Usagef("--tls-ca: %s contains no certificate in PEM format", cli.Name(c.tlsCA))
 		}
 	}
-	return credentials.NewTLS(config), nil
+	return config, nil
 }
 
 // IsLoopback reports whether a host is this machine, as nobody else reaches it.

@@ -1,0 +1,28 @@
+package api
+
+import (
+	"github.com/remit-io/remit/clients/remit"
+	"github.com/remit-io/remit/cmd/remit/cli"
+)
+
+// WithFailover returns an SDK client for all addresses, for a command that outlives a node. It needs an API key, because a sign-in expires.
+func (c *Connection) WithFailover() (*remit.Client, error) {
+	nodes, err := Addresses(c.Addr)
+	if err != nil {
+		return nil, err
+	}
+	if c.Key == "" {
+		return nil, cli.Usagef("this command needs an API key: set REMIT_KEY or REMIT_KEY_FILE")
+	}
+	if c.Timeout <= 0 {
+		return nil, cli.Usagef("--timeout %s: must be greater than 0", c.Timeout)
+	}
+	if err := c.MaySend("key", nodes...); err != nil {
+		return nil, err
+	}
+	config, err := c.tlsConfig()
+	if err != nil {
+		return nil, err
+	}
+	return remit.New(remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, TLS: config, Insecure: true, Timeout: c.Timeout})
+}

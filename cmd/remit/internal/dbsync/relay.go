@@ -1,0 +1,76 @@
+package dbsync
+
+import (
+	"log/slog"
+	"time"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/outbox"
+)
+
+type relayFlags struct {
+	pollInterval, retention time.Duration
+	metricsAddr             string
+}
+
+func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
+	switch {
+	case f.pollInterval < time.Millisecond:
+		return cli.Usagef("--poll-interval %s: must be at least 1ms", f.pollInterval)
+	case f.retention < time.Minute:
+		return cli.Usagef("--retention %s: must be at least 1m, because applications wait for their rows", f.retention)
+	}
+	ctx, m := cmd.Context(), newMetrics(o.Database)
+	if f.metricsAddr != "" {
+		stop, err := m.serve(f.metricsAddr)
+		if err != nil {
+			return cli.Usagef("--metrics-addr: %v", err)
+		}
+		defer stop()
+	}
+	logger := slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	if cmd.Flag("output").Value.String() == string(cli.AsJSON) {
+		logger = slog.New(slog.NewJSONHandler(cmd.ErrOrStderr(), nil))
+	}
+	o.OnDelivered = func(rows int) { m.delivered.Add(float64(rows)) }
+	o.OnRejected = func(r outbox.Rejected) {
+		logger.Error("a row was rejected, and blocks its ordering key: run remit sync retry or remit sync skip",
+			"row", r.ID, "ordering_key", r.OrderingKey, "reason", r.Reason, "error", r.Error)
+	}
+	h := &health{logger: logger, metrics: m}
+	for err := findProject(ctx, o, conn); err != nil; err = findProject(ctx, o, conn) {
+		if outbox.IsMisconfigured(err) {
+			return err
+		}
+		if h.report(err); cli.Sleep(ctx, time.Second) != nil {
+			break
+		}
+	}
+	h.logger = logger.With("project", o.Project)
+	return (&outbox.Relay{Outbox: o, PollInterval: f.pollInterval, Retention: f.retention, OnResult: h.report}).Run(ctx)
+}
+
+// health logs when the relay starts or stops working, and repeats an error at intervals.
+type health struct {
+	logger  *slog.Logger
+	metrics *metrics
+	isUp    bool
+	warned  time.Time
+}
+
+func (h *health) report(err error) {
+	const repeatAfter = 10 * time.Second
+	switch {
+	case err == nil && !h.isUp:
+		h.metrics.up.Set(1)
+		h.logger.Info("the relay is running")
+	case err != nil && (h.isUp || time.Since(h.warned) >= repeatAfter):
+		h.metrics.up.Set(0)
+		h.logger.Warn("cannot deliver rows; retrying", "error", plain(err))
+		h.warned = time.Now()
+	}
+	h.isUp = err == nil
+}
