@@ -61,4 +61,4 @@ test-slow: install slow/node_modules/.package-lock.json
 
 package: dist/index.js
 	mkdir -p "$(DIST)"
-	npm pack --ignore-scripts --loglevel=error --pack-destination "$(DIST)"
+	npm pack --loglevel=error --pack-destination "$(DIST)"
