@@ -102,14 +102,14 @@ function rejection(id: string, status: Answer): RemitError {
     status.state === 'rejected'
       ? ['OUTBOX_ROW_REJECTED', 'was rejected']
       : ['OUTBOX_ROW_BLOCKED', `is blocked by the rejected row ${rejected}`];
-  const message = `outbox row ${id} ${what} (${column(status, 'error')}): retry or skip row ${rejected} with remit sync`;
+  const message = `outbox row ${id} ${what} (${column(status, 'error')}): run remit sync retry ${rejected} or remit sync skip ${rejected}`;
   return new RemitError('FAILED_PRECONDITION', reason, message, metadata);
 }
 
 function validKey(key: unknown): string {
   if (isString(key) && key !== '' && byteLength(key) <= maxKeyBytes) return key;
   const message = `invalid ordering key ${quote(key)}: expected a string of 1 to ${maxKeyBytes} bytes, such as the tenant`;
-  throw invalid('INVALID_NAME', message, { field: 'ordering_key' });
+  throw invalid('INCOMPLETE_REQUEST', message);
 }
 
 async function queryOne(db: Queryable, sql: string, values: string[]): Promise<Answer | undefined> {

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
 import { after, test } from 'node:test';
 
 import { startNode } from '@remit-io/client/fixture';
@@ -17,10 +17,11 @@ after(async () => {
   await db.end();
   await Promise.all([node.stop(), postgres.stop()]);
 });
-await db.query(readFileSync('../../cmd/remit/internal/outbox/schema.sql', 'utf8'));
+const database = `postgres:///postgres?${new URLSearchParams(postgres.connection).toString()}`;
+await node.cli('sync', 'init', '--database', database);
 
 test('invalid rows are rejected before the insert', () => {
-  assert.throws(() => outbox.row('', [reader('anna')]), { reason: 'INVALID_NAME' });
+  assert.throws(() => outbox.row('', [reader('anna')]), { reason: 'INCOMPLETE_REQUEST' });
   assert.throws(() => outbox.row('ws', []), { reason: 'INVALID_BATCH_SIZE' });
   assert.throws(() => outbox.row('ws', [reader('anna')], untyped({ until: new Date() })), { reason: 'INVALID_END' });
 });
@@ -34,18 +35,18 @@ test('a row is part of its transaction, and waiting for it can time out or be ab
   await assert.rejects(outbox.wait(db, id), { reason: 'OUTBOX_ROW_NOT_FOUND' });
 });
 
-test('wait returns the token of a delivered row, or the error that blocks it', async () => {
+test('wait returns the token of a delivered row, or the error that blocks it', async (t) => {
   const tenant = "o'brien";
   const rejected = await outbox.enqueue(db, 'other', [{ ...reader('ben'), roles: ['missing'] }]);
   const blocked = await outbox.enqueue(db, 'other', [reader('ben')]);
   const id = await outbox.enqueue(db, tenant, [reader('anna')], { reason: 'shared', onBehalfOf: 'carl' });
   assert.equal(await outbox.token(db, tenant), undefined);
 
-  const { rows } = await db.query('SELECT request FROM remit_outbox WHERE id = $1', [id]);
-  const applied = await node.client.request('POST', '/changes-service/v1/changes', rows[0].request);
-  await db.query('UPDATE remit_outbox SET delivered_at = now(), token = $2 WHERE id = $1', [id, applied.token]);
-  await db.query('INSERT INTO remit_outbox_tokens VALUES ($1, 1, $2)', [tenant, applied.token]);
-  await db.query("UPDATE remit_outbox SET error = 'x', error_reason = 'ROLE_NOT_FOUND' WHERE id = $1", [rejected]);
+  const relay = spawn(process.env.REMIT_BINARY ?? 'remit', ['sync', '--database', database], {
+    env: node.env,
+    stdio: 'ignore',
+  });
+  t.after(() => relay.kill('SIGKILL'));
 
   const token = await outbox.wait(db, id, { timeoutMs: 60_000 });
   assert.equal(await outbox.token(db, 'unknown', tenant), token);
