@@ -27,7 +27,7 @@ const supported = new Set<string>([
   'until',
 ] satisfies (keyof ChangeFields)[]);
 
-export function unsupported(what: string, reason = 'FAKE_UNSUPPORTED'): RemitError {
+export function unsupported(what: string, reason = 'UNKNOWN_METHOD'): RemitError {
   const message = `the fake does not support ${what}: test against a real node, with startNode from @remit-io/client/fixture`;
   return new RemitError('UNIMPLEMENTED', reason, message);
 }
