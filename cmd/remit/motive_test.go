@@ -13,7 +13,7 @@ import (
 // changing are the names of the commands that change permissions, grants, keys and organisations.
 var changing = []string{
 	"create", "update", "rename", "delete", "invalidate", "quotas", "grant", "revoke", "limits", "add", "remove", "move", "close", "open", "undo", "import", "apply", "stop", "start",
-	"configure", "scim", "link", "unlink", "name",
+	"configure", "scim", "link", "unlink", "name", "reconcile",
 }
 
 func TestEveryChangeTakesAReason(t *testing.T) {

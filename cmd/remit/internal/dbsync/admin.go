@@ -23,11 +23,12 @@ func (e *endpoints) say(cmd *cobra.Command, value any, lines ...string) error {
 
 func newSchemaCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "schema",
-		Short:   "Print the SQL that creates the outbox tables",
-		Long:    `Prints the SQL that remit sync init runs, so that you can add it to your own migrations.`,
-		Example: `  remit sync schema > remit_outbox.sql`,
-		Args:    cli.ExactArgs(),
+		Use:   "schema",
+		Short: "Print the SQL that creates the outbox tables",
+		Long:  `Prints the SQL that remit sync init runs, so that you can add it to your own migrations.`,
+		Example: `  remit sync schema
+  remit sync schema > remit_outbox.sql`,
+		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := io.WriteString(cmd.OutOrStdout(), outbox.Schema)
 			return err
@@ -37,11 +38,12 @@ func newSchemaCommand() *cobra.Command {
 
 func (e *endpoints) newInitCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "init",
-		Short:   "Create the outbox tables",
-		Long:    `Creates the outbox tables in the first schema of the search path, unless they exist.`,
-		Example: `  remit sync init --database postgres://app@localhost/app`,
-		Args:    cli.ExactArgs(),
+		Use:   "init",
+		Short: "Create the outbox tables",
+		Long:  `Creates the outbox tables in the first schema of the search path, unless they exist.`,
+		Example: `  remit sync init
+  remit sync init --database postgres://app@localhost/app`,
+		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 			if err := db.Init(cmd.Context()); err != nil {
 				return err
@@ -53,11 +55,12 @@ func (e *endpoints) newInitCommand() *cobra.Command {
 
 func (e *endpoints) newStatusCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:     "status",
-		Short:   "Show undelivered rows",
-		Long:    `Counts the pending, blocked and rejected rows, and lists the first 100 rejected ones with their errors.`,
-		Example: `  remit sync status`,
-		Args:    cli.ExactArgs(),
+		Use:   "status",
+		Short: "Show undelivered rows",
+		Long:  `Counts the pending, blocked and rejected rows, and lists the first 100 rejected ones with their errors.`,
+		Example: `  remit sync status
+  remit sync status -o json`,
+		Args: cli.ExactArgs(),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 			s, err := db.Status(cmd.Context())
 			if err != nil {
@@ -122,8 +125,9 @@ func (e *endpoints) newSkipCommand() *cobra.Command {
 		Short: "Delete a rejected row",
 		Long: `Deletes a rejected row, which unblocks the later rows with its ordering key. remit then lacks the row's
 changes, including any revocations, so run remit sync reconcile afterwards.`,
-		Example: `  remit sync skip 1042`,
-		Args:    cli.ExactArgs("ROW"),
+		Example: `  remit sync skip 1042
+  remit sync skip 1042 --yes`,
+		Args: cli.ExactArgs("ROW"),
 		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, args []string) error {
 			id, err := rowID(args[0])
 			if err == nil {
@@ -151,8 +155,9 @@ func (e *endpoints) newResetCommand() *cobra.Command {
 		Short: "Resume delivery after a restore",
 		Long: `Relays stop if remit or the database is restored from a backup. This command lets them continue, and
 queues the rows that remit has lost again, as far as they are retained. Run remit sync reconcile afterwards.`,
-		Example: `  remit sync reset`,
-		Args:    cli.ExactArgs(),
+		Example: `  remit sync reset
+  remit sync reset --project staging`,
+		Args: cli.ExactArgs(),
 		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
 			if err := findProject(cmd.Context(), o, conn); err != nil {
 				return err

@@ -44,7 +44,7 @@ you retry or skip it.
 The database URL can also be read from the file that REMIT_DATABASE_FILE names.`,
 		Example: `  remit sync init --database postgres://app@localhost/app
   remit sync --database postgres://app@localhost/app --metrics-addr 127.0.0.1:7605`,
-	}, newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand())
+	}, newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
 	cmd.RunE = e.withRemit(r.run)
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")

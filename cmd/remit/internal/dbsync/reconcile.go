@@ -1,0 +1,258 @@
+package dbsync
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"google.golang.org/grpc"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/reconcile"
+	"github.com/remit-io/remit/index"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+)
+
+const maxQueryBytes, maxDifferencesShown = 1 << 20, 50
+
+type reconciler struct {
+	reconcile.Comparison
+	dryRun       bool
+	maxDeletions uint
+	writes       lastWrite
+}
+
+// lastWrite notes the token of the latest transaction, which leads to its revision.
+type lastWrite struct {
+	changesv1.ChangesServiceClient
+	token string
+}
+
+func (w *lastWrite) Apply(ctx context.Context, req *changesv1.ApplyRequest, options ...grpc.CallOption) (*changesv1.ApplyResponse, error) {
+	resp, err := w.ChangesServiceClient.Apply(ctx, req, options...)
+	w.token = cmp.Or(resp.GetToken(), w.token)
+	return resp, err
+}
+
+// A reconciliation is the command's output.
+type reconciliation struct {
+	DryRun    bool          `json:"dry_run"`
+	Operation string        `json:"operation,omitempty"`
+	Revision  uint64        `json:"revision,omitempty,string"` // for remit undo, if the key can read the history
+	Outbox    outbox.Status `json:"outbox"`
+	*reconcile.Plan
+}
+
+func (e *endpoints) newReconcileCommand() *cobra.Command {
+	r := &reconciler{Comparison: reconcile.Comparison{Remit: e.Connection, Queries: map[reconcile.Kind]string{}}}
+	cmd := &cobra.Command{
+		Use:   "reconcile",
+		Short: "Make grants, memberships and links match SQL queries",
+		Long: `Compares the stored grants, memberships and links on and below a resource with the results of SQL
+queries, and changes remit to match. Use it for the first load, and to fix drift. A kind without a query is
+not changed. Memberships are those of the groups scoped on or below the resource or, for /, of all groups
+except an identity provider's. Missing groups are created.
+
+Each query is SQL text or @FILE, can use $1 for the resource, and returns these columns:
+
+  --grants        principal or everyone, resource, role or permission, until (optional)
+  --memberships   group, principal, until (optional)
+  --links         resource, parent
+
+The command first delivers the pending rows of the outbox. All relays pause until it ends, so reconcile a
+live system one tenant at a time. The changes form one operation, which remit undo reverts.
+
+--dry-run changes and pauses nothing. Its exit code is 0 if there are no differences, 1 if there are
+differences, and 2 on error.`,
+		Example: `  remit sync reconcile --on /ws/1 --grants @grants.sql --memberships @members.sql --dry-run
+  remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE tenant = $1'`,
+		Args: cli.ExactArgs(),
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, _ grpc.ClientConnInterface) error {
+			if err := r.readFlags(cmd); err != nil {
+				return err
+			}
+			// Reads use the connection of other commands, which waits out rate limits and explains denials.
+			return e.Run(func(cmd *cobra.Command, _ permissionsv1.PermissionsServiceClient, _ []string) error {
+				if o.Project = e.Project; r.dryRun {
+					return r.preview(cmd, o)
+				}
+				return r.run(cmd, o)
+			})(cmd, nil)
+		}),
+	}
+	cmd.Flags().StringVar(&r.On, "on", "", "reconcile this `resource` and everything below it (required)")
+	for _, kind := range reconcile.Queried {
+		cmd.Flags().String(kind.Flag(), "", "`SQL` query for the "+kind.Flag()+", or @FILE")
+	}
+	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "list the differences without changing anything")
+	cmd.Flags().UintVar(&r.maxDeletions, "max-deletions", 100,
+		"apply nothing if more than this `number` of grants, memberships and links would be deleted or expire earlier")
+	e.AddReasonFlags(cmd)
+	return cmd
+}
+
+func (r *reconciler) readFlags(cmd *cobra.Command) (err error) {
+	if r.On == "" {
+		return cli.Usagef("--on is required: name a tenant's resource, or / for the whole project")
+	}
+	if r.On, err = index.ParseURI(r.On); err != nil {
+		return cli.Usagef("--on: %v", err)
+	}
+	for _, kind := range reconcile.Queried {
+		flag := cmd.Flag(kind.Flag())
+		if !flag.Changed {
+			continue
+		}
+		query := flag.Value.String()
+		if path, ok := strings.CutPrefix(query, "@"); ok {
+			if query, err = cli.ReadTextFile(cmd, path, maxQueryBytes); err != nil {
+				return fmt.Errorf("--%s: %w", flag.Name, err)
+			}
+		}
+		if r.Queries[kind] = query; strings.TrimSpace(query) == "" {
+			return cli.Usagef("--%s: the query is empty", flag.Name)
+		}
+	}
+	if len(r.Queries) == 0 {
+		return cli.Usagef("at least one of --grants, --memberships and --links is required")
+	}
+	return nil
+}
+
+// compare plans from one snapshot. With a session, it first delivers that snapshot's rows. All other rows are delivered after the session,
+// so the plan cannot overwrite a change that is newer than the snapshot.
+func (r *reconciler) compare(cmd *cobra.Command, o *outbox.Outbox, session *outbox.Session) (*reconciliation, error) {
+	ctx, result := cmd.Context(), &reconciliation{DryRun: r.dryRun}
+	snapshot, err := o.Snapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = snapshot.Rollback(ctx) }()
+	if session != nil {
+		if err := session.Drain(ctx, snapshot); err != nil {
+			return nil, err
+		}
+	}
+	if result.Outbox, err = o.Status(ctx); err != nil {
+		return nil, err
+	}
+	if s := result.Outbox; s.Rejected > 0 {
+		cmd.PrintErrf("warning: the outbox has %s and %s, which can overwrite reconciled data when they are delivered: "+
+			"see remit sync status, and reconcile again afterwards\n", cli.Count(int(s.Rejected), "rejected row"), cli.Count(int(s.Blocked), "blocked row"))
+	}
+	if result.Plan, err = r.Plan(ctx, snapshot); err != nil {
+		return nil, err
+	}
+	if n := result.Rows.Outside; n > 0 {
+		cmd.PrintErrf("note: ignored %s outside %s, or in an identity provider's group\n", cli.Count(n, "row"), cli.Name(r.On))
+	}
+	return result, nil
+}
+
+func (r *reconciler) preview(cmd *cobra.Command, o *outbox.Outbox) error {
+	result, err := r.compare(cmd, o, nil)
+	if err != nil {
+		return err
+	}
+	if n := result.Outbox.Pending; n > 0 {
+		cmd.PrintErrf("note: the outbox has %s, whose changes can appear as differences\n", cli.Count(int(n), "pending row"))
+	}
+	if err := r.print(cmd, result); err != nil || len(result.Differences) == 0 {
+		return err
+	}
+	if err := result.LimitDeletions(r.maxDeletions); err != nil {
+		cmd.PrintErrln("warning: nothing would be changed:", err)
+	}
+	return cli.ErrDiffers
+}
+
+func (r *reconciler) run(cmd *cobra.Command, o *outbox.Outbox) error {
+	if err := o.Verify(cmd.Context()); err != nil {
+		return err
+	}
+	r.writes.ChangesServiceClient, o.Remit = o.Remit, &r.writes
+	var result *reconciliation
+	err := o.Exclusively(cmd.Context(), func(session *outbox.Session) (err error) {
+		if result, err = r.compare(cmd, o, session); err != nil || len(result.Differences) == 0 {
+			return err
+		}
+		return r.apply(cmd, session, result)
+	})
+	if err != nil {
+		return err
+	}
+	return r.print(cmd, result) // without the lock, because a pager can block it
+}
+
+func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *reconciliation) error {
+	if err := result.LimitDeletions(r.maxDeletions); err != nil {
+		return &cli.Failure{
+			Message: "nothing was changed: " + err.Error(),
+			Hint:    "--dry-run shows the changes; raise --max-deletions only if you intend to delete all of them",
+		}
+	}
+	result.Operation = "reconcile-" + rand.Text()
+	applied, err := result.Apply(cmd.Context(), session, reconcile.Origin{
+		Operation: result.Operation, Reason: cmd.Flag("reason").Value.String(), OnBehalfOf: cmd.Flag("for").Value.String(),
+	})
+	// Checks must see the revocations so far, even after a failure or an interrupt.
+	unpublished := session.Publish(context.WithoutCancel(cmd.Context()))
+	if event := r.Remit.EventAt(cmd, r.writes.token); event.GetOperation() == result.Operation {
+		result.Revision = event.Revision
+	}
+	if err == nil && unpublished == nil {
+		return nil
+	}
+	if unpublished != nil {
+		cmd.PrintErrln("warning: the revision tokens were not updated, so a lagging node can still allow what was revoked")
+	}
+	progress := fmt.Sprintf("stopped after %d of %s", len(applied), cli.Count(len(result.Differences), "change"))
+	hint := "fix the cause, and run the command again"
+	if len(applied) > 0 {
+		progress += " (" + reconcile.Summary(applied) + ")"
+		hint += "; to undo: " + r.undoCommand(result)
+	}
+	return &cli.Failure{Message: fmt.Sprintf("%s: %v", progress, plain(cmp.Or(err, unpublished))), Hint: hint, Cause: err}
+}
+
+func (r *reconciler) undoCommand(result *reconciliation) string {
+	if result.Revision == 0 {
+		return "pass one of its revisions in remit history --revisions to remit undo"
+	}
+	return r.Remit.Command("undo", []string{fmt.Sprint(result.Revision)})
+}
+
+func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
+	all := result.Differences
+	if r.Remit.Output == cli.AsJSON {
+		return cli.WriteIndented(cmd.OutOrStdout(), result)
+	}
+	if len(all) == 0 {
+		return cli.WriteLines(cmd, []string{fmt.Sprintf("no differences on %s: read %s", cli.Name(r.On), cli.Count(result.Rows.Read, "row"))})
+	}
+	var rows [][]string
+	for _, d := range all[:min(len(all), maxDifferencesShown)] {
+		expiry := cmp.Or(d.Until, d.Stored).String()
+		if d.Action == reconcile.Shorten || d.Action == reconcile.Extend {
+			expiry = cmp.Or(d.Stored.String(), "never") + " -> " + cmp.Or(d.Until.String(), "never")
+		}
+		rows = append(rows, []string{string(d.Action), string(d.Kind), d.String(), expiry})
+	}
+	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil {
+		return err
+	}
+	var lines []string
+	if more := len(all) - len(rows); more > 0 {
+		lines = append(lines, fmt.Sprintf("and %d more, which -o json lists", more))
+	}
+	summary := cli.Count(len(all), "change") + ": " + reconcile.Summary(all)
+	if r.dryRun {
+		return cli.WriteLines(cmd, append(lines, "would apply "+summary))
+	}
+	return cli.WriteLines(cmd, append(lines, "applied "+summary, "to undo: "+r.undoCommand(result)))
+}

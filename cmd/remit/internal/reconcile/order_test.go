@@ -1,0 +1,100 @@
+package reconcile
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"testing"
+)
+
+func link(child, parent string) Record { return Record{Kind: Link, Resource: child, Parent: parent} }
+
+func grant(role, resource string) Record {
+	return Record{Kind: Grant, Principal: "anna", Role: role, Resource: resource}
+}
+
+// reach returns each resource's inherited roles as grants, and its ancestors as links.
+func reach(stored records) records {
+	all := maps.Clone(stored)
+	for size := 0; size != len(all); {
+		size = len(all)
+		for l := range stored {
+			for r := range all {
+				if l.Kind == Link && r.Resource == l.Parent {
+					r.Resource = l.Resource
+					all[r] = never
+				}
+			}
+		}
+	}
+	return all
+}
+
+// afterEachStep visits every state at which a batch can end.
+func afterEachStep(t *testing.T, before, after records, visit func(reached records)) {
+	t.Helper()
+	state := maps.Clone(before)
+	for _, s := range slices.Concat(newPlan(before, after, 0).order()) {
+		for _, d := range s {
+			if state[d.Record] = d.Until; d.Action == Remove {
+				delete(state, d.Record)
+			}
+		}
+		visit(reach(state))
+	}
+	if !maps.Equal(state, after) {
+		t.Fatalf("the steps lead to %v, want %v", state, after)
+	}
+}
+
+// A cycle would show as a resource that is its own ancestor, which neither side has.
+func TestOrderAllowsNothingExtra(t *testing.T) {
+	for seed := range uint64(500) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		draw := func() records {
+			all, folders := records{}, random.Perm(6)
+			for i, folder := range folders {
+				for range random.IntN(min(i+1, 3)) {
+					all[link(fmt.Sprint("/", folder), fmt.Sprint("/", folders[random.IntN(i)]))] = never
+				}
+				for range random.IntN(2) {
+					all[grant(fmt.Sprint("role", random.IntN(4)), fmt.Sprint("/", folder))] = never
+				}
+			}
+			return all
+		}
+		before, after := draw(), draw()
+		either := reach(before)
+		maps.Copy(either, reach(after))
+		afterEachStep(t, before, after, func(reached records) {
+			for r := range reached {
+				if either[r] == 0 {
+					t.Fatalf("seed %d: neither side has %s", seed, r)
+				}
+			}
+		})
+	}
+}
+
+func TestOrderKeepsAccess(t *testing.T) {
+	base := []Record{grant("viewer", "/root"), link("/b", "/root"), link("/c", "/root")}
+	with := func(more ...Record) records {
+		all := records{}
+		for _, r := range slices.Concat(base, more) {
+			all[r] = never
+		}
+		return all
+	}
+	for name, test := range map[string]struct{ before, after records }{
+		"a move":                   {with(link("/a", "/b")), with(link("/a", "/c"))},
+		"a move into a new folder": {with(link("/a", "/b")), with(link("/a", "/new"), link("/new", "/c"))},
+		"another role":             {with(grant("viewer", "/a")), with(grant("editor", "/a"))},
+	} {
+		afterEachStep(t, test.before, test.after, func(reached records) {
+			if reached[grant("viewer", "/a")] == 0 && reached[grant("editor", "/a")] == 0 {
+				t.Errorf("%s interrupts access", name)
+			}
+		})
+	}
+}
