@@ -16,6 +16,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -38,10 +39,13 @@ const (
 // A Database has the outbox tables in its search path.
 type Database struct{ pool *pgxpool.Pool }
 
+// ambiguousURL matches if a part of the password could be taken for the host or the database, which connection errors name.
+var ambiguousURL = regexp.MustCompile(`(?s)^postgres(ql)?://.*[/?#@].*@`)
+
 // Open does not connect yet. Its error never contains the URL, which is a secret.
 func Open(ctx context.Context, url string) (*Database, error) {
 	config, err := pgxpool.ParseConfig(url)
-	if err != nil { // pgx redacts a malformed URL only as well as it can
+	if err != nil || ambiguousURL.MatchString(url) { // pgx redacts a malformed URL only as well as it can
 		return nil, errors.New("invalid database URL: expected postgres://USER:PASSWORD@HOST:PORT/DATABASE, " +
 			"with special characters percent-encoded, valid options and readable certificate files")
 	}

@@ -22,12 +22,15 @@ const batchChanges, batchBytes = 1000, 1 << 20
 // Drain delivers exactly the rows that a snapshot has, so that remit can be compared with it. Take the snapshot within the session.
 func (s *Session) Drain(ctx context.Context, snapshot pgx.Tx) error {
 	for after := int64(math.MinInt64); ; {
-		page, err := readPage(ctx, snapshot, after)
-		if err != nil || len(page) == 0 {
-			return err
+		var p page
+		limited, cancel := context.WithTimeout(ctx, queryTimeout)
+		rows, _ := snapshot.Query(limited, pageQuery, after, pageRows, pageBytes) // rows has the error
+		err := p.read(rows)
+		if cancel(); err != nil || len(p) == 0 {
+			return explain(err)
 		}
-		after = page[len(page)-1].id
-		if err := s.deliver(ctx, page); err != nil {
+		after = p[len(p)-1].id
+		if err := s.deliver(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -46,9 +49,12 @@ type origin struct {
 }
 
 // combine puts the first rows into one transaction, at least one.
-func combine(rows []*row) transaction {
+func (s *Session) combine(rows []*row) transaction {
 	first := rows[0].request
 	t := transaction{request: &changesv1.ApplyRequest{Reason: first.Reason, OnBehalfOf: first.OnBehalfOf, Operation: first.Operation}}
+	if rows[0].inParts && first.Operation == "" { // so that one undo reverts all parts
+		t.request.Operation = fmt.Sprint(s.name, "-", rows[0].id)
+	}
 	bytes := 0
 	for i, r := range rows {
 		if bytes += r.bytes; i > 0 && (!r.joins(rows[0]) || bytes > batchBytes || len(t.origins)+len(r.request.Changes) > batchChanges) {
@@ -68,7 +74,7 @@ func combine(rows []*row) transaction {
 func (t transaction) blame(err error) (origin, bool) {
 	metadata := reason.Metadata(err)
 	if n, _ := strconv.Atoi(cmp.Or(metadata["removal"], metadata["change"])); n >= 1 && n <= len(t.origins) {
-		return t.origins[n-1], true
+		return t.origins[n-1], t.origins[n-1].row != nil
 	}
 	return origin{}, false
 }
@@ -85,7 +91,7 @@ func (s *Session) deliver(ctx context.Context, rows []*row) error {
 			}
 			continue
 		}
-		t := combine(rows[:min(limit, len(rows))])
+		t := s.combine(rows[:min(limit, len(rows))])
 		_, err := s.send(ctx, batch{Rows: t.rows}, t.request)
 		rejection, isRejected := errors.AsType[*Rejection](err)
 		switch {
@@ -99,7 +105,7 @@ func (s *Session) deliver(ctx context.Context, rows []*row) error {
 			}
 		default:
 			if culprit, ok := t.blame(rejection.Err); ok {
-				culprit.row.alone = true
+				culprit.row.alone, limit = true, max(slices.Index(t.rows, culprit.row.id), 1)
 			} else {
 				limit = len(t.rows) / 2
 			}
@@ -118,9 +124,13 @@ func (s *Session) repair(ctx context.Context, r *row, t transaction, rejection *
 	case isKnown && why == "INVALID_END" && metadata["now"] != "" && r.expire(culprit.change): // by the leader's clock
 		return nil
 	case isKnown && why == "CURSOR_AFTER_REMOVAL":
-		if err := s.removeInParts(ctx, r, culprit.change); !errors.As(err, &rejection) {
-			return err
+		return s.removeInParts(ctx, r, culprit.change)
+	case why == groupBeingDeleted:
+		if !isKnown || !slices.ContainsFunc(r.request.Changes[r.progress:culprit.change], mayDeleteGroup) {
+			return rejection.Err
 		}
+		return s.reject(ctx, r, why, fmt.Sprintf("change %d: group %q is still being deleted: delete it in one row, and use its name again in the next",
+			culprit.change+1, metadata["group"]))
 	}
 	message := strings.TrimPrefix(rejection.Error(), "change "+reason.Metadata(rejection.Err)["change"]+": ")
 	if isKnown {
@@ -132,11 +142,15 @@ func (s *Session) repair(ctx context.Context, r *row, t transaction, rejection *
 // removeInParts applies a row up to a removal or move that is too large for one transaction, and repeats that change. The row then
 // continues with the same change, so that a lost response cannot hide a remainder.
 func (s *Session) removeInParts(ctx context.Context, r *row, removal int) error {
-	r.request.Operation = cmp.Or(r.request.Operation, fmt.Sprint(s.name, "-", r.id))
+	r.inParts, r.alone = true, true
 	for {
-		t := combine([]*row{r})
+		t := s.combine([]*row{r})
 		t.request.Changes = t.request.Changes[:slices.Index(t.origins, origin{r, removal})+1]
 		resp, err := s.send(ctx, batch{Partial: r.id, Progress: removal}, t.request)
+		if rejection, ok := errors.AsType[*Rejection](err); ok {
+			t.origins = slices.Insert(t.origins, 0, origin{}) // the cursor
+			return s.repair(ctx, r, t, rejection)
+		}
 		if err != nil {
 			return err
 		}
@@ -144,6 +158,10 @@ func (s *Session) removeInParts(ctx context.Context, r *row, removal int) error 
 			return nil
 		}
 	}
+}
+
+func mayDeleteGroup(c *changesv1.Change) bool {
+	return c.GetDeleteGroup() != nil || c.GetRemoveResource() != nil
 }
 
 func hasMore(r *changesv1.Result) bool {

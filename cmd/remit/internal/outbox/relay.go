@@ -10,13 +10,14 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
 const (
-	// upkeepInterval is how often a relay verifies its position and prunes delivered rows.
+	// upkeepInterval is how often a relay verifies its position and tidies the table.
 	upkeepInterval = 5 * time.Second
 	retryInterval  = 500 * time.Millisecond
-	pruneRows      = 2 * pageRows
 )
 
 // A Relay delivers rows until it is stopped. It polls, because NOTIFY would serialize the application's commits.
@@ -27,7 +28,8 @@ type Relay struct {
 	// OnResult gets the error of each round, or nil.
 	OnResult func(error)
 
-	verified, pruned time.Time
+	verified, tidied time.Time
+	token            string // of the same epoch as those in the database
 }
 
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
@@ -37,6 +39,9 @@ func (r *Relay) Run(ctx context.Context) error {
 		isBacklog, err := r.round(ctx)
 		if ctx.Err() != nil {
 			return nil
+		}
+		if errors.Is(err, errLocked) || errors.Is(err, ErrSuperseded) {
+			isBacklog, err = false, nil
 		}
 		if !hasWorked && IsMisconfigured(err) {
 			return err
@@ -73,19 +78,17 @@ func (r *Relay) round(ctx context.Context) (isBacklog bool, err error) {
 		return false, err
 	}
 	var next *int64
-	if err := r.scan(ctx, `SELECT (SELECT id`+deliverable+`ORDER BY id LIMIT 1)`, &next); err != nil || next == nil {
+	if err := r.indexed(ctx, into(&next), `SELECT id`+deliverable+`ORDER BY id + 0 LIMIT 1`); err != nil || next == nil {
 		return false, err
 	}
 	err = r.inSession(ctx, false, func(s *Session) error {
-		page, err := readPage(ctx, r.pool, math.MinInt64)
-		if isBacklog = len(page) == pageRows; err != nil {
+		var p page
+		err := r.indexed(ctx, p.read, pageQuery, int64(math.MinInt64), pageRows, pageBytes)
+		if isBacklog = len(p) == pageRows; err != nil {
 			return err
 		}
-		return s.deliver(ctx, page)
+		return s.deliver(ctx, p)
 	})
-	if errors.Is(err, errLocked) || errors.Is(err, ErrSuperseded) {
-		return false, nil
-	}
 	return isBacklog, err
 }
 
@@ -94,17 +97,44 @@ func (r *Relay) upkeep(ctx context.Context) error {
 		if err := r.Verify(ctx); err != nil {
 			return err
 		}
+		if err := r.renewTokens(ctx); err != nil {
+			return err
+		}
 		r.verified = time.Now()
 	}
-	if time.Since(r.pruned) < upkeepInterval {
+	if time.Since(r.tidied) < upkeepInterval {
 		return nil
 	}
-	pruned, err := r.exec(ctx, `
-		DELETE FROM remit_outbox WHERE id = ANY(ARRAY(
-			SELECT id FROM remit_outbox WHERE delivered_at < now() - $1::interval ORDER BY delivered_at LIMIT $2 FOR UPDATE SKIP LOCKED))`,
-		r.Retention, pruneRows)
-	if pruned < pruneRows {
-		r.pruned = time.Now()
+	if more, err := r.park(ctx); more || err != nil {
+		return err
 	}
-	return err
+	if err := r.unpark(ctx); err != nil { // somebody may have deleted a rejected row with SQL
+		return err
+	}
+	if more, err := r.prune(ctx, r.Retention); more || err != nil {
+		return err
+	}
+	r.tidied = time.Now()
+	return nil
+}
+
+// renewTokens replaces the stored tokens once remit rejects them. A restore or recovery starts a new epoch, even if it loses no batch.
+func (r *Relay) renewTokens(ctx context.Context) error {
+	if r.token == "" {
+		err := r.scan(ctx, `SELECT coalesce((SELECT token FROM remit_outbox_tokens ORDER BY batch LIMIT 1), '')`, &r.token)
+		if err != nil || r.token == "" {
+			return err
+		}
+	}
+	_, err := r.Remit.GetCursor(ctx, &changesv1.GetCursorRequest{ProjectName: r.Project, Token: r.token})
+	if !isPermanent(err) {
+		return err
+	}
+	r.token = ""
+	return r.inSession(ctx, false, func(s *Session) error {
+		if err := s.Apply(ctx, new(changesv1.ApplyRequest)); err != nil { // Publish replaces only the tokens of earlier batches
+			return err
+		}
+		return s.Publish(ctx)
+	})
 }

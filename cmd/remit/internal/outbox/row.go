@@ -1,20 +1,15 @@
 package outbox
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"google.golang.org/protobuf/encoding/protojson"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/moment"
 )
-
-// A page is what one query reads.
-const pageRows, pageBytes = 1000, 8 << 20
 
 // A row is a pending row of remit_outbox.
 type row struct {
@@ -22,47 +17,14 @@ type row struct {
 	key      string
 	bytes    int
 	progress int
+	inParts  bool                    // a part of it has been applied
 	request  *changesv1.ApplyRequest // a change is nil if it has expired
 	invalid  error                   // why it cannot be sent
 	alone    bool                    // it shares no batch with other rows
 }
 
-// deliverable selects the pending rows that no rejected row blocks. IDs do not commit in order, so there is no high-water mark.
-const deliverable = ` FROM remit_outbox o WHERE delivered_at IS NULL AND NOT EXISTS (
-	SELECT FROM remit_outbox r WHERE r.error IS NOT NULL AND r.ordering_key = o.ordering_key AND r.id <= o.id) `
-
-type querier interface {
-	Query(ctx context.Context, sql string, args ...any) (pgx.Rows, error)
-}
-
-// readPage returns deliverable rows in the order of their IDs. A row that was inserted after another's commit has a higher ID, and every
-// snapshot that has it has the other, too.
-func readPage(ctx context.Context, from querier, after int64) (page []*row, err error) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	rows, err := from.Query(ctx, `SELECT id, ordering_key, request::text, progress, created_at, now()`+deliverable+`AND id > $1 ORDER BY id LIMIT $2`,
-		after, pageRows)
-	if err != nil {
-		return nil, explain(err)
-	}
-	defer rows.Close()
-	for bytes := 0; bytes < pageBytes && rows.Next(); {
-		var (
-			r            row
-			text         []byte
-			created, now time.Time
-		)
-		if err := rows.Scan(&r.id, &r.key, &text, &r.progress, &created, &now); err != nil {
-			return nil, explain(err)
-		}
-		r.invalid = r.parse(text, created, now)
-		page, bytes = append(page, &r), bytes+r.bytes
-	}
-	return page, explain(rows.Err())
-}
-
 func (r *row) parse(text []byte, created, now time.Time) error {
-	r.request, r.bytes, r.alone = new(changesv1.ApplyRequest), len(text), r.progress != 0
+	r.request, r.bytes, r.alone = new(changesv1.ApplyRequest), len(text), r.inParts
 	req := r.request
 	if err := protojson.Unmarshal(text, req); err != nil {
 		return fmt.Errorf(`expected a request such as {"changes": [{"grant": {...}}]}: %w`, err)

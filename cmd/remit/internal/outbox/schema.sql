@@ -2,17 +2,21 @@
 CREATE TABLE IF NOT EXISTS remit_outbox (
     id           bigint GENERATED ALWAYS AS IDENTITY (CACHE 1) PRIMARY KEY, -- cached IDs would be out of order
     ordering_key text NOT NULL CHECK (octet_length(ordering_key) BETWEEN 1 AND 2048),
-    request      jsonb NOT NULL CHECK (octet_length(request::text) <= 1048576),
+    request      jsonb NOT NULL,
+    bytes        integer GENERATED ALWAYS AS (octet_length(request::text)) STORED CONSTRAINT remit_outbox_request_check CHECK (bytes <= 1048576),
     created_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
     progress     integer NOT NULL DEFAULT 0, -- changes already applied, in a row with a large removal
+    parked       boolean NOT NULL DEFAULT false, -- rejected or blocked, so polls need not read it
     batch        bigint,
     token        text,
     delivered_at timestamptz,
     error_reason text,
     error        text
 );
-CREATE INDEX IF NOT EXISTS remit_outbox_pending ON remit_outbox (id) WHERE delivered_at IS NULL;
-CREATE INDEX IF NOT EXISTS remit_outbox_rejected ON remit_outbox (ordering_key, id) WHERE error IS NOT NULL;
+-- With id + 0, the planner cannot choose the primary key instead.
+CREATE INDEX IF NOT EXISTS remit_outbox_pending ON remit_outbox ((id + 0)) WHERE delivered_at IS NULL AND NOT parked;
+CREATE INDEX IF NOT EXISTS remit_outbox_parked ON remit_outbox (ordering_key, (id + 0)) WHERE parked;
+CREATE INDEX IF NOT EXISTS remit_outbox_rejected ON remit_outbox (ordering_key, (id + 0)) WHERE error IS NOT NULL;
 CREATE INDEX IF NOT EXISTS remit_outbox_delivered ON remit_outbox (delivered_at) WHERE delivered_at IS NOT NULL;
 
 -- The revision token of the latest delivery for each ordering key.
@@ -43,6 +47,6 @@ SELECT o.id, o.ordering_key, o.created_at, o.token,
 FROM remit_outbox o
 LEFT JOIN LATERAL (
     SELECT id, error_reason, error FROM remit_outbox
-    WHERE error IS NOT NULL AND ordering_key = o.ordering_key AND id <= o.id AND o.delivered_at IS NULL
-    ORDER BY id DESC LIMIT 1
+    WHERE error IS NOT NULL AND ordering_key = o.ordering_key AND id + 0 <= o.id AND o.delivered_at IS NULL
+    ORDER BY id + 0 DESC LIMIT 1
 ) r ON true;

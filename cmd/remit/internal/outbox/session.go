@@ -106,7 +106,12 @@ type Session struct {
 
 // Exclusively waits for the lock, and pauses all relays until run returns.
 func (o *Outbox) Exclusively(ctx context.Context, run func(*Session) error) error {
-	return o.inSession(ctx, true, run)
+	return o.inSession(ctx, true, func(s *Session) error {
+		if err := o.unpark(ctx); err != nil {
+			return err
+		}
+		return run(s)
+	})
 }
 
 func (o *Outbox) inSession(ctx context.Context, wait bool, run func(*Session) error) error {
@@ -171,11 +176,14 @@ func (s *Session) send(ctx context.Context, b batch, req *changesv1.ApplyRequest
 		return nil, err
 	case reason.Of(failure) == "CURSOR_MOVED":
 		return nil, ErrSuperseded
-	case isPermanent(failure):
+	case isPermanent(failure), reason.Of(failure) == groupBeingDeleted:
 		return nil, &Rejection{failure}
 	}
 	return nil, failure
 }
+
+// groupBeingDeleted passes by itself, unless the same transaction deletes the group.
+const groupBeingDeleted = "GROUP_BEING_DELETED"
 
 // isPermanent reports whether remit will fail the same request again, until somebody changes something.
 func isPermanent(err error) bool {
@@ -224,7 +232,7 @@ func (s *Session) complete(ctx context.Context, token string) error {
 		), continued AS (
 			UPDATE remit_outbox SET progress = $7, batch = $3 WHERE id = $6 AND EXISTS (SELECT FROM advanced)
 		), delivered AS (
-			UPDATE remit_outbox SET batch = $3, token = $4, delivered_at = now(), error_reason = NULL, error = NULL
+			UPDATE remit_outbox SET batch = $3, token = $4, delivered_at = now(), parked = false, error_reason = NULL, error = NULL
 			WHERE id = ANY($5) AND EXISTS (SELECT FROM advanced) RETURNING ordering_key
 		), tokens AS (
 			INSERT INTO remit_outbox_tokens (ordering_key, batch, token) SELECT ordering_key, $3, $4 FROM delivered GROUP BY ordering_key

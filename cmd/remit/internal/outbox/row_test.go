@@ -1,0 +1,56 @@
+package outbox
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/server/moment"
+)
+
+// FuzzParse: an accepted row can be sent, sets no cursor, and has no expiry that depends on when remit reads it.
+func FuzzParse(f *testing.F) {
+	for _, text := range []string{
+		`null`, `{"changes": [null]}`, `{"changes": [{}]}`, `{"changes": [{"set_cursor": {}}]}`, `{"dry_run": true, "changes": [{"grant": {}}]}`,
+		`{"changes": [{"grant": {}, "until": "8h"}, {"revoke": {}, "until": "1m"}, {"add_members": {}, "until": "2020-01-01"}]}`,
+		`{"reason": "x", "changes": [{"require": {"unchanged_since": "x"}}, {"link_resource": {}, "until": "soon"}]}`,
+	} {
+		f.Add([]byte(text), 0)
+		f.Add([]byte(text), 1)
+	}
+	created := time.Date(2027, 1, 5, 0, 0, 0, 0, time.UTC)
+	now := created.Add(time.Hour)
+	f.Fuzz(func(t *testing.T, text []byte, progress int) {
+		r := &row{progress: progress}
+		if r.parse(text, created, now) != nil {
+			return
+		}
+		request := new(Session).combine([]*row{r}).request
+		if _, err := proto.Marshal(request); err != nil || r.request.DryRun || r.request.ProjectName != "" {
+			t.Fatalf("accepted %v: %v", r.request, err)
+		}
+		for _, change := range request.Changes {
+			early, _ := moment.ParseEnd(change.GetUntil(), created, time.UTC)
+			late, _ := moment.ParseEnd(change.GetUntil(), now, time.UTC)
+			if change == nil || change.GetSetCursor() != nil || !late.Equal(early) {
+				t.Fatalf("would send %v", change)
+			}
+		}
+	})
+}
+
+func TestOpenRejectsAmbiguousURLs(t *testing.T) {
+	for password, isValid := range map[string]bool{
+		"hunter2": true, "a%40%2Fhunter2": true, "1/hunter2": false, "a@hunter2": false, "1?hunter2": false, "1#hunter2": false, "%zzhunter2": false,
+	} {
+		db, err := Open(t.Context(), "postgres://app:"+password+"@/app?host="+t.TempDir())
+		if (err == nil) != isValid || err != nil && strings.Contains(err.Error(), "hunter2") {
+			t.Errorf("%s: %v", password, err)
+		}
+		if err == nil {
+			db.Close()
+		}
+	}
+}
