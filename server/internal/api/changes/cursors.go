@@ -22,7 +22,7 @@ func (s *Service) SetCursor(ctx context.Context, req *changesv1.SetCursorRequest
 	return &changesv1.SetCursorResponse{Token: token}, err
 }
 
-// smallestShare is the least part of a bulk call that a batch with a cursor counts as, and what each removal in it adds.
+// smallestShare is the least part of a bulk call that a batch with a cursor counts as, and what each costly change in it adds.
 const smallestShare = 0.01
 
 // shareOfApply charges a consumer's batch by its size. It sends many small ones, and gets no more changes a minute than an import.
@@ -31,13 +31,24 @@ func (s *Service) shareOfApply(request any) float64 {
 	if req.DryRun || len(req.Changes) < 2 || !slices.ContainsFunc(req.Changes, func(c *changesv1.Change) bool { return c.GetSetCursor() != nil }) {
 		return 1
 	}
-	share := float64(s.weighApply(req).Names) / maxChangeNames
+	share := max(float64(s.weighApply(req).Names)/maxChangeNames, float64(len(req.Changes))/MaxChanges)
 	for _, change := range req.Changes {
-		switch change.GetChange().(type) {
-		case *changesv1.Change_RemovePrincipal, *changesv1.Change_RemovePrincipalFromResource, *changesv1.Change_RemoveResource,
-			*changesv1.Change_MoveResource, *changesv1.Change_DeleteGroup:
+		if isCostly(change) {
 			share += smallestShare
 		}
 	}
 	return min(max(share, smallestShare), 1)
+}
+
+// isCostly reports whether a change may touch many more records than it names, as a removal or a change of a role does.
+func isCostly(change *changesv1.Change) bool {
+	switch change.GetChange().(type) {
+	case *changesv1.Change_Grant, *changesv1.Change_Revoke, *changesv1.Change_AddMembers, *changesv1.Change_RemoveMembers,
+		*changesv1.Change_LinkResource, *changesv1.Change_UnlinkResource, *changesv1.Change_SetDisplayName, *changesv1.Change_SetCursor,
+		*changesv1.Change_CreateGroup, *changesv1.Change_CreateScopedGroup:
+		return false
+	case *changesv1.Change_Require:
+		return sinceOf(change.GetRequire()) != ""
+	}
+	return true
 }
