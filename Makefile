@@ -9,7 +9,7 @@ BENCHTIME ?= 1s
 export GO FUZZTIME
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -119,11 +119,14 @@ test-openapi: build ## send valid and invalid requests generated from /openapi.j
 SDKS ?= python typescript
 DATABASES = CGO_ENABLED=1 $(GO) -C scripts/databases test -tags libsqlite3 -count=1 -v
 
-test-databases: build ## test the SDKs' list filters in real databases (needs postgresql, mariadb-server and libsqlite3-dev; SDKS=python RUN=TestProjects)
+test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, mariadb-server and libsqlite3-dev; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
 
 bench-databases: build ## compare list filters with hand-written queries in those databases (ROWS=100000)
 	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .
+
+bench-sync: build ## measure the latency and throughput of remit sync (needs the same; ROWS=50000)
+	REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 30m -run TestSyncSpeed .
 
 test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control plane (needs those on PATH, or micromamba)
 	scripts/kubernetes/with-programs $(GO) test -count=1 -parallel 6 -timeout 30m ./scripts/kubernetes

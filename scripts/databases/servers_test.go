@@ -121,12 +121,57 @@ func startMariaDB(t *testing.T) database {
 func startPostgres(t *testing.T) database {
 	t.Helper()
 	dir := memoryDir(t)
+	db := newPostgres(t, dir, "fsync=off", "shared_buffers=512MB").db
+	return database{db, "PostgreSQL (lib/pq)", "postgres", object{"host": dir, "port": 5432, "user": "postgres", "database": "postgres"}}
+}
+
+// A postgresServer listens on a socket in its directory, and can be killed and started again.
+type postgresServer struct {
+	*harness.Process
+	dir  string
+	args []string
+	db   *sql.DB
+}
+
+func newPostgres(t *testing.T, dir string, settings ...string) *postgresServer {
+	t.Helper()
 	data := filepath.Join(dir, "data")
 	_, err := harness.Run(postgres(t, "initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "--locale=C", "--auth=trust", "--no-sync"))
 	must(t, err)
-	command := postgres(t, "postgres", "-D", data, "-k", dir, "-p", "5432", "-c", "listen_addresses=", "-c", "fsync=off", "-c", "shared_buffers=512MB")
-	db := serve(t, command, syscall.SIGQUIT, "postgres", postgresSource(dir))
-	return database{db, "PostgreSQL (lib/pq)", "postgres", object{"host": dir, "port": 5432, "user": "postgres", "database": "postgres"}}
+	p := &postgresServer{dir: dir, args: []string{"-D", data, "-k", dir, "-p", "5432", "-c", "listen_addresses="}}
+	for _, setting := range settings {
+		p.args = append(p.args, "-c", setting)
+	}
+	t.Cleanup(func() { p.End(syscall.SIGQUIT, harness.Timeout) })
+	p.db = open(t, "postgres", postgresSource(dir))
+	p.start(t)
+	return p
+}
+
+func (p *postgresServer) start(t *testing.T) {
+	t.Helper()
+	err := harness.Retry(t.Context(), harness.Timeout, 20*time.Millisecond, "PostgreSQL does not respond", func() (err error) {
+		if !p.Running() { // it exits while backends of a killed server remain
+			p.Process, err = harness.Start(postgres(t, "postgres", p.args...))
+			must(t, err)
+		}
+		return p.db.Ping()
+	})
+	if err != nil {
+		t.Fatalf("%v\n%s", err, &p.Stderr)
+	}
+}
+
+// crash sends SIGKILL to the server and its backends.
+func (p *postgresServer) crash(t *testing.T) {
+	t.Helper()
+	must(t, p.Pause()) // so that it reaps no backend, whose ID could be reused
+	backends, err := database{DB: p.db}.keys(`SELECT pid FROM pg_stat_activity`, nil)
+	for _, pid := range backends {
+		_ = syscall.Kill(pid, syscall.SIGKILL)
+	}
+	p.Kill()
+	must(t, err)
 }
 
 func postgresSource(dir string) string {
