@@ -143,7 +143,9 @@ func (s *syncRig) separately() *syncRig {
 // awaitBatch waits until the relays have caught up and another batch is in flight. It returns the relay that holds the lock.
 func (s *syncRig) awaitBatch(relays []syncRelay) (holder int) {
 	s.t.Helper()
-	s.drained()
+	for range 5 { // past the backlog, to small batches
+		s.drained()
+	}
 	must(s.t, harness.Until(s.t.Context(), harness.Timeout, time.Millisecond, "no batch is in flight", func() (bool, error) {
 		name := s.value(`SELECT coalesce(min(application_name), '') FROM pg_locks JOIN pg_stat_activity USING (pid), remit_outbox_state
 			WHERE locktype = 'advisory' AND in_flight IS NOT NULL`)

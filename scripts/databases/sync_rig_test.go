@@ -220,11 +220,14 @@ func (s *syncRig) holds(want ...string) {
 			page, err := changesv1.NewChangesServiceClient(s.node).Export(s.t.Context(), request)
 			must(s.t, err)
 			for _, r := range page.Rows {
-				fields := strings.Fields(fmt.Sprintln(r.PrincipalId, r.ResourceUri, r.Group, r.GetParentUri()))
+				fields := strings.Fields(fmt.Sprintln(r.PrincipalId, r.ResourceUri, r.Group))
 				if r.Until != nil {
 					fields = append(fields, r.Until.AsTime().Format(time.RFC3339))
 				}
 				surplus[strings.Join(fields, " ")]++
+			}
+			for _, l := range page.GetDefinitions().GetLinks() {
+				surplus[l.ResourceUri+" "+l.ParentUri]++
 			}
 			request.Pagination = &paginationv1.PaginationRequest{Cursor: new(page.Pagination.GetNextCursor())}
 		}

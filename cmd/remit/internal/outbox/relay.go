@@ -29,7 +29,7 @@ type Relay struct {
 	OnResult func(error)
 
 	verified, tidied time.Time
-	token            string // of the same epoch as those in the database
+	epoch            string // of the tokens in the database
 }
 
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
@@ -94,10 +94,11 @@ func (r *Relay) round(ctx context.Context) (isBacklog bool, err error) {
 
 func (r *Relay) upkeep(ctx context.Context) error {
 	if time.Since(r.verified) >= upkeepInterval {
-		if err := r.Verify(ctx); err != nil {
+		cursor, err := r.verify(ctx)
+		if err != nil {
 			return err
 		}
-		if err := r.renewTokens(ctx); err != nil {
+		if err := r.renewTokens(ctx, cursor); err != nil {
 			return err
 		}
 		r.verified = time.Now()
@@ -118,23 +119,17 @@ func (r *Relay) upkeep(ctx context.Context) error {
 	return nil
 }
 
-// renewTokens replaces the stored tokens once remit rejects them. A restore or recovery starts a new epoch, even if it loses no batch.
-func (r *Relay) renewTokens(ctx context.Context) error {
-	if r.token == "" {
-		err := r.scan(ctx, `SELECT coalesce((SELECT token FROM remit_outbox_tokens ORDER BY batch LIMIT 1), '')`, &r.token)
-		if err != nil || r.token == "" {
-			return err
-		}
+// renewTokens replaces the tokens that remit no longer accepts. A restore or recovery starts a new epoch, even if it loses no batch.
+func (r *Relay) renewTokens(ctx context.Context, cursor *changesv1.GetCursorResponse) error {
+	const epochLength = 44 // a token starts with its version, cluster and epoch: 33 bytes in base64
+	epoch := cursor.Token[:min(epochLength, len(cursor.Token))]
+	if epoch == r.epoch {
+		return nil
 	}
-	_, err := r.Remit.GetCursor(ctx, &changesv1.GetCursorRequest{ProjectName: r.Project, Token: r.token})
-	if !isPermanent(err) {
-		return err
+	_, err := r.exec(ctx, `UPDATE remit_outbox_tokens SET token = $1 WHERE batch <= $2 AND NOT starts_with(token, $3)`,
+		cursor.Token, batchNumber(cursor.Value), epoch)
+	if err == nil {
+		r.epoch = epoch
 	}
-	r.token = ""
-	return r.inSession(ctx, false, func(s *Session) error {
-		if err := s.Apply(ctx, new(changesv1.ApplyRequest)); err != nil { // Publish replaces only the tokens of earlier batches
-			return err
-		}
-		return s.Publish(ctx)
-	})
+	return err
 }

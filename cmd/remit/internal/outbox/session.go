@@ -82,19 +82,24 @@ func (o *Outbox) cursor(ctx context.Context, name string) (*changesv1.GetCursorR
 
 // Verify fails unless both sides can be reached and agree on the position. It needs no lock.
 func (o *Outbox) Verify(ctx context.Context) error {
+	_, err := o.verify(ctx)
+	return err
+}
+
+func (o *Outbox) verify(ctx context.Context) (*changesv1.GetCursorResponse, error) {
 	before, err := o.state(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	cursor, err := o.cursor(ctx, before.name)
 	if err != nil || cursor.Value == before.value {
-		return err
+		return cursor, err
 	}
 	after, err := o.state(ctx)
 	if b := after.inFlight; err != nil || after.value != before.value || b != nil && (cursor.Value == b.Value || cursor.Value == b.aborted()) {
-		return err
+		return cursor, err
 	}
-	return fmt.Errorf("the database is at batch %q, but project %q is at %q: %w", before.value, o.Project, cursor.Value, ErrDiverged)
+	return nil, fmt.Errorf("the database is at batch %q, but project %q is at %q: %w", before.value, o.Project, cursor.Value, ErrDiverged)
 }
 
 // A Session writes to remit while no other does. Do not use it after an error.
