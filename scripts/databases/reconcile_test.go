@@ -34,7 +34,7 @@ func TestReconcile(t *testing.T) {
 	for name, test := range map[string]func(*reconciled){
 		"mistakes": (*reconciled).testMistakes, "values": (*reconciled).testValues, "preview": (*reconciled).testPreview,
 		"batches": (*reconciled).testBatches, "drift": (*reconciled).testDrift, "stale": (*reconciled).testStaleSnapshot,
-		"writers": (*reconciled).testWriters,
+		"writers": (*reconciled).testWriters, "groups": (*reconciled).testGroups,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -200,6 +200,15 @@ func (r *reconciled) testValues() {
 	r.reconcile(0, "/ws/1", "--grants", `SELECT n AS principal, '/ws/1/a' AS resource, 'viewer' AS role, statement_timestamp() + '20ms' AS until
 		FROM generate_series(7, 9) n, pg_sleep(0.03)`)
 	r.stores()
+}
+
+func (r *reconciled) testGroups() {
+	r.run(0, "login", "configure", "corp", "--issuer", r.node.URL("/issuer"), "--client-id", "remit") // nobody signs in
+	r.exec(`INSERT INTO grants VALUES ('group:corp/eng', '/ws/1', 'viewer'), ('group:empty@/ws/1', '/ws/1', 'viewer');
+		INSERT INTO memberships VALUES ('group:corp/eng', 'anna')`)
+	r.says(r.reconcileTables(0, "/"), "applied 3 changes: add 2 grants, 1 group", "ignored 1 row")
+	r.exec(`INSERT INTO memberships VALUES ('group:all', 'group:corp/eng')`)
+	r.says(r.reconcileTables(2, "/"), "nothing was changed", "belongs to an identity provider")
 }
 
 func (r *reconciled) testPreview() {
