@@ -79,18 +79,25 @@ def _execute(db: Any, query: Query) -> Row:
     # A read ends the transaction that it has implicitly begun, so that the next one gets a new snapshot.
     ends = not query.writes and not in_transaction(db)
     try:
-        if hasattr(db, "cursor"):
-            with closing(db.cursor()) as cursor:
-                cursor.execute(*query.positional())
-                return _as_tuple(cursor.fetchone())
-        if not hasattr(db, "scalars"):
-            raise TypeError(f"cannot use a {type(db).__name__}: pass a DB-API connection, or a SQLAlchemy session")
-        from sqlalchemy import text
-
-        return _as_tuple(db.execute(text(query.sql), query.parameters).first())
+        row = _first_row(db, query)
+        if ends and in_transaction(db):
+            db.commit()  # a rollback would expire the objects of a SQLAlchemy session
+        return _as_tuple(row)
     finally:
         if ends and in_transaction(db):
             db.rollback()
+
+
+def _first_row(db: Any, query: Query) -> Any:
+    if hasattr(db, "cursor"):
+        with closing(db.cursor()) as cursor:
+            cursor.execute(*query.positional())
+            return cursor.fetchone()
+    if not hasattr(db, "scalars"):
+        raise TypeError(f"cannot use a {type(db).__name__}: pass a DB-API connection, or a SQLAlchemy session")
+    from sqlalchemy import text
+
+    return db.execute(text(query.sql), query.parameters).first()
 
 
 async def _async_execute(db: Any, query: Query) -> Row:

@@ -8,17 +8,17 @@ import sqlalchemy as sa
 from django.db import connections
 from psycopg.rows import dict_row
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, declarative_base
 
 from remit_client import Grant, RemitError, outbox
 
 
 @pytest.fixture(scope="module")
 def url(node, postgres_folder):
-    # With this isolation level, polling within one transaction would never end.
     url = f"postgresql://postgres@/postgres?host={postgres_folder}"
     node.cli("sync", "init", "--database", url)
     with psycopg.connect(url) as db:
+        # With this isolation level, polling within one transaction would never end.
         db.execute("CREATE USER app SUPERUSER; ALTER USER app SET default_transaction_isolation = 'repeatable read'")
     with subprocess.Popen([node.binary, "sync", "--database", url], env=node.env) as relay:
         yield url.replace("postgres@", "app@")
@@ -53,6 +53,18 @@ def test_delivery(node, url, name):
         token = outbox.wait_all(db, name)
         assert token == outbox.wait(db, row) == outbox.token(engine(url), "other", name)
     assert node.client.check(name, "read", "/it's/%s/:x", token=token)
+
+
+def test_waiting_keeps_the_objects_of_a_session_loaded(url):
+    class Entry(declarative_base()):
+        __tablename__ = "remit_outbox"
+        id = sa.Column(sa.BigInteger, primary_key=True)
+
+    with Session(engine(url), expire_on_commit=False) as db:
+        entry = db.get(Entry, outbox.enqueue(db, "orm", [Grant("anna", "/a", roles="reader")]))
+        db.commit()
+        outbox.wait(db, entry.id)
+        assert not sa.inspect(entry).expired
 
 
 def test_async_delivery(url):
