@@ -9,7 +9,7 @@ BENCHTIME ?= 1s
 export GO FUZZTIME
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -89,6 +89,12 @@ $(CONSOLE)/node_modules/.installed: $(CONSOLE)/package-lock.json
 test-clients: build ## test the SDKs and example programs against real nodes (CLIENTS="python rust", CLIENTS="-only cases remit")
 	$(GO) run ./scripts/clients $(CLIENTS)
 	$(if $(CLIENTS),,scripts/openapi)
+
+example: build ## run the example application with a temporary database, a node and the relay (needs Python and PostgreSQL; PORT=8000)
+	@$(MAKE) --no-print-directory -C clients/workspace-app run
+
+test-example: build ## lint the example application, and test it in a browser (also needs Chromium)
+	$(MAKE) -C clients/workspace-app lint test
 
 PACKAGES ?= $(CURDIR)/dist/packages
 REPOSITORY ?= .

@@ -1,0 +1,26 @@
+PYTHON ?= python3
+PORT ?= 8000
+BIN := .venv/bin
+export REMIT_BINARY ?= $(or $(abspath $(wildcard ../../bin/remit)),remit)
+
+.PHONY: run lint test
+
+run: .venv/installed
+	@exec $(BIN)/python -m demo --port $(PORT)
+
+lint: .venv/installed-dev
+	$(BIN)/ruff check
+	$(BIN)/ruff format --check workspace demo tests
+	$(BIN)/mypy
+
+test: .venv/installed-dev
+	$(BIN)/pytest --quiet
+
+.venv/installed: requirements.txt
+	test -x $(BIN)/pip || $(PYTHON) -m venv .venv
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --requirement $<
+	touch $@
+
+.venv/installed-dev: requirements-dev.txt .venv/installed
+	$(BIN)/pip install --quiet --disable-pip-version-check --no-compile --requirement $<
+	touch $@

@@ -1,0 +1,92 @@
+"""A temporary PostgreSQL server, and the relay."""
+
+import os
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Any
+
+from psycopg import pq
+from sqlalchemy import Engine, create_engine
+
+from workspace.models import Row
+
+POLICY = Path(__file__).parent.parent / "policy.yaml"
+POSTGRES_DIRECTORIES = [
+    "usr/lib/postgresql/*",
+    "usr/pgsql-*",
+    "opt/homebrew/opt/postgresql*",
+    "usr/local/opt/postgresql*",
+]
+INSTALL_POSTGRES = """This example needs the PostgreSQL server, but initdb was not found. Install it:
+  Debian, Ubuntu:  sudo apt-get install postgresql
+  Fedora:          sudo dnf install postgresql-server
+  macOS:           brew install postgresql@17"""
+
+
+def listen(port: int) -> socket.socket:
+    listener = socket.create_server(("127.0.0.1", port))
+    listener.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+    return listener
+
+
+def wait_until(condition: Callable[[], object], what: str) -> None:
+    deadline = time.monotonic() + 60
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError(f"timed out waiting until {what}")
+        time.sleep(0.02)
+
+
+@contextmanager
+def running(*command: str | Path, stop: int = signal.SIGKILL, **options: Any) -> Iterator[subprocess.Popen[bytes]]:
+    with subprocess.Popen(command, **options) as process:
+        try:
+            yield process
+        finally:
+            process.send_signal(stop)
+
+
+@contextmanager
+def postgres() -> Iterator[str]:
+    """Yield the URL of a server that listens only on a socket in a private directory."""
+    installed = (path for pattern in POSTGRES_DIRECTORIES for path in Path("/").glob(f"{pattern}/bin/initdb"))
+    if not (initdb := shutil.which("initdb") or max(installed, default=None)):
+        raise SystemExit(INSTALL_POSTGRES)
+    with tempfile.TemporaryDirectory(prefix="workspace-") as directory:
+        options: dict[str, Any] = {"cwd": directory, "stdout": subprocess.DEVNULL}
+        if os.geteuid() == 0:  # PostgreSQL does not run as root
+            shutil.chown(directory, "postgres")
+            options |= {"user": "postgres", "group": "postgres", "extra_groups": []}
+        subprocess.run([initdb, "data", "-Upostgres", "-EUTF8", "--locale=C", "-Atrust", "-N"], check=True, **options)
+        flags = ["-Ddata", f"-k{directory}", "-p5432", "--listen-addresses=", "--fsync=off", "--log-min-messages=panic"]
+        url = f"postgresql://postgres@/postgres?host={directory}&port=5432"
+        with running(Path(initdb).with_name("postgres"), *flags, stop=signal.SIGINT, **options):
+            wait_until(lambda: pq.PGconn.ping(url.encode()) == pq.Ping.OK, "PostgreSQL accepts connections")
+            yield url
+
+
+def create_tables(url: str) -> Engine:
+    settings = {"options": "-c lock_timeout=15s -c timezone=UTC"}
+    engine = create_engine(url.replace("postgresql:", "postgresql+psycopg:"), connect_args=settings)
+    Row.metadata.create_all(engine)
+    return engine
+
+
+@contextmanager
+def relay(binary: str, env: dict[str, str], url: str) -> Iterator[subprocess.Popen[bytes]]:
+    env = {**env, "REMIT_DATABASE": url, "REMIT_KEY": create_key(binary, env, "relay", "editor")}
+    subprocess.run([binary, "sync", "init"], env=env, check=True, stdout=subprocess.DEVNULL)
+    with running(binary, "sync", env=env) as process:
+        yield process
+
+
+def create_key(binary: str, env: dict[str, str], name: str, admin_role: str) -> str:
+    command = [binary, "key", "create", name, "--admin-role", admin_role]
+    return subprocess.run(command, env=env, check=True, capture_output=True, text=True).stdout.strip()

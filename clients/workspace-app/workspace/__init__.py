@@ -1,0 +1,1 @@
+"""A multi-tenant document product. Start with authz.py."""

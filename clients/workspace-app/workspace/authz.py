@@ -1,0 +1,97 @@
+"""All authorization code: what rows are called in remit, what they grant, and how requests are checked."""
+
+from collections.abc import Sequence
+from itertools import compress
+from typing import Any
+
+import remit_client as rc
+from remit_client import RemitError as RemitError
+from remit_client import outbox
+from remit_client.sqlalchemy import ModelTable
+from sqlalchemy import ColumnElement, orm
+
+from . import models as m
+
+ASSISTANT = "agent:assistant"
+NAMES = {  # only IDs, so that no user input reaches remit
+    m.User: "user:{id}",
+    m.Share: "link:{id}",
+    m.Team: "group:{id}@/ws/{workspace_id}",
+    m.Role: "role:{id}@/ws/{workspace_id}",
+    m.Workspace: "/ws/{id}/root",
+    m.Folder: "/ws/{workspace_id}/folder/{id}",
+    m.Document: "/ws/{workspace_id}/doc/{id}",
+    m.Comment: "/ws/{workspace_id}/comment/{id}",
+}
+remit = rc.Remit()
+
+
+def name(row: m.Row) -> str:
+    return NAMES[type(row)].format(id=row.id, workspace_id=getattr(row, "workspace_id", None))
+
+
+def context(row: m.Row) -> dict[str, Any]:  # parents come from the row, never from the URL
+    parents = [name(row.folder)] if isinstance(row, m.Document | m.Comment) else []
+    return {"parents": parents, "values": {"author": name(row.author)} if isinstance(row, m.Comment) else {}}
+
+
+class Access:
+    def __init__(self, db: orm.Session, workspace: m.Workspace, caller: m.User | m.Share) -> None:
+        self.db, self.principal, self.tenant, self.root = db, name(caller), f"/ws/{workspace.id}", name(workspace)
+        self.changes: list[rc.Change] = []
+
+    def token(self) -> str | None:  # read for each call, so that it is never older than the rows that it protects
+        return outbox.token(self.db, self.tenant)
+
+    def permissions(self, row: m.Row, *, assistant: bool = False) -> list[str]:
+        subject = rc.Subject(self.principal, actor=ASSISTANT if assistant else None)
+        return remit.held_permissions(subject, name(row), **context(row), token=self.token())
+
+    def filter(self, permission: str, rows: Sequence[m.Row]) -> list[m.Row]:
+        checks = [rc.Question(self.principal, permission, name(row), **context(row)) for row in rows]
+        return list(compress(rows, remit.check_many(checks, token=self.token())))
+
+    def readable(self, model: type[m.Folder | m.Document]) -> ColumnElement[bool]:
+        parents = ["/ws/{workspace_id}/folder/{folder_id}"] if model is m.Document else []
+        table = ModelTable(model, NAMES[model], parents=parents)
+        return table.where(remit.list_filter(self.principal, "doc.read", table, below=self.tenant, token=self.token()))
+
+    def who(self, folder: m.Folder) -> list[rc.Holder]:
+        return remit.who(name(folder), "doc.read", token=self.token())
+
+    def grant(self, row: m.Row) -> None:
+        self.changes += self._grant_and_revoke(row)[:1]
+
+    def revoke(self, row: m.Row) -> None:
+        self.changes += self._grant_and_revoke(row)[1:]
+
+    def enqueue(self) -> None:
+        if self.changes:
+            outbox.enqueue(self.db, self.tenant, self.changes, on_behalf_of=self.principal)
+            self.changes = []
+
+    def wait(self, timeout: float) -> None:
+        outbox.wait_all(self.db, self.tenant, timeout=timeout)
+
+    def _grant_and_revoke(self, row: m.Row) -> tuple[rc.Change, rc.Change] | tuple[()]:
+        match row:
+            case m.Workspace():
+                return rc.Grant(ASSISTANT, self.tenant, roles="assistant"), rc.RemoveResource(self.tenant)
+            case m.Member(user=user):  # a grant on the tenant reaches private folders, and one on its root does not
+                on, role = (self.tenant, "admin") if row.admin else (self.root, "editor")
+                return rc.Grant(name(user), on, roles=role), rc.RemovePrincipalFromResource(name(user), self.tenant)
+            case m.Team():
+                return rc.CreateScopedGroup(f"group:{row.id}", self.tenant), rc.DeleteGroup(name(row))
+            case m.TeamMember(team=team, user=user):
+                return rc.AddMembers(name(team), name(user)), rc.RemoveMembers(name(team), name(user))
+            case m.Role(permissions=own):
+                create = rc.CreateScopedRole(f"role:{row.id}", self.tenant, permissions=own, roles=["viewer", "author"])
+                return create, rc.DeleteRole(name(row))
+            case (m.Folder(private=False) as folder) | m.Shortcut(folder=folder):
+                parent = name(row.parent) if row.parent else self.root
+                return rc.LinkResource(name(folder), parent), rc.UnlinkResource(name(folder), parent)
+            case m.Share():
+                to, on = name(row.user or row.team or row), name(row.folder)
+                role = name(row.role) if row.role else row.standard_role
+                return rc.Grant(to, on, roles=role, until=row.until), rc.Revoke(to, on, roles=role)
+        return ()  # private folders have no link, and documents and comments are not stored in remit

@@ -1,0 +1,98 @@
+"""Members, teams and custom roles. Every route here is for the workspace's admins."""
+
+from typing import Annotated
+
+from fastapi import APIRouter, Depends, Form, Request, Response
+
+from ..models import Member, Role, Share, Team, TeamMember
+from ..tenant import Tenant
+from ..validation import Flag, FormId, Name, ensure, ensure_can_join_team, user_by_email
+from ..web import CurrentTenant, render, saved, url
+
+CUSTOM_PERMISSIONS = {
+    "comment.create": "Comment",
+    "comment.edit": "Edit all comments",
+    "doc.write": "Edit documents",
+    "folder.create": "Add folders",
+}
+
+
+def require_admin(tenant: CurrentTenant) -> None:
+    tenant.require("workspace.manage", tenant.workspace)
+
+
+router = APIRouter(prefix="/settings", dependencies=[Depends(require_admin)])
+
+
+@router.get("")
+def show_settings(request: Request, tenant: CurrentTenant) -> Response:
+    rows = {model.__tablename__: tenant.all(model) for model in (Member, Team, TeamMember, Role)}
+    return render(request, "settings.html", 200, tenant=tenant, permissions=CUSTOM_PERMISSIONS, **rows)
+
+
+@router.post("/members")
+def add_member(request: Request, tenant: CurrentTenant, email: Name, admin: Flag = False) -> Response:
+    tenant.add(Member(user=user_by_email(tenant, email), admin=admin))
+    return done(request, tenant, "Member added.")
+
+
+@router.post("/members/remove")
+def remove_member(request: Request, tenant: CurrentTenant, id: FormId) -> Response:
+    member = tenant.one(Member, id=id)
+    ensure(member.user is not tenant.caller, "You cannot remove yourself. Ask another admin.")
+    for row in *tenant.all(Share, user=member.user), *tenant.all(TeamMember, user=member.user):
+        tenant.db.delete(row)  # in remit, removing the member covers these
+    tenant.delete(member)
+    return done(request, tenant, "Member removed.")
+
+
+@router.post("/teams")
+def create_team(request: Request, tenant: CurrentTenant, name: Name) -> Response:
+    ensure("@" not in name, "A team's name cannot contain @.")
+    tenant.add(Team(name=name))
+    return done(request, tenant, "Team created.")
+
+
+@router.post("/teams/remove")
+def delete_team(request: Request, tenant: CurrentTenant, id: FormId) -> Response:
+    tenant.delete(tenant.one(Team, id=id))
+    return done(request, tenant, "Team deleted.")
+
+
+@router.post("/team-members")
+def join_team(request: Request, tenant: CurrentTenant, team_id: FormId, user_id: FormId) -> Response:
+    user = tenant.one(Member, user_id=user_id).user
+    ensure_can_join_team(tenant, user)
+    tenant.add(TeamMember(team=tenant.one(Team, id=team_id), user=user))
+    return done(request, tenant, "Added to the team.")
+
+
+@router.post("/team-members/remove")
+def leave_team(request: Request, tenant: CurrentTenant, id: FormId) -> Response:
+    tenant.delete(tenant.one(TeamMember, id=id))
+    return done(request, tenant, "Removed from the team.")
+
+
+@router.post("/roles")
+def save_role(
+    request: Request,
+    tenant: CurrentTenant,
+    name: Name,
+    permissions: Annotated[set[str], Form(default_factory=set)],
+    id: FormId = 0,
+) -> Response:
+    ensure(permissions.issubset(CUSTOM_PERMISSIONS), "A custom role can have only the listed permissions.")
+    role = tenant.one(Role, id=id) if id else Role()
+    role.name, role.permissions = name, sorted(permissions)
+    tenant.add(role)
+    return done(request, tenant, "Role saved.")
+
+
+@router.post("/roles/remove")
+def delete_role(request: Request, tenant: CurrentTenant, id: FormId) -> Response:
+    tenant.delete(tenant.one(Role, id=id))
+    return done(request, tenant, "Role deleted.")
+
+
+def done(request: Request, tenant: Tenant, notice: str) -> Response:
+    return saved(request, tenant, notice, url(tenant.workspace, "/settings"))

@@ -1,0 +1,102 @@
+"""One request's view of one workspace: it loads and saves only that workspace's rows."""
+
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from functools import cached_property
+from typing import TypeVar
+
+from fastapi import HTTPException
+from sqlalchemy import select
+from sqlalchemy.orm import Session
+
+from .authz import Access, RemitError
+from .models import Folder, Member, Row, Share, TenantRow, User, Workspace
+
+T = TypeVar("T", bound=TenantRow)
+
+DELIVERY_TIMEOUT = 10.0
+NOT_FOUND = "This page does not exist, or you do not have access to it."
+
+
+class PendingError(Exception):
+    """A change is committed, but remit does not have it yet."""
+
+
+class Tenant:
+    def __init__(self, db: Session, workspace: Workspace, caller: User | Share) -> None:
+        self.db, self.workspace, self.caller = db, workspace, caller
+        self.access = Access(db, workspace, caller)
+
+    def begin(self) -> None:
+        """Lock the workspace for a write, and wait until remit has all earlier ones.
+
+        The lock keeps validation true until the commit. Without the wait, a removed manager could still share, and a
+        document could be moved into a folder that is private only in the database.
+        """
+        self.db.refresh(self.workspace, with_for_update=True)
+        self.access.wait(DELIVERY_TIMEOUT)
+
+    def commit(self) -> None:
+        """Commit the rows with their outbox row, and return only once the change is in effect."""
+        self.access.enqueue()
+        self.db.commit()
+        try:
+            self.access.wait(DELIVERY_TIMEOUT)
+        except RemitError as error:
+            raise PendingError from error
+
+    def require(self, permission: str, row: Row, *, assistant: bool = False) -> None:
+        held = self.access.permissions(row, assistant=assistant)
+        if not held:
+            raise HTTPException(404, NOT_FOUND)
+        if permission not in held:
+            raise HTTPException(403, f"{'The assistant is' if assistant else 'You are'} not allowed to do this.")
+
+    def load(self, model: type[T], row_id: int, permission: str, *, assistant: bool = False) -> T:
+        row = self.one(model, id=row_id)
+        self.require(permission, row, assistant=assistant)
+        return row
+
+    def one(self, model: type[T], **columns: object) -> T:
+        if not (rows := self.all(model, **columns)):
+            raise HTTPException(404, NOT_FOUND)
+        return rows[0]
+
+    def all(self, model: type[T], **columns: object) -> Sequence[T]:
+        query = select(model).filter_by(workspace_id=self.workspace.id, **columns)
+        return self.db.scalars(query.order_by(model.id)).all()
+
+    @cached_property
+    def folders(self) -> Sequence[Folder]:
+        """The folders that the caller can read."""
+        return self.db.scalars(select(Folder).where(self.access.readable(Folder)).order_by(Folder.name)).all()
+
+    def add(self, row: T) -> T:
+        row.workspace_id = self.workspace.id
+        self.db.add(row)
+        self.db.flush()
+        self.access.grant(row)
+        return row
+
+    def delete(self, *rows: TenantRow) -> None:
+        for row in rows:
+            self.access.revoke(row)
+            self.db.delete(row)
+        self.db.flush()
+
+    @contextmanager
+    def relinking(self, folder: Folder) -> Iterator[None]:
+        """Wrap a change to a folder's parent or privacy. remit applies both halves atomically."""
+        self.access.revoke(folder)
+        yield
+        self.access.grant(folder)
+
+    @classmethod
+    def create(cls, db: Session, name: str, admin: User) -> "Tenant":
+        workspace = Workspace(name=name)
+        db.add(workspace)
+        db.flush()
+        tenant = cls(db, workspace, admin)
+        tenant.access.grant(workspace)
+        tenant.add(Member(user=admin, admin=True))
+        return tenant
