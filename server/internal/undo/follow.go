@@ -182,6 +182,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 			continue // a later part moves it
 		}
 		same := ts.detach(from, e.Revision)
+		markOrigins(same, ts.of(to, e.Revision))
 		for _, t := range same {
 			if cause.More {
 				t.copiedFrom = from
@@ -189,6 +190,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 			switch t.item = to; {
 			case arrival != nil && arrival.Action == fsm.Updated: // it extended one that was there
 				t.later = append(t.later, laterChange{revision: e.Revision, value: value{exists: true, until: arrival.Until}})
+			case t == same[0] && t.before.outlasts(t.after) && len(t.later) == 0 && !t.isName: // its inverse takes nothing from one that was there
 			case arrival == nil && (left || !same[0].before.exists && len(t.later) == 0):
 				t.suspend()
 				ts.hasSuspended = ts.hasSuspended || !left

@@ -11,10 +11,8 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// resolve returns what remains of a step after the later history. It notes in after whether the items that it changes exist then.
+// resolve decides which items of a step are still to be undone, and returns its conflicts. It notes in after whether they exist then.
 func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (res result) {
-	var places []item // where its items are now: nearly always in one place
-	rebased, kept := map[item][]fsm.ID{}, 0
 	for _, t := range ts.ofStep[i] {
 		if _, isChanged := after[t.item]; t.undone && !t.partly && !isChanged {
 			continue // it is undone, and the inverse of no later step brings it back
@@ -23,10 +21,21 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		if conflict != nil && len(res.conflicts) == 0 && !t.undone { // what came after its undo does not concern it
 			res.conflicts = append(res.conflicts, conflict)
 		}
-		if !applies {
+		if t.applies = applies; applies {
+			after[t.item], ts.lastApplied[t.item] = t.before.exists, t
+		}
+	}
+	return res
+}
+
+// remainder returns what remains of a resolved step.
+func (ts *trackers) remainder(i int, step Step) (steps []Step) {
+	var places []item // where its items are now: nearly always in one place
+	rebased, kept := map[item][]fsm.ID{}, 0
+	for _, t := range ts.ofStep[i] {
+		if !t.applies {
 			continue
 		}
-		after[t.item] = t.before.exists
 		place := item{principal: t.principal, on: t.on}
 		if rebased[place] == nil {
 			places = append(places, place)
@@ -37,22 +46,34 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		}
 	}
 	if kept == len(ts.ofStep[i]) {
-		res.steps = []Step{step}
-		return res
+		return []Step{step}
 	}
 	for _, place := range places {
-		c := proto.CloneOf(step.Change)
-		if !c.Everyone {
-			c.PrincipalId = place.principal
-		}
-		if c.ResourceUri != "" {
-			c.ResourceUri = place.on
-		}
-		isElsewhere := func(n *historyv1.NamedRecord) bool { return !slices.Contains(rebased[place], idOf(n.Id)) }
-		c.Permissions, c.Roles = slices.DeleteFunc(c.Permissions, isElsewhere), slices.DeleteFunc(c.Roles, isElsewhere)
-		res.steps = append(res.steps, Step{step.Revision, c})
+		steps = append(steps, step.at(place, rebased[place]...))
 	}
-	return res
+	return steps
+}
+
+// at returns a copy of the step for another principal or path, with only some of its permissions and roles.
+func (s Step) at(place item, granted ...fsm.ID) Step {
+	c := proto.CloneOf(s.Change)
+	if !c.Everyone {
+		c.PrincipalId = place.principal
+	}
+	if c.ResourceUri != "" {
+		c.ResourceUri = place.on
+	}
+	isElsewhere := func(n *historyv1.NamedRecord) bool { return !slices.Contains(granted, idOf(n.Id)) }
+	c.Permissions, c.Roles = slices.DeleteFunc(c.Permissions, isElsewhere), slices.DeleteFunc(c.Roles, isElsewhere)
+	return Step{s.Revision, c}
+}
+
+// wanted returns the value from before the step, unless that would have expired by now.
+func (t *tracker) wanted(r *Request) value {
+	if t.before.until != 0 && t.before.until <= r.Now {
+		return value{}
+	}
+	return t.before
 }
 
 func (t *tracker) hasMoved(c *historyv1.Change) bool {
@@ -64,10 +85,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	if step.Change.Type == historyv1.RecordType_GROUP { // the state tells whether it can be deleted, or come back
 		return !t.undone, nil
 	}
-	wanted := t.before
-	if wanted.until != 0 && wanted.until <= r.Now {
-		wanted = value{} // it would have expired by now
-	}
+	wanted := t.wanted(r)
 	takes, top := t.after.outlasts(wanted) && !t.isName, len(t.later)-1
 	switch {
 	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):

@@ -14,6 +14,7 @@ import (
 type tracker struct {
 	item                 // where it is by now
 	number        int    // unique, and lower for earlier steps
+	step          int    // its index
 	revision      uint64 // of the step
 	before, after value  // the step
 	// later is a stack of the later changes of the item. An undo pops what it undoes.
@@ -32,6 +33,10 @@ type tracker struct {
 	deleting bool
 	// copiedFrom is where an early part of a move found the item. A closed resource stays closed there, too, until the last part.
 	copiedFrom item
+	// isOrigin says that the step is the earliest of an item that was merged with another tracked one.
+	isOrigin bool
+	// applies says that the inverse of the step is to be applied to the item.
+	applies bool
 }
 
 type laterChange struct {
@@ -87,6 +92,7 @@ func (t *tracker) resume(from value) {
 type trackers struct {
 	ofStep            [][]*tracker
 	byItem            map[item][]*tracker // the earliest first
+	lastApplied       map[item]*tracker   // whose inverse comes last
 	byOn, byPrincipal *btree.BTreeG[*tracker]
 	links             linkTrackers
 	count             int
@@ -95,7 +101,7 @@ type trackers struct {
 }
 
 func trackItems(steps []Step, later *timeline) *trackers {
-	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, own: later.own}
+	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, lastApplied: map[item]*tracker{}, own: later.own}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
 	ts.links.later = map[string][]parentChange{}
 	for i, step := range slices.Backward(steps) {
@@ -103,7 +109,7 @@ func trackItems(steps []Step, later *timeline) *trackers {
 		before, after := transition(c)
 		for it := range itemsOf(c) {
 			ts.count++
-			t := &tracker{item: it, number: ts.count, revision: step.Revision, before: before, after: after, deleting: later.deleting[step.Revision]}
+			t := &tracker{item: it, number: ts.count, step: i, revision: step.Revision, before: before, after: after, deleting: later.deleting[step.Revision]}
 			t.self = chain{gives: after.outlasts(before), made: []uint64{step.Revision}}
 			ts.ofStep[i] = append(ts.ofStep[i], t)
 			ts.add(t)

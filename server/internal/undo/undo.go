@@ -92,6 +92,10 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	for i, step := range steps {
 		results[i] = items.resolve(r, i, step, after)
 	}
+	items.restoreMerged(r, steps, after, results)
+	for i, step := range steps {
+		results[i].steps = append(items.remainder(i, step), results[i].steps...)
+	}
 	created.resolve(r, steps, after, results)
 	plan.Relinks = items.resolveLinks(r, steps, results)
 	for _, result := range results {

@@ -56,6 +56,7 @@ type Undo struct {
 	Unspecified bool
 	change      int
 	undone      []int
+	restored    []restoredEdit
 	replaced    []Item // the groups that cannot come back, since others have their names
 }
 
@@ -92,6 +93,7 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 			removals = nil
 		}
 	}
+	u.restoreMerged(p)
 	for n := len(p.steps); n < len(u.steps); n++ {
 		u.steps[n].partial = conflicting[u.steps[*u.steps[n].inverts].change]
 	}
@@ -193,6 +195,12 @@ func (u *Undo) edit(place int, s step) {
 		u.Unspecified = true // the grant may still be stored for the role's return, and the model does not keep those
 	case now == want || takes && (now == Absent || now < want && !changed) || !takes && now > want && !changed:
 		u.note(NothingToDo)
+		if now >= want && removed == "" {
+			u.restored = append(u.restored, restoredEdit{place, item})
+		}
+		if !takes && !changed && u.hasGiven(item) { // it came back with one that it was merged with
+			u.invert(place, step{item: item}, u.State)
+		}
 	case removed != "" && want > now:
 		u.conflict(removed, item)
 	case changed:
@@ -210,6 +218,7 @@ func (u *Undo) edit(place int, s step) {
 			u.note(PassedUndone)
 		}
 		u.note(append(met, Inverted)...)
+		u.restored = append(u.restored, restoredEdit{place, item})
 		u.invert(place, step{item: item}, u.State.Set(item, want))
 	}
 }

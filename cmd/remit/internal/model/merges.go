@@ -1,0 +1,47 @@
+package model
+
+import "slices"
+
+// A restoredEdit is an edit whose item got its earlier value in an undo, or had it already.
+type restoredEdit struct {
+	place int
+	item  Item // by now
+}
+
+// restoreMerged gives items that a move or a rename has merged the longest-lived of their earlier values. p is the project before the undo.
+func (u *Undo) restoreMerged(p *Project) {
+	for _, e := range u.restored {
+		s := p.steps[e.place]
+		if want := s.before[s.item].at(u.Now); want > u.State[e.item] && u.isOrigin(p, e.place) && u.State.Defines(State{e.item: Never}) {
+			u.invert(e.place, step{item: e.item}, u.State.Set(e.item, want))
+		}
+	}
+}
+
+// isOrigin reports whether an edit is the first change of its item that is to be undone.
+func (u *Undo) isOrigin(p *Project, place int) bool {
+	for first, s := range p.steps[:place] {
+		if !slices.Contains(u.undone, s.change) {
+			continue
+		}
+		for _, item := range s.before.Differing(s.after) {
+			if s.item != item && s.Verb != Moved {
+				continue
+			}
+			for _, n := range p.after(first) {
+				if n < place {
+					item = p.steps[n].follow(item)
+				}
+			}
+			if item == p.steps[place].item {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// hasGiven reports whether the undo has given an item back, or extended it.
+func (u *Undo) hasGiven(item Item) bool {
+	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == u.change && s.item == item && s.after[item] > s.before[item] })
+}

@@ -1,0 +1,49 @@
+package undo
+
+import (
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
+)
+
+// markOrigins notes that a move or a rename brings the trackers of two items together.
+func markOrigins(moved, there []*tracker) {
+	if len(moved) > 0 && len(there) > 0 && !moved[0].isName {
+		moved[0].isOrigin, there[0].isOrigin = true, true
+	}
+}
+
+// restoreMerged gives a merged item the longest-lived value that its origins had. The inverse of one origin's step cannot tell them
+// apart, and also takes what is due to the others. So the longest-lived one is restored last.
+func (ts *trackers) restoreMerged(r *Request, steps []Step, after map[item]bool, results []result) {
+	for i, ofStep := range ts.ofStep {
+		for _, t := range ofStep {
+			if ts.lastApplied[t.item] != t {
+				continue
+			}
+			longest := t
+			for _, other := range ts.byItem[t.item] {
+				if other.isOrigin && other.wanted(r).outlasts(longest.wanted(r)) && other.isRestorable(r, steps[other.step]) {
+					longest = other
+				}
+			}
+			if longest != t {
+				longest.applies = false
+				results[i].steps, after[t.item] = append(results[i].steps, longest.asRemoval(steps[longest.step])), true
+			}
+		}
+	}
+}
+
+// isRestorable reports whether the later history leaves the item its value from before the step.
+func (t *tracker) isRestorable(r *Request, step Step) bool {
+	applies, _ := t.resolve(r, step)
+	return applies || t.removed == 0 && len(t.later) > 0 && t.later[len(t.later)-1].value == t.before
+}
+
+// asRemoval returns a step whose inverse gives the item its earlier value, whatever is left of it.
+func (t *tracker) asRemoval(step Step) Step {
+	step = step.at(t.item, t.granted)
+	if c := step.Change; c.Action == historyv1.Action_UPDATED {
+		c.Action, c.Record = historyv1.Action_REVOKED, &historyv1.Record{Name: c.Record.GetName(), Until: c.Before.GetUntil()}
+	}
+	return step
+}

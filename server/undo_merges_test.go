@@ -1,0 +1,59 @@
+package server
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/api/changes"
+)
+
+// If a rename or a move has merged two items, an undo leaves the longest-lived of their earlier values.
+func TestUndoOfMergedItems_Long(t *testing.T) {
+	t.Parallel()
+	const swapped = "provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v"
+	for _, c := range []undoCase{
+		{"members of a deleted group", "provision u; add corp/u; *add corp/v; *delete-group; rename u v", "", "member corp/v"},
+		{"members of a deleted group, the other way", "provision u; add corp/v; *add corp/u; *delete-group; rename u v", "", "member corp/v"},
+		{"two new members", "provision u; *add corp/u; *add corp/v; *delete-group; rename u v", "", ""},
+		{"a removed member", "provision u; add corp/u; *add corp/v; *drop corp/u; rename u v", "", "member corp/v"},
+		{"a stop", "provision u; stop corp/u; *stop corp/v; *start corp/u; rename u v", "", "stopped corp/v"},
+		{"a grant", swapped, "", "corp/v /x"},
+		{"undone already", swapped + "; undo 3 4", "", "corp/v /x"},
+		{"half undone already", "provision u; add corp/u; *add corp/v; *delete-group; rename u v; undo 4", "", "member corp/v"},
+		{"undone and redone", swapped + "; undo 3 4; undo 6", "", "corp/v /x"},
+		{"undone, and revoked since", swapped + "; undo 3 4; revoke corp/v /x", "", ""},
+		{"a leaver", swapped + "; remove corp/v", "REMOVED_SINCE", ""},
+
+		{"revoked at the source", "grant b /x; grant a /x; *grant a /z; *revoke a /x; move /x /z", "", "a /z, b /z"},
+		{"revoked at the source first", "grant b /x; grant a /x; *revoke a /x; *grant a /z; move /x /z", "", "a /z, b /z"},
+		{"revoked at the target", "grant a /z; *grant a /x; *revoke a /z; move /x /z", "", "a /z"},
+		{"revoked at the target first", "grant a /z; *revoke a /z; *grant a /x; move /x /z", "", "a /z"},
+		{"the expiry comes back", "grant b /x; grant a /x 1d; *grant a /z; *revoke a /x; move /x /z", "", "a /z~, b /z"},
+		{"extended at the target", "grant b /x; grant a /x; grant a /z 1d; *grant a /z 2d; *revoke a /x; move /x /z", "", "a /z, b /z"},
+		{"extended at the source", "grant b /x; grant a /x 1d; *grant a /z; *grant a /x; *revoke a /x; move /x /z", "", "a /z~, b /z"},
+		{"shortened at the source", "grant a /z 2d; grant a /x; *revoke a /x 1d; move /x /z", "", "a /z"},
+		{"granted and shortened at the source", "grant a /z 2d; *grant a /x; *revoke a /x 1d; move /x /z", "", "a /z~"},
+		{"three grants", "grant b /x; grant a /x 1d; grant a /y; *grant a /z; *revoke a /x; *revoke a /y; move /x /y; move /y /z", "", "a /z, b /z"},
+		{"two new grants, revoked after the move", "*grant a /x; *grant a /z; move /x /z; *revoke a /z", "", ""},
+		{"a closed resource", "grant b /x; close /x; *close /z; *open /x; move /x /z", "", "b /z, closed /z"},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
+
+// A full call has no room for an extra change that restores a merged item.
+func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v")
+	var many []*changesv1.Change
+	for i := range changes.MaxChanges - len(s.marked) {
+		many = append(many, grantOf(fmt.Sprint("user-", i), "/y", "reader"))
+	}
+	s.apply(many...)
+	if _, err := s.undo(false, append(s.marked, s.store.State().Revision)...); err != nil || s.stored() != "corp/v /x" {
+		t.Errorf("it leaves %.200q: %v", s.stored(), err)
+	}
+}
