@@ -216,6 +216,12 @@ func (p *Project) Grant(principal, uri string) Grant {
 	return p.grant(principal, uri, packed.Set(value))
 }
 
+// HasGrant reports whether a grant is stored, even if all its permissions and roles were deleted.
+func (p *Project) HasGrant(principal, uri string) bool {
+	_, ok := p.grants.Get(principal, uri)
+	return ok
+}
+
 // Grants yields the principal's grants in order of URI, starting after the given
 // canonical URI.
 func (p *Project) Grants(principal, after string) iter.Seq[Grant] {
