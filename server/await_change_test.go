@@ -95,7 +95,7 @@ func TestAwaitChangeWaits(t *testing.T) {
 				ended <- err
 			}()
 		}
-		await(t, "the calls wait", func() bool { return api.server.history.Caches.Waits() == calls })
+		await(t, "the calls wait", func() bool { return api.server.history.Caches.Len() == calls })
 		return after
 	}
 

@@ -25,6 +25,7 @@ import (
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	replicav1 "github.com/remit-io/remit/proto/replica/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/api/access"
 	"github.com/remit-io/remit/server/internal/api/changes"
@@ -33,6 +34,7 @@ import (
 	"github.com/remit-io/remit/server/internal/api/identity"
 	"github.com/remit-io/remit/server/internal/api/organisation"
 	"github.com/remit-io/remit/server/internal/api/permissions"
+	"github.com/remit-io/remit/server/internal/api/replica"
 	usageapi "github.com/remit-io/remit/server/internal/api/usage"
 	"github.com/remit-io/remit/server/internal/leader"
 	"github.com/remit-io/remit/server/internal/problem"
@@ -46,6 +48,7 @@ type Server struct {
 	pipeline *rpc.Pipeline
 	services []service
 	history  *history.Service
+	replicas *replica.Service
 	jobs     *leader.Jobs
 
 	draining atomic.Int32 // reasons to
@@ -63,7 +66,7 @@ type service struct {
 func New(cfg Config) *Server {
 	p := rpc.New(cfg)
 	s := &Server{pipeline: p, jobs: leader.New(p, cfg.Level), health: health.NewServer()}
-	s.history = history.New(p, s.Ready)
+	s.history, s.replicas = history.New(p, s.Ready), replica.New(p, s.Ready)
 	s.addServices()
 	s.setHealth()
 	return s
@@ -85,6 +88,7 @@ func (s *Server) addServices() {
 	add(permioPermissions{grants, access.NewPermio(queries), organisation.NewPermioOverview(organisations)}, &permiov1.PermissionsService_ServiceDesc)
 	add(permioOrganisations{organisations, usageapi.NewPermioUsage(stats)}, &permioorganisationv1.OrganisationService_ServiceDesc)
 	add(s.history, &historyv1.HistoryService_ServiceDesc)
+	add(s.replicas, &replicav1.ReplicaService_ServiceDesc)
 	add(stats, &usagev1.UsageService_ServiceDesc)
 	add(queries, &accessv1.AccessService_ServiceDesc)
 	add(transactions, &changesv1.ChangesService_ServiceDesc)

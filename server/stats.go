@@ -25,7 +25,7 @@ func (s *Server) Figures() Figures {
 	p := s.pipeline
 	return Figures{
 		Ready: s.Ready() == nil, Age: p.States.Age(), WaitingReads: p.States.Waiters.Load(), WaitingTurns: p.Reader.Turns.Waits(),
-		Watchers: s.history.Watchers.Waits(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
+		Watchers: s.history.Watchers.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
 	}
 }

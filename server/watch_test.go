@@ -191,7 +191,7 @@ func TestPollWaits(t *testing.T) {
 		answers <- answer
 	}()
 	waiting := func(n int) func() bool {
-		return func() bool { return api.server.history.Watchers.Waits() == n }
+		return func() bool { return api.server.history.Watchers.Len() == n }
 	}
 	await(t, "the poll waits", waiting(1))
 	api.permission("read")

@@ -54,13 +54,14 @@ var rooms = []room{
 	{folder: "index/sqlfilter", rooms: []string{"index", "proto"}, testModules: []string{protobuf}},
 	{
 		folder:  "fsm",
-		rooms:   []string{"fsm/history", "fsm/internal/codec", "fsm/internal/eval", "fsm/internal/packed", "fsm/internal/visible", "index"},
+		rooms:   []string{"fsm/history", "fsm/internal/codec", "fsm/internal/delta", "fsm/internal/eval", "fsm/internal/packed", "fsm/internal/visible", "index"},
 		modules: []string{msgpack, btree, wire},
 		refused: nondeterministic,
 	},
 	{folder: "fsm/history"},
 	{folder: "fsm/internal/codec", modules: []string{msgpack}, refused: nondeterministic},
 	{folder: "fsm/internal/eval", rooms: []string{"fsm/internal/packed", "index"}, modules: []string{btree}, refused: nondeterministic},
+	{folder: "fsm/internal/delta"},
 	{folder: "fsm/internal/packed"},
 	{folder: "fsm/internal/visible", refused: nondeterministic, testModules: []string{norm}},
 	{folder: "cluster/clustertest", modules: []string{uuid}, onlyTests: true},
@@ -92,13 +93,14 @@ var rooms = []room{
 		rooms: slices.Concat(ofHandlers, []string{
 			"server/internal/api/access", "server/internal/api/changes", "server/internal/api/cluster", "server/internal/api/history",
 			"server/internal/api/identity", "server/internal/api/organisation", "server/internal/api/permissions", "server/internal/api/usage",
+			"server/internal/api/replica",
 		}),
 		modules: []string{grpc, protobuf, rpcTypes, uuid, xsync},
 		// Its tests call it over REST too.
 		testRooms: []string{"server/httpcall", "server/lines", "server/rest", "server/signin/signintest"},
 	},
 	service("access"), service("changes"), service("cluster"), service("history"),
-	service("identity"), service("organisation"), service("permissions"), service("usage"),
+	service("identity"), service("organisation"), service("permissions"), service("usage"), service("replica"),
 	{folder: "server/internal/rpc", rooms: ofPipeline, modules: []string{grpc, protobuf, rpcTypes, uuid, xsync}},
 	{folder: "server/internal/leader", rooms: slices.Concat(ofPipeline, []string{"server/internal/rpc"}), modules: []string{xsync}},
 	{
@@ -175,7 +177,7 @@ var rooms = []room{
 	{folder: "scripts/harness/fixture", rooms: []string{"fsm"}},
 	{folder: "scripts/judge"}, // so that it shares no mistake with what it judges
 	// What it imports, its tests too, comes into the programs and the go.sum of its users.
-	{folder: "clients/remit", rooms: []string{"index", "index/sqlfilter", "proto"}, modules: []string{grpc, protobuf}},
+	{folder: "clients/remit", rooms: []string{"fsm", "index", "index/sqlfilter", "proto"}, modules: []string{grpc, protobuf}},
 	// The fake runs the server's handlers. No other package of the SDK imports it, even in tests, which go mod tidy follows.
 	{folder: "clients/remit/remittest", rooms: []string{"clients/remit", "fsm", "proto", "server", "server/seed"}, modules: []string{grpc, protobuf}},
 	{folder: "clients/remit/internal/integration", testRooms: []string{"clients/remit", "clients/remit/remittest", "proto"}, testModules: []string{grpc}},

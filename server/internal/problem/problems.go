@@ -255,3 +255,18 @@ var (
 		"invalid offset %s or count %s: neither may be negative, and count must be at most %s", "offset", "count", "limit")
 	EntriesFilterWrong = reason.New(codes.InvalidArgument, "INVALID_ENTRY", "id, name and external_id cannot be combined: specify only one")
 )
+
+// Errors for local replicas.
+var (
+	ReplicaUnsupported = reason.New(codes.FailedPrecondition, "REPLICA_UNSUPPORTED",
+		"a local replica needs an API key, and a project other than %q", "project_name")
+	ReplicaTooOld = reason.New(codes.FailedPrecondition, "REPLICA_TOO_OLD",
+		"the cluster is at level %s, but the local replica supports only level %s: upgrade the SDK", "level", "max_level")
+	ReplicaReload = reason.New(codes.Aborted, "REPLICA_RELOAD_REQUIRED",
+		"the local replica cannot be updated from its revision: load the project again")
+	ReplicaTooSlow  = reason.New(codes.Unavailable, "REPLICA_TOO_SLOW", "the local replica did not read an update within %s: reconnect", "limit")
+	TooManyReplicas = reason.New(codes.Unavailable, "TOO_MANY_REPLICAS",
+		"%s local replicas%s are already following this node: use another node, or add one", "limit", "whose")
+	ReplicasLoading = reason.New(codes.Unavailable, "TOO_MANY_REPLICAS",
+		"%s local replicas%s are already loading from this node: retry later", "limit", "whose")
+)

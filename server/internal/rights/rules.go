@@ -62,6 +62,7 @@ const seen = "a change is visible if the caller can read what it changed; seeing
 // Rules that several methods share.
 var (
 	totals        = Rule{Reach: InProject, Rights: []Right{{"permission.list", organisation}, {"role.list", organisation}, {"principal.list", organisation}}}
+	wholeProject  = Rule{Reach: InProject, Rights: append([]Right{{"principal.assignment.list", organisation}}, totals.Rights...)}
 	unimplemented = Rule{Note: "it fails with `UNIMPLEMENTED`"}
 )
 
@@ -144,6 +145,9 @@ var Rules = map[string]Rule{
 	"HistoryService/PollEvents":   {Reach: InProject, Note: seen},
 	"HistoryService/AwaitChange":  {Reach: InProject},
 	"HistoryService/ListRefusals": {Reach: InProject, Rights: []Right{{"audit.get", projectOrOrganisation}}},
+
+	"ReplicaService/Follow":    wholeProject,
+	"ReplicaService/ReportUse": wholeProject,
 
 	"UsageService/GetUsage":         {Reach: InOrganisation, Rights: []Right{{"usage.get", organisation}}},
 	"UsageService/ListUnusedGrants": {Reach: InProject, Rights: []Right{{"usage.get", organisation}, {"principal.assignment.list", organisation}}},

@@ -23,7 +23,7 @@ func (s *Service) AwaitChange(ctx context.Context, req *historyv1.AwaitChangeReq
 		return nil, err
 	}
 	// Who may not wait still gets its response, and asks again later.
-	if done, err := s.Caches.add(c.Caller); err == nil {
+	if done, err := s.Caches.Take(c.Caller); err == nil {
 		since = s.awaitChange(ctx, c, req, since)
 		done()
 	}

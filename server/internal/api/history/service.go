@@ -9,8 +9,8 @@ import (
 // A Service has the history, and tells of changes as they happen.
 type Service struct {
 	*rpc.Reader
-	Watchers watchers
-	Caches   watchers // those in AwaitChange, which must not take the places of the others
+	Watchers rpc.Slots
+	Caches   rpc.Slots // those in AwaitChange, which must not take the places of the others
 	denials  *rpc.Denials
 	ready    func() error
 }
@@ -19,7 +19,7 @@ var _ historyv1.HistoryServiceServer = (*Service)(nil)
 
 // New returns the service.
 func New(p *rpc.Pipeline, ready func() error) *Service {
-	return &Service{Reader: p.Reader, denials: &p.Boundary.Denials, ready: ready}
+	return &Service{Reader: p.Reader, Watchers: watcherSlots(), Caches: watcherSlots(), denials: &p.Boundary.Denials, ready: ready}
 }
 
 // Operations declares the methods of the service.

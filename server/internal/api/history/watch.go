@@ -37,50 +37,8 @@ const (
 	tokenInterval = 10 * time.Second
 )
 
-// watchers counts the calls that wait for events.
-type watchers struct {
-	mu  sync.Mutex
-	all int
-	of  map[fsm.ID]int // by organisation, and by key
-}
-
-func (f *watchers) Waits() int {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.all
-}
-
-// add counts a call until it is done.
-func (f *watchers) add(caller fsm.Caller) (done func(), err error) {
-	organisation, key := caller.Organisation.ID, caller.ID() // the call lasts, and must not keep the state of the caller
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	switch {
-	case f.all >= maxWatchers:
-		return nil, problem.TooManyWatchers.With(maxWatchers, "")
-	case f.of[organisation] >= ownWatchers:
-		return nil, problem.TooManyWatchers.With(ownWatchers, " of your organisation")
-	case f.of[key] >= KeyWatchers:
-		return nil, problem.TooManyWatchers.With(KeyWatchers, " of your key")
-	}
-	f.count(1, organisation, key)
-	return func() {
-		f.mu.Lock()
-		defer f.mu.Unlock()
-		f.count(-1, organisation, key)
-	}, nil
-}
-
-func (f *watchers) count(n int, of ...fsm.ID) {
-	if f.of == nil {
-		f.of = map[fsm.ID]int{}
-	}
-	f.all += n
-	for _, id := range of {
-		if f.of[id] += n; f.of[id] == 0 {
-			delete(f.of, id)
-		}
-	}
+func watcherSlots() rpc.Slots {
+	return rpc.Slots{Node: maxWatchers, Organisation: ownWatchers, Key: KeyWatchers, Full: problem.TooManyWatchers.With}
 }
 
 // An eventsAt says which events to send at a state.
@@ -237,7 +195,7 @@ func (s *Service) WatchEvents(req *historyv1.WatchEventsRequest, stream grpc.Ser
 	if err != nil {
 		return err
 	}
-	done, err := s.Watchers.add(c.Caller)
+	done, err := s.Watchers.Take(c.Caller)
 	if err != nil {
 		return err
 	}
@@ -268,7 +226,7 @@ func (s *Service) PollEvents(ctx context.Context, req *historyv1.PollEventsReque
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.Watchers.add(c.Caller)
+	done, err := s.Watchers.Take(c.Caller)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,62 @@
+// Package replica implements ReplicaService: it feeds the local replicas of the Go SDK.
+package replica
+
+import (
+	"context"
+	"time"
+
+	replicav1 "github.com/remit-io/remit/proto/replica/v1"
+	"github.com/remit-io/remit/server/internal/problem"
+	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ratelimit"
+	"github.com/remit-io/remit/server/usage"
+)
+
+// A Service streams projects and their changes.
+type Service struct {
+	*rpc.Reader
+	Streams rpc.Slots
+	// transfers are the updates of several chunks. Each keeps an old version of a project in memory until it is sent.
+	transfers rpc.Slots
+	usage     *usage.Recorder
+	ready     func() error
+}
+
+var _ replicav1.ReplicaServiceServer = (*Service)(nil)
+
+// New returns the service.
+func New(p *rpc.Pipeline, ready func() error) *Service {
+	return &Service{
+		Reader: p.Reader, usage: p.Peers.Usage, ready: ready,
+		Streams:   rpc.Slots{Node: 2000, Organisation: 500, Key: 500, Full: problem.TooManyReplicas.With},
+		transfers: rpc.Slots{Node: 64, Organisation: 16, Key: 16, Full: problem.ReplicasLoading.With},
+	}
+}
+
+// Operations declares the methods of the service.
+func (s *Service) Operations() rpc.Operations {
+	return rpc.Operations{
+		"Follow":    {Class: classOfFollow},
+		"ReportUse": {Needs: rpc.ProjectWork, Class: rpc.AsChecks(func(any) int { return 1 })},
+	}
+}
+
+func classOfFollow(request any) ratelimit.Class {
+	if request.(*replicav1.FollowRequest).After == "" {
+		return ratelimit.Bulk
+	}
+	return ratelimit.Checks
+}
+
+// ReportUse records grants as used. Only those that exist count, because all organisations share the room for them.
+func (s *Service) ReportUse(ctx context.Context, req *replicav1.ReportUseRequest) (*replicav1.ReportUseResponse, error) {
+	const lookupSteps = 20
+	c, v, w := rpc.Reading(ctx)
+	now := time.Now()
+	for _, g := range req.Grants {
+		if w.Spend(lookupSteps) && v.Project.HasGrant(g.GetHolder(), g.GetPattern()) {
+			s.usage.Use(v.Project.ID, g.GetHolder(), g.GetPattern(), now)
+		}
+	}
+	return &replicav1.ReportUseResponse{Token: s.TokenOf(c.State)}, w.Err()
+}
