@@ -103,6 +103,10 @@ func questionOptionsOf(options []QuestionOption) *questionOptions {
 func (c *Client) Check(ctx context.Context, who Subject, permission, resource string, options ...QuestionOption) (bool, error) {
 	o := questionOptionsOf(options)
 	r, q := c.reading(o), Question{who, permission, resource, o.values, o.parents}
+	var local [1]bool
+	if c.replica.decide(ctx, &r, local[:], func(int) Question { return q }) {
+		return local[0], nil
+	}
 	if allowed, known := c.cache.get(&r, &q); known {
 		return allowed, nil
 	}
@@ -137,7 +141,7 @@ func (c *Client) CheckMany(ctx context.Context, questions []Question, options ..
 		}
 		return q
 	}
-	return c.decide(&r, len(questions), question, func(places []int) ([]bool, string, *Error) {
+	return c.decide(ctx, &r, len(questions), question, func(places []int) ([]bool, string, *Error) {
 		request := &accessv1.BatchCheckRequest{ProjectName: c.project}
 		texts, bytes := 0, 0
 		for _, i := range places {
@@ -175,7 +179,7 @@ func (c *Client) Filter(ctx context.Context, who Subject, permission string, res
 	o := questionOptionsOf(options)
 	r := c.reading(o)
 	question := func(i int) Question { return Question{who, permission, resources[i], o.values, o.parents} }
-	allowed, err := c.decide(&r, len(resources), question, func(places []int) ([]bool, string, *Error) {
+	allowed, err := c.decide(ctx, &r, len(resources), question, func(places []int) ([]bool, string, *Error) {
 		request := &accessv1.FilterRequest{ProjectName: c.project, Groups: who.Groups, Permission: permission, Values: o.values, Parents: linkMessages(o.parents)}
 		request.PrincipalId, request.Everyone, request.Acting = who.fields()
 		bytes := 0
@@ -212,9 +216,14 @@ func (c *Client) Filter(ctx context.Context, who Subject, permission string, res
 	return kept, nil
 }
 
-// decide answers questions from the cache, and the others by ask. That answers the first ones of some places, one at least.
-func (c *Client) decide(r *reading, count int, question func(int) Question, ask func(places []int) (allowed []bool, token string, err *Error)) ([]bool, error) {
+// decide answers questions from the replica or the cache, and the others by ask. That answers the first ones of some places, one at least.
+func (c *Client) decide(
+	ctx context.Context, r *reading, count int, question func(int) Question, ask func(places []int) (allowed []bool, token string, err *Error),
+) ([]bool, error) {
 	all := make([]bool, count)
+	if c.replica.decide(ctx, r, all, question) {
+		return all, nil
+	}
 	var open []int
 	for i := range all {
 		q, known := question(i), false

@@ -53,6 +53,11 @@ type Config struct {
 	// CacheMaxEntries is the maximum number of cached decisions. The default is 10,000.
 	CacheMaxEntries int
 
+	// LocalReplica keeps a copy of the project in this process, and evaluates Check, CheckMany and Filter on
+	// it, with the same staleness bound and revision tokens as a node. When it cannot, they go to a node. The
+	// API key needs the admin role viewer. It replaces the decision cache.
+	LocalReplica bool
+
 	// DialOptions are added to the options of each connection, for example for tracing.
 	DialOptions []grpc.DialOption
 	// Conn, if set, is used for all calls instead of connecting to Addresses. No environment variables are
@@ -68,6 +73,7 @@ type Client struct {
 	nodes   *nodes
 	newest  atomic.Pointer[token.Token] // of own writes, and of fully consistent answers
 	cache   *cache                      // nil if there is none
+	replica *replica                    // likewise
 
 	life  context.Context
 	close context.CancelFunc
@@ -95,17 +101,21 @@ func New(config Config) (*Client, error) {
 		headers: metadata.Pairs("authorization", "Bearer "+config.Key, "remit-bounded-staleness", "true"),
 	}
 	c.life, c.close = context.WithCancel(context.Background())
-	if config.CacheMaxAge > 0 {
+	if config.LocalReplica {
+		c.replica = startReplica(c)
+	} else if config.CacheMaxAge > 0 {
 		c.cache = &cache{client: c, maxAge: config.CacheMaxAge, maxEntries: cmp.Or(config.CacheMaxEntries, 10_000)}
 	}
 	return c, nil
 }
 
-// Close closes the connections. Subsequent calls fail.
+// Close closes the connections. Subsequent calls fail. A local replica first reports which grants it has
+// used, and Close returns an error if that fails.
 func (c *Client) Close() error {
+	err := c.replica.close()
 	c.close()
 	c.nodes.close()
-	return nil
+	return asError(err)
 }
 
 // complete adds what the environment says.

@@ -1,0 +1,212 @@
+package remit
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/grpc/codes"
+
+	"github.com/remit-io/remit/clients/remit/internal/token"
+	"github.com/remit-io/remit/clients/remit/internal/used"
+	"github.com/remit-io/remit/fsm"
+)
+
+// ReplicaStatus describes the local replica of a client. See [Config.LocalReplica].
+type ReplicaStatus struct {
+	// Ready is true if the replica is loaded and within the staleness bound.
+	Ready bool
+	// Token is the replica's revision token. It is empty until the project is loaded.
+	Token string
+	// Fallbacks counts the calls of Check, CheckMany and Filter that the replica did not answer.
+	Fallbacks int64
+	// Err says why the replica is not receiving changes, or is nil.
+	Err error
+}
+
+// A replica answers checks from a copy of the project.
+type replica struct {
+	client    *Client
+	current   atomic.Pointer[replicaState] // never nil
+	fallbacks atomic.Int64
+	used      *used.Queue
+	stop      context.CancelFunc
+	running   sync.WaitGroup
+	closing   sync.Once
+}
+
+// A replicaState is immutable.
+type replicaState struct {
+	data       *fsm.Replica // nil unless it is loaded
+	token      *token.Token
+	freshUntil time.Time
+	actor      string // to which the key is bound
+	err        *Error
+	replaced   chan struct{}
+}
+
+func startReplica(c *Client) *replica {
+	r := &replica{client: c, used: used.New()}
+	r.publish(replicaState{})
+	var ctx context.Context
+	ctx, r.stop = context.WithCancel(c.life)
+	r.running.Go(func() { r.follow(ctx) })
+	r.running.Go(func() { r.reportUse(ctx) })
+	return r
+}
+
+func (r *replica) publish(next replicaState) {
+	next.replaced = make(chan struct{})
+	if old := r.current.Swap(&next); old != nil {
+		close(old.replaced)
+	}
+}
+
+// close stops the replica, and reports the last used grants.
+func (r *replica) close() (err *Error) {
+	if r == nil {
+		return nil
+	}
+	r.closing.Do(func() {
+		r.stop()
+		r.running.Wait()
+		r.publish(replicaState{err: &Error{Code: codes.Canceled, Reason: "CLIENT_CLOSED", Message: "the client is closed"}})
+		ctx, cancel := context.WithTimeout(r.client.life, r.client.timeout)
+		defer cancel()
+		if err = r.flushUse(ctx); err != nil {
+			err.Message = "the local replica could not report which grants it has used: " + err.Message
+		}
+	})
+	return err
+}
+
+func (s *replicaState) serves(atLeast *token.Token) bool {
+	return s.data != nil && s.token.Includes(atLeast) && time.Until(s.freshUntil) > 0
+}
+
+// ReplicaStatus returns the status of the local replica, or the zero value if the client has none.
+func (c *Client) ReplicaStatus() ReplicaStatus {
+	if c.replica == nil {
+		return ReplicaStatus{}
+	}
+	s := c.replica.current.Load()
+	status := ReplicaStatus{Ready: s.serves(nil), Fallbacks: c.replica.fallbacks.Load(), Err: asError(s.err)}
+	if s.data != nil {
+		status.Token = s.token.Text
+	}
+	return status
+}
+
+// WaitForReplica waits until the local replica is ready and has reached a revision token, which may be empty.
+// It fails if the context ends or the cluster rejects the replica. Calling it is optional: until then, checks go
+// to a node.
+func (c *Client) WaitForReplica(ctx context.Context, atLeast string) error {
+	wanted := token.Parse(atLeast)
+	switch {
+	case c.replica == nil:
+		return &Error{Code: codes.FailedPrecondition, Reason: "NO_LOCAL_REPLICA", Message: "the client has no local replica: set Config.LocalReplica"}
+	case wanted == nil && atLeast != "":
+		return &Error{Code: codes.InvalidArgument, Reason: "INVALID_REVISION_TOKEN", Message: "invalid revision token: pass one from a response"}
+	}
+	for {
+		s := c.replica.current.Load()
+		if s.serves(wanted) {
+			return nil
+		}
+		if s.err != nil && isRejection(s.err) {
+			return s.err
+		}
+		select {
+		case <-s.replaced:
+		case <-ctx.Done():
+			why := cmp.Or(s.err, &Error{Message: "it is loading, or behind the token"})
+			return &Error{Code: codes.Unavailable, Reason: "REPLICA_NOT_READY", Message: "the local replica is not ready: " + why.Message, cause: ctx.Err()}
+		}
+	}
+}
+
+// localSteps is about 5 ms. A node evaluates a check that takes more, in its fair queue.
+const localSteps = 100_000
+
+var errTooExpensive = errors.New("the check is too expensive")
+
+// budgets keeps a check from allocating.
+var budgets = sync.Pool{New: func() any { return new(fsm.Budget) }}
+
+// decide evaluates checks at one revision. If it cannot evaluate all of them, it leaves them to a node, which also
+// words the errors.
+func (r *replica) decide(ctx context.Context, read *reading, allowed []bool, question func(int) Question) (ok bool) {
+	if r == nil {
+		return false
+	}
+	s, budget := r.current.Load(), budgets.Get().(*fsm.Budget)
+	defer budgets.Put(budget)
+	var links requestLinks
+	ok = !read.consistent && s.serves(read.token)
+	for i := 0; ok && i < len(allowed); i++ {
+		q := question(i)
+		who, isValid := s.subject(&q)
+		who.Parents, ok = links.of(&q)
+		if ok = ok && isValid && ctx.Err() == nil; !ok {
+			break
+		}
+		*budget = *fsm.NewBudget(localSteps, func() (int, error) { return 0, errTooExpensive })
+		decision, err := s.data.Check(budget, who, []string{q.Resource}, []string{q.Permission}, func(holder, pattern string) {
+			ok = ok && r.used.Add(used.Grant{Holder: holder, Pattern: pattern})
+		})
+		allowed[i], ok = decision.Passed, ok && err == nil
+	}
+	if !ok {
+		r.fallbacks.Add(1)
+	}
+	return ok
+}
+
+// subject reports false for what a node rejects before the evaluator sees it.
+func (s *replicaState) subject(q *Question) (who fsm.Subject, ok bool) {
+	who = fsm.Subject{Principal: q.Subject.Principal, Groups: q.Subject.Groups, Actor: cmp.Or(q.Subject.Actor, s.actor), Values: q.Values}
+	if who.Principal == fsm.Everyone || q.Subject.Everyone && who.Principal != "" || s.actor != "" && who.Actor != s.actor ||
+		q.Permission == "" || len(q.Permission) > fsm.MaxNameBytes || !utf8.ValidString(q.Permission) {
+		return who, false
+	}
+	if q.Subject.Everyone {
+		who.Principal = fsm.Everyone
+	}
+	for _, value := range q.Values {
+		if !utf8.ValidString(value) {
+			return who, false
+		}
+	}
+	return who, true
+}
+
+// requestLinks parses the parents of checks. A filter can share thousands, which it parses only once.
+type requestLinks struct {
+	shared []Link
+	parsed *fsm.RequestLinks
+}
+
+func (l *requestLinks) of(q *Question) (_ *fsm.RequestLinks, ok bool) {
+	switch {
+	case len(q.Parents) == 0:
+		return nil, true
+	case len(q.Parents) == len(l.shared) && &q.Parents[0] == &l.shared[0]:
+		return l.parsed, true
+	case l.parsed != nil && len(q.Parents) > maxKeyParents:
+		return nil, false
+	}
+	links := make([]fsm.Link, len(q.Parents))
+	l.shared = q.Parents
+	for i, link := range q.Parents {
+		if links[i] = (fsm.Link{Child: link.Resource, Parent: link.Parent}); link.Resource == "" {
+			l.shared = nil // it depends on the resource
+		}
+	}
+	var err error
+	l.parsed, err = fsm.ParseRequestLinks(links, q.Resource)
+	return l.parsed, err == nil
+}
