@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -88,6 +89,7 @@ func TestSyncThroughCrashes(t *testing.T) {
 	}
 	s.createGroups(syncTenants)
 
+	var budget atomic.Int64 // of transactions, so that a slow restart does not make the next one slower
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	ctx, stop := context.WithCancel(t.Context())
@@ -95,28 +97,31 @@ func TestSyncThroughCrashes(t *testing.T) {
 	for range 20 {
 		writers.Go(func() {
 			for harness.Sleep(ctx, rand.N(100*time.Millisecond)) == nil {
-				_ = s.toggle(ctx, rand.N(syncFacts)) // the table tells whether it has committed
+				if budget.Add(-1) >= 0 {
+					_ = s.toggle(ctx, rand.N(syncFacts)) // the table tells whether it has committed
+				}
 			}
 		})
 	}
 	control := s.separately()
-	for range kills {
-		i := control.awaitBatch(relays)
+	for round := range kills {
+		t.Logf("round %d of %d", round+1, kills)
+		i := control.awaitBatch(relays, &budget)
 		relays[i].Kill()
 		relays[i] = s.relay()
 
 		leader, err := nodes.Leader(ctx, s.node.Client)
 		must(t, err)
-		control.awaitBatch(relays)
+		control.awaitBatch(relays, &budget)
 		leader.Kill()
 		must(t, nodes.Start(context.Background()))
 
-		control.awaitBatch(relays)
+		control.awaitBatch(relays, &budget)
 		pg.crash(t)
 		pg.start(t)
 		control = s.separately()
 	}
-	control.awaitBatch(relays)
+	control.awaitBatch(relays, &budget)
 	stop()
 	writers.Wait()
 	control.deliver("/", syncOnce("last", "/version"))
@@ -141,12 +146,11 @@ func (s *syncRig) separately() *syncRig {
 }
 
 // awaitBatch waits until the relays have caught up and another batch is in flight. It returns the relay that holds the lock.
-func (s *syncRig) awaitBatch(relays []syncRelay) (holder int) {
+func (s *syncRig) awaitBatch(relays []syncRelay, budget *atomic.Int64) (holder int) {
 	s.t.Helper()
-	for range 5 { // past the backlog, to small batches
-		s.drained()
-	}
+	s.drained()
 	must(s.t, harness.Until(s.t.Context(), harness.Timeout, time.Millisecond, "no batch is in flight", func() (bool, error) {
+		budget.Store(100)
 		name := s.value(`SELECT coalesce(min(application_name), '') FROM pg_locks JOIN pg_stat_activity USING (pid), remit_outbox_state
 			WHERE locktype = 'advisory' AND in_flight IS NOT NULL`)
 		holder = slices.IndexFunc(relays, func(r syncRelay) bool { return r.metrics == name })

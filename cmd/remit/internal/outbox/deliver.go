@@ -22,10 +22,9 @@ const batchChanges, batchBytes = 1000, 1 << 20
 // Drain delivers exactly the rows that a snapshot has, so that remit can be compared with it. Take the snapshot within the session.
 func (s *Session) Drain(ctx context.Context, snapshot pgx.Tx) error {
 	for after := int64(math.MinInt64); ; {
-		var p page
 		limited, cancel := context.WithTimeout(ctx, queryTimeout)
-		rows, _ := snapshot.Query(limited, pageQuery, after, pageRows, pageBytes) // rows has the error
-		err := p.read(rows)
+		rows, _ := snapshot.Query(limited, pageQuery, after, pageRows, queryBytes) // rows has the error
+		p, err := pgx.CollectRows(rows, scanRow)
 		if cancel(); err != nil || len(p) == 0 {
 			return explain(err)
 		}

@@ -2,16 +2,17 @@ package outbox
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 )
 
-// A page is what one query reads.
-const pageRows, pageBytes = 1000, 8 << 20
+// Rows are delivered a page at a time. One query reads several.
+const pageRows, queryPages, queryBytes = 1000, 8, 8 << 20
 
-// upkeepRows is how many rows one statement parks, unparks or prunes.
-const upkeepRows = 5 * pageRows
+// upkeepRows is how many rows one statement parks, unparks or prunes. Pruning must outpace delivery.
+const upkeepRows = (queryPages + 2) * pageRows
 
 // Conditions on the row o. "id + 0" rules out the primary key, which also has all delivered rows, and "OFFSET 0" a join.
 const (
@@ -48,20 +49,37 @@ const pageQuery = `
 	deliverable + `AND id + 0 > $1 ORDER BY 1 LIMIT $2
 	) page WHERE total <= $3 ORDER BY id`
 
-type page []*row
+func scanRow(from pgx.CollectableRow) (*row, error) {
+	var (
+		r            row
+		text         []byte
+		created, now time.Time
+	)
+	err := from.Scan(&r.id, &r.key, &text, &r.progress, &r.inParts, &created, &now)
+	r.invalid = r.parse(text, created, now)
+	return &r, err
+}
 
-func (p *page) read(rows pgx.Rows) (err error) {
-	*p, err = pgx.CollectRows(rows, func(from pgx.CollectableRow) (*row, error) {
-		var (
-			r            row
-			text         []byte
-			created, now time.Time
-		)
-		err := from.Scan(&r.id, &r.key, &text, &r.progress, &r.inParts, &created, &now)
-		r.invalid = r.parse(text, created, now)
-		return &r, err
-	})
-	return err
+// readPages sends the first deliverable rows of one snapshot, and closes the channel, which needs room for queryPages.
+func (d *Database) readPages(ctx context.Context, pages chan<- []*row) error {
+	defer close(pages)
+	return d.indexed(ctx, func(rows pgx.Rows) error {
+		var page []*row
+		for rows.Next() {
+			r, err := scanRow(rows)
+			if err != nil {
+				return err
+			}
+			if page = append(page, r); len(page) == pageRows {
+				pages <- page
+				page = nil
+			}
+		}
+		if len(page) > 0 {
+			pages <- page
+		}
+		return rows.Err()
+	}, pageQuery, int64(math.MinInt64), queryPages*pageRows, queryBytes)
 }
 
 // change updates or deletes some of the selected rows, and reports whether there may be more.

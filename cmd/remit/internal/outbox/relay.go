@@ -1,9 +1,9 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"time"
 
@@ -72,7 +72,7 @@ func IsMisconfigured(err error) bool {
 	return errors.Is(err, ErrDiverged) || code == codes.Unauthenticated || code == codes.Unimplemented || isPermanent(err)
 }
 
-// round delivers one page, unless another process is at work. It reports whether more is likely to wait.
+// round delivers the first pages, unless another process is at work. It reports whether more is likely to wait.
 func (r *Relay) round(ctx context.Context) (isBacklog bool, err error) {
 	if err := r.upkeep(ctx); err != nil {
 		return false, err
@@ -82,12 +82,16 @@ func (r *Relay) round(ctx context.Context) (isBacklog bool, err error) {
 		return false, err
 	}
 	err = r.inSession(ctx, false, func(s *Session) error {
-		var p page
-		err := r.indexed(ctx, p.read, pageQuery, int64(math.MinInt64), pageRows, pageBytes)
-		if isBacklog = len(p) == pageRows; err != nil {
-			return err
+		// Later pages are read and parsed while remit applies the first.
+		pages, read, began := make(chan []*row, queryPages), make(chan error, 1), time.Now()
+		go func() { read <- r.readPages(ctx, pages) }()
+		var err error
+		for page := range pages {
+			if err == nil && (!isBacklog || time.Since(began) < upkeepInterval) { // others may wait for the lock
+				isBacklog, err = len(page) == pageRows, s.deliver(ctx, page)
+			}
 		}
-		return s.deliver(ctx, p)
+		return cmp.Or(err, <-read)
 	})
 	return isBacklog, err
 }
