@@ -21,6 +21,7 @@ import (
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	replicav1 "github.com/remit-io/remit/proto/replica/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -68,7 +69,7 @@ func TestRightsTable(t *testing.T) {
 		}
 	}
 	others := -1 // GetSignIn, which anybody may call
-	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc} {
+	for _, desc := range []grpc.ServiceDesc{clusterv1.ClusterService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc, changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc} {
 		others += len(desc.Methods) + len(desc.Streams)
 	}
 	rows += len(adapters()) // which have only one name

@@ -19,6 +19,7 @@ import (
 	permioorganisationv1 "github.com/remit-io/remit/proto/permio/organisation/v1"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	replicav1 "github.com/remit-io/remit/proto/replica/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/rights"
 )
@@ -58,7 +59,7 @@ func methodTable() string {
 	var b strings.Builder
 	for _, desc := range []grpc.ServiceDesc{
 		permissionsv1.PermissionsService_ServiceDesc, organisationv1.OrganisationService_ServiceDesc, historyv1.HistoryService_ServiceDesc, usagev1.UsageService_ServiceDesc, accessv1.AccessService_ServiceDesc,
-		changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, clusterv1.ClusterService_ServiceDesc,
+		changesv1.ChangesService_ServiceDesc, identityv1.IdentityService_ServiceDesc, replicav1.ReplicaService_ServiceDesc, clusterv1.ClusterService_ServiceDesc,
 		permiov1.PermissionsService_ServiceDesc, permioorganisationv1.OrganisationService_ServiceDesc,
 	} {
 		fmt.Fprintf(&b, "\n`%s`\n\n| Method | Key type | Admin permission → resource |\n|---|---|---|\n", desc.ServiceName)

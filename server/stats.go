@@ -6,15 +6,16 @@ import (
 
 // Figures are the stats of this node at one moment, for metrics.
 type Figures struct {
-	Ready        bool
-	Age          time.Duration // of the state; -1 before the first response of the leader
-	WaitingReads int64         // for a newer state
-	WaitingTurns int           // expensive calls that wait for a turn
-	ReadSteps    int64         // that reads and previews have used of their work budgets
-	Watchers     int
-	MemoryLimit  int64 // for the state, of the smallest node; 0 if there is none
-	EndingSoon   int   // what expires within a day, up to maxExpiringSoon
-	ClockAhead   time.Duration
+	Ready         bool
+	Age           time.Duration // of the state; -1 before the first response of the leader
+	WaitingReads  int64         // for a newer state
+	WaitingTurns  int           // expensive calls that wait for a turn
+	ReadSteps     int64         // that reads and previews have used of their work budgets
+	Watchers      int
+	LocalReplicas int   // that follow this node
+	MemoryLimit   int64 // for the state, of the smallest node; 0 if there is none
+	EndingSoon    int   // what expires within a day, up to maxExpiringSoon
+	ClockAhead    time.Duration
 }
 
 // maxExpiringSoon limits what is counted for each scrape: some milliseconds of work.
@@ -25,7 +26,7 @@ func (s *Server) Figures() Figures {
 	p := s.pipeline
 	return Figures{
 		Ready: s.Ready() == nil, Age: p.States.Age(), WaitingReads: p.States.Waiters.Load(), WaitingTurns: p.Reader.Turns.Waits(),
-		Watchers: s.history.Watchers.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
+		Watchers: s.history.Watchers.Len(), LocalReplicas: s.replicas.Streams.Len(), MemoryLimit: p.Memory.Mark(), ReadSteps: p.Reader.Steps.Load(),
 		EndingSoon: p.States.Store.State().CountEndings(time.Now().Add(24*time.Hour).UnixMilli(), maxExpiringSoon), ClockAhead: p.Clock.IsAhead(),
 	}
 }

@@ -105,6 +105,9 @@ var tenantCalls = map[string][]tenantCall{
 	"HistoryService/AwaitChange":  {own(``, "")},
 	"HistoryService/ListRefusals": denied(``),
 
+	"ReplicaService/Follow":    denied(`"maxLevel": 1000`),
+	"ReplicaService/ReportUse": denied(``),
+
 	"UsageService/ListUnusedGrants": denied(``),
 	"UsageService/GetMismatches":    denied(``),
 

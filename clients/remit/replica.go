@@ -46,6 +46,7 @@ type replicaState struct {
 	freshUntil time.Time
 	actor      string // to which the key is bound
 	err        *Error
+	isRejected bool // by a node, and no other one has accepted it
 	replaced   chan struct{}
 }
 
@@ -74,7 +75,7 @@ func (r *replica) close() (err *Error) {
 	r.closing.Do(func() {
 		r.stop()
 		r.running.Wait()
-		r.publish(replicaState{err: &Error{Code: codes.Canceled, Reason: "CLIENT_CLOSED", Message: "the client is closed"}})
+		r.publish(replicaState{isRejected: true, err: &Error{Code: codes.Canceled, Reason: "CLIENT_CLOSED", Message: "the client is closed"}})
 		ctx, cancel := context.WithTimeout(r.client.life, r.client.timeout)
 		defer cancel()
 		if err = r.flushUse(ctx); err != nil {
@@ -84,8 +85,10 @@ func (r *replica) close() (err *Error) {
 	return err
 }
 
+// serves asks both clocks: the wall clock can be set back, and the monotonic clock stops while the machine is suspended.
 func (s *replicaState) serves(atLeast *token.Token) bool {
-	return s.data != nil && s.token.Includes(atLeast) && time.Until(s.freshUntil) > 0
+	now := time.Now()
+	return s.data != nil && s.token.Includes(atLeast) && now.Before(s.freshUntil) && now.Round(0).Before(s.freshUntil)
 }
 
 // ReplicaStatus returns the status of the local replica, or the zero value if the client has none.
@@ -117,7 +120,7 @@ func (c *Client) WaitForReplica(ctx context.Context, atLeast string) error {
 		if s.serves(wanted) {
 			return nil
 		}
-		if s.err != nil && isRejection(s.err) {
+		if s.isRejected {
 			return s.err
 		}
 		select {

@@ -24,7 +24,8 @@ const (
 
 	reloadRequired = "REPLICA_RELOAD_REQUIRED"
 
-	reportPause  = 100 * time.Millisecond
+	// Reports count against the rate limit of the key, which hundreds of replicas may share. Only a full one skips the pause.
+	reportPause  = time.Second
 	reportGrants = 5000
 )
 
@@ -34,33 +35,41 @@ func isRejection(err *Error) bool { return !isTransient(err) && err.Reason != re
 // follow keeps the replica up to date, from one node after the other.
 func (r *replica) follow(ctx context.Context) {
 	var (
-		tried  []*node
-		warned string
+		tried     []*node
+		rejection *Error // by one of them
+		warned    string
 	)
 	for c, pause := r.client, firstPause; ctx.Err() == nil; {
 		node, looking := c.nodes.next(time.Now(), tried)
 		if node == nil {
 			most := maxPause
-			if err := r.current.Load().err; err != nil && isRejection(err) {
-				if most = maxRejectedPause; err.Reason != warned {
-					slog.Warn("remit: the local replica is not in use, so checks go to a node", "reason", err.Reason, "error", err.Message)
-					warned = err.Reason
+			// While it serves, the rejection is that of an older node, and a newer one may be back in time.
+			if next := *r.current.Load(); rejection != nil && !next.serves(nil) {
+				next.err, next.isRejected = rejection, true
+				r.publish(next)
+				if most = maxRejectedPause; rejection.Reason != warned {
+					slog.Warn("remit: the local replica is not in use, so checks go to a node", "reason", rejection.Reason, "error", rejection.Message)
+					warned = rejection.Reason
 				}
 			}
 			if looking == nil {
 				_ = c.nodes.doubt() // calls report a name that is not found
 			}
 			c.sleep(ctx, pause/2+rand.N(pause/2), looking)
-			tried, pause = nil, min(2*pause, most)
+			tried, rejection, pause = nil, nil, min(2*pause, most)
 			continue
 		}
-		began, before := time.Now(), r.current.Load()
+		began, before := time.Now(), r.current.Load().token
 		err := r.stream(ctx, node)
-		if tried = append(tried, node); r.current.Load() != before && time.Since(began) >= maxPause { // it has worked for a while
-			tried, pause, warned = nil, firstPause, ""
+		if tried = append(tried, node); r.current.Load().token != before { // each update has a new one
+			if rejection = nil; time.Since(began) >= maxPause { // it has worked for a while
+				tried, pause, warned = nil, firstPause, ""
+			}
 		}
 		if err != nil && ctx.Err() == nil {
-			r.fail(node, err)
+			if r.fail(node, err); isRejection(err) {
+				rejection = err
+			}
 		}
 	}
 }
@@ -71,7 +80,7 @@ func (r *replica) fail(node *node, err *Error) {
 	if isTransient(err) || err.Code == codes.Unimplemented {
 		next = *r.current.Load()
 	}
-	if next.err = err; err.Reason == "" {
+	if next.err, next.isRejected = err, false; err.Reason == "" {
 		err.Code, err.Reason, err.Message = codes.Unavailable, NoAnswer, node.address+": "+err.Message
 		r.client.nodes.note(node, false)
 	}
@@ -97,6 +106,9 @@ func (r *replica) stream(ctx context.Context, node *node) *Error {
 		if watchdog.Stop(); err != nil {
 			return streamError(err)
 		}
+		if clocksDisagree(sent) { // the bound counts from then
+			return nil
+		}
 		if err := update.Add(resp.Data); err != nil {
 			return updateError(err)
 		}
@@ -117,11 +129,17 @@ func (r *replica) stream(ctx context.Context, node *node) *Error {
 		if until := sent.Add(time.Duration(resp.FreshUntilMs) * time.Millisecond); until.After(state.freshUntil) {
 			state.freshUntil = until
 		}
-		state.actor, state.err, update = resp.Actor, nil, state.data.Update()
+		state.actor, state.err, state.isRejected, update = resp.Actor, nil, false, state.data.Update()
 		r.used.Renew(time.Now(), state.data.Grants())
 		r.publish(state)
 		watchdog.Reset(maxSilence)
 	}
+}
+
+// clocksDisagree reports whether the machine was suspended, or its clock was set, since a time.
+func clocksDisagree(since time.Time) bool {
+	now := time.Now()
+	return (now.Round(0).Sub(since) - now.Sub(since)).Abs() > time.Second
 }
 
 // streamError is nil at the regular end of a stream. As in a call, the error has no reason unless a node has responded.
@@ -157,10 +175,12 @@ func (r *replica) reportUse(ctx context.Context) {
 			return
 		case <-r.used.Ready:
 		}
-		for r.flushUse(ctx) != nil && ctx.Err() == nil {
-			r.client.sleep(ctx, maxPause, nil)
+		for pause := maxPause; r.flushUse(ctx) != nil && ctx.Err() == nil; pause = min(2*pause, maxRejectedPause) {
+			r.client.sleep(ctx, pause, nil)
 		}
-		r.client.sleep(ctx, reportPause, nil)
+		for i := 0; i < 10 && r.used.Len() < reportGrants; i++ {
+			r.client.sleep(ctx, reportPause/10, nil)
+		}
 	}
 }
 

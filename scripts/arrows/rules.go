@@ -180,7 +180,7 @@ var rooms = []room{
 	{folder: "clients/remit", rooms: []string{"fsm", "index", "index/sqlfilter", "proto"}, modules: []string{grpc, protobuf}},
 	// The fake runs the server's handlers. No other package of the SDK imports it, even in tests, which go mod tidy follows.
 	{folder: "clients/remit/remittest", rooms: []string{"clients/remit", "fsm", "proto", "server", "server/seed"}, modules: []string{grpc, protobuf}},
-	{folder: "clients/remit/internal/integration", testRooms: []string{"clients/remit", "clients/remit/remittest", "proto"}, testModules: []string{grpc}},
+	{folder: "clients/remit/internal/integration", testRooms: []string{"clients/remit", "clients/remit/remittest", "fsm", "proto", "server", "server/seed"}, testModules: []string{grpc}},
 	{folder: "clients", rooms: []string{"proto"}, modules: []string{grpc, protobuf}},
 }
 

@@ -18,6 +18,7 @@ import (
 	_ "github.com/remit-io/remit/proto/permio/organisation/v1"
 	_ "github.com/remit-io/remit/proto/permio/permissions/v1"
 	_ "github.com/remit-io/remit/proto/permissions/v1"
+	_ "github.com/remit-io/remit/proto/replica/v1"
 	_ "github.com/remit-io/remit/proto/usage/v1"
 )
 

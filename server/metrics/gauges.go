@@ -68,6 +68,8 @@ var gauges = []gauge{
 	{"remit_read_steps_total", "Work done by reads and previews, in steps of the work budget. A step takes about 50 ns.", counter,
 		func(f *Figures) float64 { return float64(f.Server.ReadSteps) }},
 	{"remit_watchers", "Number of requests waiting for changes.", gaugeValue, func(f *Figures) float64 { return float64(f.Server.Watchers) }},
+	{"remit_local_replicas", "Number of local replicas of the Go SDK following this node.", gaugeValue,
+		func(f *Figures) float64 { return float64(f.Server.LocalReplicas) }},
 
 	{"remit_raft_leader", "1 if the node is the leader.", gaugeValue, func(f *Figures) float64 { return flag(f.Cluster.Leads) }},
 	{"remit_raft_leader_known", "1 if the node knows the current leader.", gaugeValue, func(f *Figures) float64 { return flag(f.Cluster.KnowsLeader) }},

@@ -17,6 +17,9 @@ type Slots struct {
 	of  map[fsm.ID]int // by organisation, and by key
 }
 
+// MaxStreams returns how many long-lived calls take a quarter of a key's memory for requests. More would delay its other calls.
+func (m *callMemory) MaxStreams() int { return int(m.Most / 2 / 4 / callOverhead) }
+
 // Len returns the number of calls.
 func (s *Slots) Len() int {
 	s.mu.Lock()

@@ -75,8 +75,8 @@ func (q *Queue) Add(g Grant) bool {
 	if q.bytes >= maxQueuedBytes {
 		return false
 	}
-	// Some HTTP frameworks reuse the memory of a request's strings.
-	q.grants, q.bytes = append(q.grants, Grant{strings.Clone(g.Holder), g.Pattern}), q.bytes+g.bytes()
+	// Some HTTP frameworks reuse the memory of a request's strings, and a pattern would keep a part of an old replica.
+	q.grants, q.bytes = append(q.grants, Grant{strings.Clone(g.Holder), strings.Clone(g.Pattern)}), q.bytes+g.bytes()
 	slot.Store(hash)
 	select {
 	case q.Ready <- struct{}{}:

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -102,7 +103,9 @@ func (f *feed) awaitRevision(ctx context.Context) {
 	if f.Store.State().Revision == f.position.Revision {
 		ctx, cancel := context.WithDeadline(ctx, f.due())
 		defer cancel()
-		_, _ = f.Store.Wait(ctx, f.position.Revision+1) // the next update looks at what there is
+		if _, err := f.Store.Wait(ctx, f.position.Revision+1); err != nil {
+			<-ctx.Done() // a store that fails at once must not make the stream spin
+		}
 	}
 }
 
@@ -198,6 +201,9 @@ func (t *transfer) flush(ctx context.Context, chunk []byte) (err error) {
 	}
 	if time.Since(t.began) > transferTimeout {
 		return problem.ReplicaTooSlow.With(transferTimeout)
+	}
+	if err := cmp.Or(f.ready(), f.call.AllowedAt(f.Store.State())); err != nil { // a transfer can take minutes
+		return err
 	}
 	if err := f.send(&replicav1.FollowResponse{Data: chunk}); err != nil {
 		return err

@@ -26,9 +26,10 @@ var _ replicav1.ReplicaServiceServer = (*Service)(nil)
 
 // New returns the service.
 func New(p *rpc.Pipeline, ready func() error) *Service {
+	most := min(500, p.Calls.MaxStreams())
 	return &Service{
 		Reader: p.Reader, usage: p.Peers.Usage, ready: ready,
-		Streams:   rpc.Slots{Node: 2000, Organisation: 500, Key: 500, Full: problem.TooManyReplicas.With},
+		Streams:   rpc.Slots{Node: 2000, Organisation: most, Key: most, Full: problem.TooManyReplicas.With},
 		transfers: rpc.Slots{Node: 64, Organisation: 16, Key: 16, Full: problem.ReplicasLoading.With},
 	}
 }
