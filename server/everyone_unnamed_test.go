@@ -117,7 +117,7 @@ func TestNothingNamesEveryone(t *testing.T) {
 					t.Fatal(err)
 				}
 				m := found.(protoreflect.ServiceDescriptor).Methods().ByName(protoreflect.Name(name))
-				if m.IsStreamingServer() {
+				if m.IsStreamingServer() || api.isREST && of == "ReplicaService" { // which has only gRPC
 					continue
 				}
 				req, answer := filledFor(m, values), newMessage(m.Output())

@@ -63,7 +63,7 @@ type memoryLog struct {
 	after    func() error                                   // an error hides its result
 	onRead   func(ctx context.Context) (uint64, error)      // in place of ReadIndex
 	onLeader func() (grpc.ClientConnInterface, bool, error) // in place of Leader
-	replicas []*replica
+	replicas []*followerState
 }
 
 var errUnknown = errors.New("the leader went away")

@@ -21,9 +21,9 @@ import (
 	"github.com/remit-io/remit/server/signin/signintest"
 )
 
-// A replica is the state of a follower, which applies what the leader does unless
+// A followerState is the state of a follower, which applies what the leader does unless
 // it is held back.
-type replica struct {
+type followerState struct {
 	store *fsm.Store
 
 	mu      sync.Mutex
@@ -31,7 +31,7 @@ type replica struct {
 	pending []fsm.LogEntry
 }
 
-func (r *replica) receive(entry fsm.LogEntry) {
+func (r *followerState) receive(entry fsm.LogEntry) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.held {
@@ -42,13 +42,13 @@ func (r *replica) receive(entry fsm.LogEntry) {
 }
 
 // hold keeps the follower from applying anything until release.
-func (r *replica) hold() {
+func (r *followerState) hold() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.held = true
 }
 
-func (r *replica) release() {
+func (r *followerState) release() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.held = false
@@ -99,7 +99,7 @@ func (l *followingLog) looks() int {
 // leader's; its state is its own.
 type follower struct {
 	*node
-	replica *replica
+	replica *followerState
 	leader  *node
 	links   *followingLog
 	atNode  *grpc.Server // the leader's server for other nodes
@@ -118,7 +118,7 @@ func newFollowerAt(t testing.TB, level uint32) *follower {
 	store := fsm.NewStore(func(err error) { t.Errorf("the follower halted: %v", err) })
 	f := &follower{
 		node:    &node{t: t, log: leader.log, store: store, init: leader.init, output: leader.output, cluster: newFakeCluster(level)},
-		replica: &replica{store: store}, leader: leader, links: &followingLog{leader: leader.log},
+		replica: &followerState{store: store}, leader: leader, links: &followingLog{leader: leader.log},
 	}
 	f.node.cluster.id = idB
 	f.log.hook(func(l *memoryLog) {
