@@ -43,6 +43,7 @@ nav:
       - guides/transactions.md
       - guides/database-sync.md
       - guides/watch.md
+      - guides/local-replica.md
       - guides/authzen.md
       - guides/reverse-proxy.md
       - guides/console.md
