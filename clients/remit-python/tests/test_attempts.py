@@ -5,7 +5,8 @@ from itertools import pairwise
 import pytest
 
 from remit_client import CreatePermission, Question, RemitError, ResourceExhaustedError, UnavailableError
-from remit_client._steps import NoReply, Reply
+from remit_client._http import Reply
+from remit_client._steps import NoReply
 from world import HANG, KEY, REFUSED, YES, World, error, ok
 
 CHANGE = [CreatePermission("read")]

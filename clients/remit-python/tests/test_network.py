@@ -10,11 +10,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
+import httpx
 import pytest
 import trustme
 
 from remit_client import AsyncRemit, Cache, InternalError, Remit, UnavailableError
-from world import KEY, YES, ok
+from world import KEY, NO, YES, ok
 
 PATIENCE = 30  # seconds, for what takes far less
 
@@ -26,6 +27,7 @@ class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         self.rfile.read(int(self.headers["Content-Length"]))
         self.server.callers.append(self.client_address)
+        self.server.latest = self.connection
         with suppress(OSError):
             for chunk in self.server.answer():
                 self.wfile.write(chunk)
@@ -78,8 +80,8 @@ def connect(request):
         client = (Remit if request.param == "sync" else AsyncRemit)(url, key=KEY, timeout=timeout, **settings)
         clients.append(client)
 
-        def call(name="check", args=("anna", "read", "/a")):
-            result = getattr(client, name)(*args)
+        def call(name="check", args=("anna", "read", "/a"), **options):
+            result = getattr(client, name)(*args, **options)
             return result if request.param == "sync" else loop.run_until_complete(result)
 
         return call
@@ -133,7 +135,7 @@ def test_the_deadline_holds_for_a_lookup_that_hangs(connect, names):
 
 
 def test_an_endless_answer_is_cut_off(serve, connect, monkeypatch):
-    for module in ("_sync_sender", "_async_sender", "_attempts"):
+    for module in ("_http", "_attempts"):
         monkeypatch.setattr(f"remit_client.{module}.MAX_ANSWER_BYTES", 100_000)
 
     def flood():
@@ -213,13 +215,101 @@ def test_the_follower_lets_the_cache_answer(serve, connect):
 
 @pytest.mark.parametrize(("idle_seconds", "connections"), [(1000, 1), (0, 3)])
 def test_a_connection_is_used_again_unless_it_was_idle_for_long(serve, connect, monkeypatch, idle_seconds, connections):
-    for module in ("_sync_sender", "_async_sender"):
-        monkeypatch.setattr(f"remit_client.{module}.IDLE_SECONDS", idle_seconds)
+    monkeypatch.setattr("remit_client._idle.IDLE_SECONDS", idle_seconds)
     monkeypatch.setattr("remit_client._attempts.ATTEMPT_SECONDS", PATIENCE)
     server = serve()
     check = connect(server.url)
     assert all(check() for _ in range(3))
     assert len(set(server.callers)) == connections
+
+
+@pytest.fixture(params=["http", "https"])
+def one_attempt(request, serve, monkeypatch):
+    """Returns a server and the settings for it. A failed attempt fails the test."""
+    monkeypatch.setattr("remit_client._attempts.ATTEMPT_SECONDS", PATIENCE)
+    monkeypatch.setattr("remit_client._attempts._Failures.add", lambda *args: pytest.fail(str(args[-1])))
+    authority, context = trustme.CA(), ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    authority.configure_trust(context)
+    server = serve(certificate=authority.issue_cert("127.0.0.1") if request.param == "https" else None)
+    return server, {"url": server.url.replace("http", request.param), "ca": context}
+
+
+@pytest.mark.parametrize(
+    "spoil", [lambda idle: idle.shutdown(socket.SHUT_RDWR), lambda idle: idle.sendall(response(NO.content))]
+)
+def test_a_stale_connection_is_replaced_without_a_failed_attempt(one_attempt, connect, spoil):
+    server, settings = one_attempt
+    sent, spoiled = threading.Event(), threading.Event()
+
+    def answer():
+        yield response(YES.content)
+        if sent.wait(PATIENCE) and not spoiled.is_set():
+            spoil(server.latest)
+            spoiled.set()
+
+    server.answer = answer
+    check = connect(**settings)
+    assert check()
+    sent.set()
+    assert spoiled.wait(PATIENCE)
+    assert check()
+    assert len(set(server.callers)) == 2
+
+
+def test_large_messages_and_a_response_that_ends_with_its_connection(one_attempt, connect):
+    server, settings = one_attempt
+
+    def answer():
+        yield b"HTTP/1.0 200 OK\r\n\r\n" + b" " * (1 << 20) + YES.content
+        server.latest.shutdown(socket.SHUT_WR)
+
+    server.answer = answer
+    assert connect(**settings)("check", ["anna", "read", "/" + "a" * (8 << 20)])
+
+
+def test_the_response_to_a_cancelled_call_does_not_reach_the_next(one_attempt):
+    server, settings = one_attempt
+    arrived, released = threading.Event(), threading.Event()
+
+    def late():
+        arrived.set()
+        released.wait(PATIENCE)
+        yield response(YES.content)
+
+    async def run():
+        async with AsyncRemit(key=KEY, timeout=PATIENCE, **settings) as remit:
+            assert await remit.check("anna", "read", "/a")
+            server.answer = late
+            call = asyncio.create_task(remit.check("anna", "read", "/a"))
+            assert await asyncio.to_thread(arrived.wait, PATIENCE)
+            call.cancel()
+            with pytest.raises(asyncio.CancelledError):
+                await call
+            server.answer = lambda: [response(NO.content)]
+            asyncio.get_running_loop().call_soon(released.set)
+            assert not await remit.check("ben", "read", "/a")
+
+    asyncio.run(run())
+
+
+def test_the_deadline_holds_on_a_reused_connection(serve, connect):
+    server = serve()
+    check = connect(server.url)
+    assert check()
+    server.answer = list
+    assert_gives_up_in_time(lambda: check(timeout=0.2))
+
+
+def test_a_custom_transport_can_use_a_proxy(serve, connect, request):
+    server, proxy = serve(), serve()
+    kind = httpx.HTTPTransport if request.node.callspec.id == "sync" else httpx.AsyncHTTPTransport
+    assert connect(server.url, transport=kind(proxy=proxy.url))()
+    assert server.callers == []
+
+
+def test_an_invalid_method_is_rejected(serve, connect):
+    with pytest.raises(ValueError, match="invalid method"):
+        connect(serve().url)("request", ["GET / HTTP/1.1\r\n", "/a"])
 
 
 def test_threads_share_a_client(serve):

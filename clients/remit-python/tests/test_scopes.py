@@ -6,7 +6,8 @@ import pytest
 
 from remit_client import CreateScopedRole, Grant, RemitError, RemovePrincipalFromResource, _queries, scoped_name
 from remit_client._core import Core
-from remit_client._steps import Reply, Steps
+from remit_client._http import Reply
+from remit_client._steps import Steps
 from world import World, error, ok
 
 ROLE = CreateScopedRole("reviewer", "/ws/1")

@@ -5,8 +5,9 @@ from dataclasses import dataclass
 
 from remit_client import Question
 from remit_client._core import Core
+from remit_client._http import Reply
 from remit_client._settings import read_settings
-from remit_client._steps import Follow, NoReply, Reply, Send, Sleep, Wait
+from remit_client._steps import Follow, NoReply, Send, Sleep, Wait
 from remit_client._tokens import Token
 
 KEY = "remit_secret"
@@ -74,6 +75,7 @@ class World:
             case Follow(follower):
                 self.follower = follower
             case Send(request, seconds):
+                request = request.as_httpx(seconds)
                 fields = json.loads(request.content) if request.content else dict(request.url.params)
                 self.sent.append(Sent(self.now, seconds, request.url.host, dict(request.headers), fields))
                 reply = self.answer(self.sent[-1])

@@ -4,12 +4,14 @@ import asyncio
 import ssl
 from collections import defaultdict
 from contextlib import aclosing
+from typing import cast
 
 import httpx
 
 from ._answers import MAX_ANSWER_BYTES
-from ._idle import IDLE_SECONDS, Idle, NodeKey, node_of
-from ._steps import NoReply, Reply, Send
+from ._http import READ_BYTES, Origin, Reply, ResponseReader
+from ._idle import Idle
+from ._steps import NoReply, Send
 
 # More would only share the same core, until all of them are too late.
 MAX_REQUESTS_PER_NODE = 32
@@ -23,51 +25,109 @@ class AsyncSender:
     def __init__(self, transport: httpx.AsyncBaseTransport | None, tls: ssl.SSLContext) -> None:
         self._transport = transport
         self._tls = tls
-        self._idle: Idle[httpx.AsyncBaseTransport] = Idle()
-        self._idle_seconds = IDLE_SECONDS
-        self._slots: dict[NodeKey, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(MAX_REQUESTS_PER_NODE))
+        self._idle: Idle[_Connection] = Idle()
+        self._slots: dict[Origin, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(MAX_REQUESTS_PER_NODE))
 
     async def send(self, step: Send) -> Reply | NoReply:
-        node = node_of(step.request)
-        maybe_sent = self._transport is not None  # which need not tell how far it is
+        origin = step.request.origin
+        slots = self._slots[origin]
+        connection = None if slots.locked() else self._idle.take(origin)
 
-        async def trace(event: str, _: object) -> None:
-            nonlocal maybe_sent
-            maybe_sent |= not event.startswith("connection.")
-
-        async def in_turn() -> Reply:
-            async with self._slots[node]:
+        async def in_turn() -> Reply | NoReply:
+            nonlocal connection
+            async with slots:
                 if self._transport:
-                    return await _exchange(self._transport, step.request)
-                step.request.extensions["trace"] = trace
-                transport = self._idle.take(node) or self._new_transport()
+                    return await _send_with(self._transport, step.request.as_httpx(step.seconds))
+                connection = connection or self._idle.take(origin) or await self._connect(origin)
                 try:
-                    return await _exchange(transport, step.request)
+                    return await connection.exchange(step.request.encode(), step.seconds)
                 finally:
-                    self._idle.put(node, transport)
+                    self._idle.release(origin, connection)
 
         try:
-            return await asyncio.wait_for(in_turn(), step.seconds + GRACE_SECONDS)
+            # With a connection, only the exchange waits, and its timer is cheaper than the task of wait_for.
+            return await (in_turn() if connection else asyncio.wait_for(in_turn(), step.seconds + GRACE_SECONDS))
         except asyncio.TimeoutError:
-            return NoReply("timed out", maybe_sent=maybe_sent)
+            return NoReply("timed out", maybe_sent=bool(connection or self._transport))
         except (httpx.TransportError, OSError) as error:
-            return NoReply.of(error)
-        finally:
-            await self._close_old()
+            return NoReply.of(error, maybe_sent=bool(connection or self._transport))
 
     async def close(self) -> None:
-        self._idle_seconds = 0  # also for those that are in use now
-        await self._close_old()
+        self._idle.close()
+        await asyncio.sleep(0)  # the loop closes the sockets in its next iteration
 
-    def _new_transport(self) -> httpx.AsyncBaseTransport:
-        return httpx.AsyncHTTPTransport(verify=self._tls, limits=httpx.Limits(keepalive_expiry=IDLE_SECONDS))
+    async def _connect(self, origin: Origin) -> "_Connection":
+        tls, name = (self._tls, origin.name) if origin.is_tls else (None, None)
+        if tls:
+            tls.set_alpn_protocols(["http/1.1"])
+        _, connection = await asyncio.get_running_loop().create_connection(
+            _Connection, origin.address, origin.port, ssl=tls, server_hostname=name
+        )
+        return connection
 
-    async def _close_old(self) -> None:
-        for transport in self._idle.take_old(self._idle_seconds):
-            await transport.aclose()
+
+class _Connection(asyncio.BufferedProtocol):
+    def __init__(self) -> None:
+        self.is_reusable = False
+        self._loop = asyncio.get_running_loop()
+        self._reader = ResponseReader()
+        self._buffer = memoryview(bytearray(READ_BYTES))
+        self._outcome: asyncio.Future[Reply | NoReply] | None = None
+        self._is_closed = False
+
+    async def exchange(self, request: bytes, seconds: float) -> Reply | NoReply:
+        self.is_reusable = False
+        if self._is_closed or self._transport.is_closing():
+            return NoReply("the server closed the connection", maybe_sent=False)
+        self._outcome = self._loop.create_future()
+        self._transport.write(request)
+        timer = self._loop.call_later(seconds, self._fail, TimeoutError("timed out"))
+        try:
+            return await self._outcome
+        finally:
+            timer.cancel()
+            self._outcome = None
+
+    def fileno(self) -> int:
+        return self._descriptor
+
+    def close(self) -> None:
+        if not self._is_closed:
+            self.is_reusable, self._is_closed = False, True
+            self._transport.abort()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+        self._descriptor: int = transport.get_extra_info("socket").fileno()
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        if self._outcome is None or self._outcome.done():
+            self.close()
+            return
+        try:
+            if reply := self._reader.feed(self._buffer[:nbytes]):
+                self.is_reusable = self._reader.keep_alive and not self._transport.get_write_buffer_size()
+                self._outcome.set_result(reply)
+        except ConnectionError as error:
+            self._fail(error)
+
+    def eof_received(self) -> None:
+        self.buffer_updated(0)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        self._is_closed = True
+        self._fail(exc or ConnectionError("the server closed the connection"))
+
+    def _fail(self, error: Exception) -> None:
+        self.is_reusable = False
+        if self._outcome and not self._outcome.done():
+            self._outcome.set_result(NoReply.of(error))
 
 
-async def _exchange(transport: httpx.AsyncBaseTransport, request: httpx.Request) -> Reply:
+async def _send_with(transport: httpx.AsyncBaseTransport, request: httpx.Request) -> Reply:
     async with aclosing(await transport.handle_async_request(request)) as response:
         assert isinstance(response.stream, httpx.AsyncByteStream)
         content = bytearray()

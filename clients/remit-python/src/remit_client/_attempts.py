@@ -11,18 +11,19 @@ import httpx
 
 from ._answers import MAX_ANSWER_BYTES, decode, error_in, unexpected
 from ._errors import DeadlineExceededError, RemitError, UnauthenticatedError, UnavailableError
+from ._http import Origin, Reply, Request
 from ._nodes import Node, Nodes
 from ._process import PerProcess
 from ._questions import Json
 from ._settings import Settings
-from ._steps import NoReply, Outcome, Reply, Send, Sleep, Steps, Wait
+from ._steps import NoReply, Outcome, Send, Sleep, Steps, Wait
 
 ATTEMPT_SECONDS = 0.8
 FIRST_PAUSE = 0.05
 LONGEST_PAUSE = 1.0
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Call:
     path: str
     fields: Json
@@ -33,7 +34,7 @@ class Call:
     in_project: bool = True
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Answer:
     message: Json
     sent_at: float  # when the attempt began that got it
@@ -69,7 +70,7 @@ class Attempts:
             outcome: Outcome
             if node.address:
                 limit = min(seconds, deadline - now)
-                outcome = yield Send(self._request(call, node, limit), limit)
+                outcome = yield Send(self._request(call, node), limit)
             else:
                 yield Wait(nodes.look_up(node), min(ATTEMPT_SECONDS, deadline - now))
                 if not (problem := nodes.lookup_problem(node)):
@@ -93,35 +94,37 @@ class Attempts:
                 nodes.failed(node)
         raise failures.error()
 
-    def _request(self, call: Call, node: Node, seconds: float) -> httpx.Request:
+    def _request(self, call: Call, node: Node) -> Request:
+        origin, host, url = _target_of(node, call.path)
         headers = {
-            "Host": node.url.netloc.decode(),
+            "Host": host,
             "Authorization": f"Bearer {self._settings.key}",
             "Accept-Encoding": "identity",  # the size of a packed answer says nothing
             "User-Agent": "remit-python",
             "Remit-Bounded-Staleness": "true",
-            **dict(call.headers),
         }
+        headers.update(call.headers)
         if call.request_id:
             headers["Remit-Request-Id"] = call.request_id
         project = call.in_project and self._settings.project
         fields = {"project_name": project, **call.fields} if project else call.fields
-        url = _url_of(node, call.path)
-        # The connection goes to one address, and the certificate has to have the name.
-        extensions = {"sni_hostname": node.url.raw_host.decode(), "timeout": httpx.Timeout(seconds).as_dict()}
         if call.method in ("GET", "DELETE"):
-            return httpx.Request(call.method, url, params=fields, headers=headers, extensions=extensions)
-        headers["Content-Type"] = "application/json"
-        return httpx.Request(call.method, url, content=encode(fields), headers=headers, extensions=extensions)
+            return Request(origin, call.method, url.copy_merge_params(fields) if fields else url, headers)
+        content = encode(fields).encode()
+        headers["Content-Type"], headers["Content-Length"] = "application/json", str(len(content))
+        return Request(origin, call.method, url, headers, content)
 
 
-@lru_cache(maxsize=256)  # httpx takes long to make one
-def _url_of(node: Node, path: str) -> httpx.URL:
-    return node.url.copy_with(host=node.address, path=node.url.path.rstrip("/") + path)
+@lru_cache(maxsize=256)  # httpx takes long to make a URL
+def _target_of(node: Node, path: str) -> tuple[Origin, str, httpx.URL]:
+    """Return where to connect, the Host header, and the URL."""
+    url = node.url.copy_with(host=node.address, path=node.url.path.rstrip("/") + path)
+    is_tls = url.scheme == "https"
+    port = (443 if is_tls else 80) if url.port is None else url.port
+    return Origin(url.raw_host.decode(), port, node.url.raw_host.decode(), is_tls), node.url.netloc.decode(), url
 
 
-def encode(fields: object) -> str:
-    return json.dumps(fields, separators=(",", ":"))
+encode: Callable[[object], str] = json.JSONEncoder(separators=(",", ":")).encode
 
 
 def _read(outcome: Outcome) -> Json | RemitError | NoReply:

@@ -1,5 +1,7 @@
 """The calls of a client, as steps that `Remit` and `AsyncRemit` carry out."""
 
+from __future__ import annotations  # those of nested functions would be evaluated in every call
+
 import time
 import uuid
 from collections.abc import Callable, Iterable
@@ -74,8 +76,12 @@ class Core:
             message = yield from self._read(CHECK, fields, freshness, deadline)
             return [field(message, "passed", bool)], token_in(message)
 
-        asked = _question_fields(about, question.permission, question.resource)
-        [allowed] = yield from self._decide([asked], self._own.freshness(token, consistent), ask)
+        freshness = self._own.freshness(token, consistent)
+        if self._cache:
+            asked = _question_fields(about, question.permission, question.resource)
+            [allowed] = yield from self._decide([asked], freshness, ask)
+        else:
+            [allowed], _ = yield from ask([0], freshness)
         return allowed
 
     def check_many(

@@ -30,6 +30,8 @@ class ResourceDescription:
 
 def as_parents(parents: Parents | None) -> tuple[str | Link, ...]:
     """Return parents as a tuple. A string is one parent, and not its characters."""
+    if isinstance(parents, tuple):
+        return parents
     if isinstance(parents, Mapping):  # its keys would become the parents
         raise TypeError(f"invalid parents {parents!r}: expected a list of paths or of Link(resource, parent)")
     return (parents,) if isinstance(parents, str) else tuple(parents or ())

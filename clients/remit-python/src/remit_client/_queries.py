@@ -236,7 +236,9 @@ def request(
     """
     if not re.fullmatch(r"/[^?#\x00-\x1f]*", path) or {".", ".."} & set(path.split("/")):
         raise ValueError(f"invalid path {path!r}: expected one such as /access-service/v1/search, without a query")
-    call = Call(path, dict(fields or {}), method, in_project=not path.startswith(_WITHOUT_PROJECT))
+    if method.upper() not in ("GET", "POST", "PUT", "PATCH", "DELETE"):
+        raise ValueError(f"invalid method {method!r}: expected one such as GET or POST")
+    call = Call(path, dict(fields or {}), method.upper(), in_project=not path.startswith(_WITHOUT_PROJECT))
     return core.request(call, request_id, options)
 
 

@@ -78,7 +78,7 @@ def principal_fields(principal: str | Everyone, field: str = "principal_id") -> 
 def subject_fields(subject: Who, values: Values | None) -> Json:
     """Return the fields that all kinds of questions have for a subject and values."""
     if not isinstance(subject, Subject):
-        subject = Subject(subject)
+        return principal_fields(subject) | values_field(values)
     fields = principal_fields(subject.principal)
     # An empty actor goes to the node, which refuses it. Leaving it out would allow more.
     if subject.actor is not None:

@@ -10,14 +10,16 @@ from typing import TypeAlias, TypeVar
 
 import httpx
 
+from ._http import Reply, Request
+
 T = TypeVar("T")
 
 
-@dataclass(frozen=True)
+@dataclass(slots=True)
 class Send:
     """Send a request, and read all of the answer within so many seconds. It comes to a `Reply` or to `NoReply`."""
 
-    request: httpx.Request
+    request: Request
     seconds: float
 
 
@@ -42,20 +44,14 @@ class Follow:
 
 
 @dataclass(frozen=True)
-class Reply:
-    status: int
-    content: bytes
-
-
-@dataclass(frozen=True)
 class NoReply:
     cause: str
     maybe_sent: bool = True
 
     @classmethod
-    def of(cls, error: Exception) -> "NoReply":
+    def of(cls, error: Exception, *, maybe_sent: bool = True) -> "NoReply":
         unsent = isinstance(error, httpx.ConnectError | httpx.ConnectTimeout | httpx.PoolTimeout)
-        return cls(str(error) or type(error).__name__, maybe_sent=not unsent)
+        return cls(str(error) or type(error).__name__, maybe_sent=maybe_sent and not unsent)
 
 
 Step: TypeAlias = Send | Sleep | Wait | Follow

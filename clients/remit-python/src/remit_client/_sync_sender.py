@@ -1,22 +1,16 @@
 """Sending one request and blocking, so that its time limit holds as a whole."""
 
+import socket
 import ssl
 import time
-from collections.abc import Iterable, Iterator
-from contextlib import closing, contextmanager
-from contextvars import ContextVar
-from typing import Any
+from contextlib import closing
 
-import httpcore
 import httpx
 
 from ._answers import MAX_ANSWER_BYTES
-from ._idle import IDLE_SECONDS, Idle, node_of
-from ._steps import NoReply, Reply, Send
-
-WRITE_BYTES = 16 << 10
-
-_deadline: ContextVar[float] = ContextVar("remit_deadline")
+from ._http import READ_BYTES, Origin, Reply, ResponseReader
+from ._idle import Idle
+from ._steps import NoReply, Send
 
 
 class SyncSender:
@@ -25,138 +19,85 @@ class SyncSender:
     def __init__(self, transport: httpx.BaseTransport | None, tls: ssl.SSLContext) -> None:
         self._transport = transport
         self._tls = tls
-        self._idle: Idle[httpx.BaseTransport] = Idle()
-        self._idle_seconds = IDLE_SECONDS
+        self._idle: Idle[_Connection] = Idle()
 
     def send(self, step: Send) -> Reply | NoReply:
+        origin, deadline = step.request.origin, time.monotonic() + step.seconds
         if self._transport:
-            return _exchange(self._transport, step)
-        node = node_of(step.request)
-        transport = self._idle.take(node) or _DeadlineTransport(self._tls)
+            return _send_with(self._transport, step.request.as_httpx(step.seconds), deadline)
+        connection = self._idle.take(origin)
         try:
-            return _exchange(transport, step)
+            connection = connection or _Connection(origin, self._tls, deadline)
+            return connection.exchange(step.request.encode(), deadline)
+        except OSError as error:
+            return NoReply.of(error, maybe_sent=connection is not None)
         finally:
-            self._idle.put(node, transport)
-            self._close_old()
+            if connection:
+                self._idle.release(origin, connection)
 
     def close(self) -> None:
-        self._idle_seconds = 0  # also for those that are in use now
-        self._close_old()
+        self._idle.close()
         if self._transport:
             self._transport.close()
 
-    def _close_old(self) -> None:
-        for transport in self._idle.take_old(self._idle_seconds):
-            transport.close()
+
+class _Connection:
+    """Each read and write gets only the time that is left, so that a response cannot drip for ever."""
+
+    def __init__(self, origin: Origin, tls: ssl.SSLContext, deadline: float) -> None:
+        self.is_reusable = False
+        self._reader = ResponseReader()
+        self._socket = socket.create_connection((origin.address, origin.port), _time_left(deadline))
+        try:
+            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            if origin.is_tls:
+                tls.set_alpn_protocols(["http/1.1"])
+                self._socket.settimeout(_time_left(deadline))
+                self._socket = tls.wrap_socket(self._socket, server_hostname=origin.name)
+        except BaseException:
+            self.close()
+            raise
+
+    def exchange(self, request: bytes, deadline: float) -> Reply:
+        self.is_reusable = False
+        unsent = memoryview(request)
+        while unsent:
+            self._socket.settimeout(_time_left(deadline))
+            try:
+                unsent = unsent[self._socket.send(unsent) :]
+            except OSError:
+                break  # a server may reject a request without reading all of it, and its response says why
+        while True:
+            self._socket.settimeout(_time_left(deadline))
+            if reply := self._reader.feed(self._socket.recv(READ_BYTES)):
+                self.is_reusable = self._reader.keep_alive and not unsent
+                return reply
+
+    def fileno(self) -> int:
+        return self._socket.fileno()
+
+    def close(self) -> None:
+        self._socket.close()
 
 
-def _exchange(transport: httpx.BaseTransport, step: Send) -> Reply | NoReply:
-    deadline = time.monotonic() + step.seconds
-    previous = _deadline.set(deadline)
+def _time_left(deadline: float) -> float:
+    seconds = deadline - time.monotonic()
+    if seconds <= 0:
+        raise TimeoutError("timed out")
+    return seconds
+
+
+def _send_with(transport: httpx.BaseTransport, request: httpx.Request, deadline: float) -> Reply | NoReply:
     try:
-        with closing(transport.handle_request(step.request)) as response:
+        with closing(transport.handle_request(request)) as response:
             assert isinstance(response.stream, httpx.SyncByteStream)
             content = bytearray()
             for chunk in response.stream:
                 content += chunk
                 if len(content) > MAX_ANSWER_BYTES:
                     break
-                if time.monotonic() > deadline and not response.is_closed:  # a transport of the caller would go on
+                if time.monotonic() > deadline and not response.is_closed:  # its timeout restarts with each read
                     raise httpx.ReadTimeout("timed out")
             return Reply(response.status_code, bytes(content))
     except (httpx.TransportError, OSError) as error:
         return NoReply.of(error)
-    finally:
-        _deadline.reset(previous)
-
-
-class _DeadlineTransport(httpx.BaseTransport):
-    """The timeouts of httpx begin anew with each read, so an answer could drip for ever."""
-
-    def __init__(self, tls: ssl.SSLContext) -> None:
-        self._pool = httpcore.ConnectionPool(tls, keepalive_expiry=IDLE_SECONDS, network_backend=_Backend())
-
-    def handle_request(self, request: httpx.Request) -> httpx.Response:
-        url = request.url
-        target = httpcore.URL(scheme=url.raw_scheme, host=url.raw_host, port=url.port, target=url.raw_path)
-        with _errors_of_httpx():
-            response = self._pool.handle_request(
-                httpcore.Request(
-                    request.method,
-                    target,
-                    headers=request.headers.raw,
-                    content=request.content,
-                    extensions=request.extensions,
-                )
-            )
-        return httpx.Response(response.status, stream=_Body(response))
-
-    def close(self) -> None:
-        self._pool.close()
-
-
-@contextmanager
-def _errors_of_httpx() -> Iterator[None]:
-    try:
-        yield
-    except (httpcore.ConnectError, httpcore.ConnectTimeout) as error:
-        raise httpx.ConnectError(str(error)) from error
-    except (httpcore.NetworkError, httpcore.TimeoutException, httpcore.ProtocolError) as error:
-        raise httpx.TransportError(str(error)) from error
-
-
-class _Body(httpx.SyncByteStream):
-    def __init__(self, response: httpcore.Response) -> None:
-        self._response = response
-
-    def __iter__(self) -> Iterator[bytes]:
-        with _errors_of_httpx():
-            yield from self._response.iter_stream()
-
-    def close(self) -> None:
-        self._response.close()
-
-
-def _time_left(error: type[httpcore.TimeoutException]) -> float:
-    seconds = _deadline.get() - time.monotonic()
-    if seconds <= 0:
-        raise error("timed out")
-    return seconds
-
-
-class _Backend(httpcore.SyncBackend):
-    def connect_tcp(
-        self,
-        host: str,
-        port: int,
-        timeout: float | None = None,
-        local_address: str | None = None,
-        socket_options: Iterable[httpcore.SOCKET_OPTION] | None = None,
-    ) -> httpcore.NetworkStream:
-        timeout = _time_left(httpcore.ConnectTimeout)
-        return _Stream(super().connect_tcp(host, port, timeout, local_address, socket_options))
-
-
-class _Stream(httpcore.NetworkStream):
-    """A connection on which each read and write gets only the time that is left."""
-
-    def __init__(self, stream: httpcore.NetworkStream) -> None:
-        self._stream = stream
-
-    def read(self, max_bytes: int, timeout: float | None = None) -> bytes:
-        return self._stream.read(max_bytes, _time_left(httpcore.ReadTimeout))
-
-    def write(self, buffer: bytes, timeout: float | None = None) -> None:
-        for start in range(0, len(buffer), WRITE_BYTES):
-            self._stream.write(buffer[start : start + WRITE_BYTES], _time_left(httpcore.WriteTimeout))
-
-    def start_tls(
-        self, ssl_context: ssl.SSLContext, server_hostname: str | None = None, timeout: float | None = None
-    ) -> httpcore.NetworkStream:
-        return _Stream(self._stream.start_tls(ssl_context, server_hostname, _time_left(httpcore.ConnectTimeout)))
-
-    def close(self) -> None:
-        self._stream.close()
-
-    def get_extra_info(self, info: str) -> Any:
-        return self._stream.get_extra_info(info)
