@@ -1,6 +1,6 @@
 import { type Answer, errorOf, parseAnswer, unexpected } from './answer.js';
 import { RemitError } from './errors.js';
-import { type Node, Nodes } from './nodes.js';
+import { type Node, Nodes, urlOf } from './nodes.js';
 import type { Settings } from './settings.js';
 import { sleep, TimedOut, type Waiter, within } from './time.js';
 import { type HttpMethod, type HttpResponse, NotSent, type Transport } from './transport.js';
@@ -44,13 +44,13 @@ interface Failure {
 export class Attempts {
   readonly #nodes: Nodes;
   readonly #transport: Transport;
-  readonly #key: string;
+  readonly #authorization: string;
   #isClosed = false;
 
   constructor({ urls, key }: Settings, transport: Transport) {
     this.#nodes = new Nodes(urls, transport);
     this.#transport = transport;
-    this.#key = key;
+    this.#authorization = `Bearer ${key}`;
   }
 
   async call(call: Call, limits: Limits): Promise<Reply> {
@@ -113,24 +113,25 @@ export class Attempts {
     ms: number,
     limits: Limits,
   ): Promise<Reply | Failure> {
+    const headers: Record<string, string> = {
+      authorization: this.#authorization,
+      'remit-bounded-staleness': 'true',
+      ...call.headers,
+    };
+    if (body !== undefined) headers['content-type'] = 'application/json';
+    if (call.requestId !== undefined) headers['remit-request-id'] = call.requestId;
     const request = {
-      url: new URL(call.path, node.url),
+      url: urlOf(node, call.path),
       address: node.address,
       method: call.method ?? (body === undefined ? 'GET' : 'POST'),
-      headers: {
-        ...call.headers,
-        authorization: `Bearer ${this.#key}`,
-        'remit-bounded-staleness': 'true',
-        ...(body !== undefined && { 'content-type': 'application/json' }),
-        ...(call.requestId !== undefined && { 'remit-request-id': call.requestId }),
-      },
+      headers,
       body,
       isBackground: limits.isBackground ?? false,
     };
     const sentAt = performance.now();
     let response: HttpResponse;
     try {
-      response = await within(ms, limits, (signal) => this.#transport.send({ ...request, signal }));
+      response = await within(ms, limits, (cancellation) => this.#transport.send(request, cancellation));
     } catch (error) {
       limits.signal?.throwIfAborted();
       if (error instanceof RemitError) throw error;

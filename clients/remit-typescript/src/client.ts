@@ -334,5 +334,6 @@ export class Remit extends Queries {
 }
 
 function questionFields(subject: SubjectFields, permission: string, resource: unknown): QuestionFields {
-  return { ...subject, permission: name(permission, 'permission'), resource_uri: uri(resource) };
+  // V8 is slow to add properties after a spread.
+  return { permission: name(permission, 'permission'), resource_uri: uri(resource), ...subject };
 }

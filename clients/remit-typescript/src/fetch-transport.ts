@@ -1,19 +1,20 @@
 import { isObject } from './answer.js';
-import { NotSent, readBody, type Transport } from './transport.js';
+import { signalOf } from './time.js';
+import { maxAnswerBytes, NotSent, tooLarge, type Transport } from './transport.js';
 
 /** As much of `fetch` as the client needs. */
 export type Fetch = (url: string, init: RequestInit) => Promise<Response>;
 
 export function fetchTransport(fetch: Fetch): Transport {
   return {
-    async send({ url, method, headers, body, signal }) {
+    async send({ url, method, headers, body }, cancellation) {
       let response;
       try {
         response = await fetch(url.href, {
           method,
           ...(body !== undefined && { body }),
           headers,
-          signal,
+          signal: signalOf(cancellation),
           redirect: 'manual',
           cache: 'no-store', // Next.js would keep answers otherwise
         });
@@ -21,7 +22,7 @@ export function fetchTransport(fetch: Fetch): Transport {
         const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
         throw cause instanceof Error && wasNotConnected(cause) ? new NotSent(cause) : cause;
       }
-      return { status: response.status, body: response.body ? await readBody(chunksOf(response.body)) : '' };
+      return { status: response.status, body: response.body ? await readBody(response.body) : '' };
     },
   };
 }
@@ -31,8 +32,15 @@ function wasNotConnected(cause: unknown): boolean {
   return isObject(cause) && (cause.code === 'ECONNREFUSED' || cause.code === 'ENOTFOUND');
 }
 
-// Not all runtimes can iterate over a stream.
-async function* chunksOf(stream: ReadableStream<Uint8Array>): AsyncIterable<Uint8Array> {
-  const reader = stream.getReader();
-  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) yield chunk.value;
+async function readBody(stream: ReadableStream<Uint8Array>): Promise<string> {
+  const reader = stream.getReader(); // not all runtimes can iterate over a stream
+  const decoder = new TextDecoder();
+  let text = '';
+  let bytes = 0;
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    bytes += chunk.value.length;
+    if (bytes > maxAnswerBytes) throw tooLarge();
+    text += decoder.decode(chunk.value, { stream: true });
+  }
+  return text + decoder.decode();
 }

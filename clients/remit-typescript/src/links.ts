@@ -35,6 +35,7 @@ export interface LinkFields {
 
 /** Returns the request field, unless it is empty: an older node rejects it. */
 export function parentsField(...lists: (Parents | undefined)[]): { parents?: LinkFields[] } {
+  if (lists.every((list) => list === undefined)) return {};
   const parents = lists.flatMap((list) => list ?? []).map(linkFields);
   return parents.length > 0 ? { parents } : {};
 }

@@ -8,6 +8,13 @@ export interface Node {
   readonly address: string | undefined;
   /** Set from a failure until the next answer. */
   restsUntil?: number | undefined;
+  latest?: { readonly path: string; readonly url: URL };
+}
+
+/** Resolves a path. Most requests have the same one as the previous request. */
+export function urlOf(node: Node, path: string): URL {
+  if (node.latest?.path !== path) node.latest = { path, url: new URL(path, node.url) };
+  return node.latest.url;
 }
 
 interface Host {
@@ -60,7 +67,8 @@ export class Nodes {
   /** The next node, of those that a call has not asked yet. */
   next(asked: ReadonlySet<Node>): Node | undefined {
     const now = performance.now();
-    const left = this.#hosts.flatMap((host) => host.nodes).filter((node) => !asked.has(node));
+    const left: Node[] = [];
+    for (const { nodes } of this.#hosts) for (const node of nodes) if (!asked.has(node)) left.push(node);
     const awake = left.filter((node) => (node.restsUntil ?? now) <= now);
     if (awake.length === 0) return left.toSorted((a, b) => (a.restsUntil ?? 0) - (b.restsUntil ?? 0))[0];
     const node = awake[this.#turn++ % awake.length];

@@ -5,7 +5,7 @@ import { invalid, RemitError } from './errors.js';
 import type { CallOptions, WriteOptions } from './options.js';
 import { atLeast } from './settings.js';
 import { byteLength, quote } from './text.js';
-import { sleep, TimedOut, within } from './time.js';
+import { signalOf, sleep, TimedOut, within } from './time.js';
 
 const maxKeyBytes = 2048;
 const firstPauseMs = 5;
@@ -60,7 +60,7 @@ export async function enqueue(
 export async function wait(db: Queryable, id: string | number | bigint, options: CallOptions = {}): Promise<string> {
   const ms = atLeast(1, 'timeoutMs', options.timeoutMs ?? 10_000);
   try {
-    return await within(ms, options, (signal) => poll(db, String(id), signal));
+    return await within(ms, options, (cancellation) => poll(db, String(id), signalOf(cancellation)));
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
     const message = `outbox row ${id} was not delivered within ${ms} ms and stays queued: check that it is committed, that this connection is not in a transaction, and that remit sync is running`;

@@ -7,8 +7,10 @@ import { isIP } from 'node:net';
 
 import { invalid } from './errors.js';
 import { quote } from './text.js';
-import { type HttpRequest, NotSent, readBody, type Transport } from './transport.js';
+import type { Cancellation } from './time.js';
+import { type HttpRequest, type HttpResponse, maxAnswerBytes, NotSent, tooLarge, type Transport } from './transport.js';
 
+const decoder = new TextDecoder();
 const certificateStart = '-----BEGIN CERTIFICATE-----';
 
 // Firewalls forget idle connections without a word, and the next attempt on one would hang.
@@ -23,10 +25,8 @@ export function platformTransport(ca: string | undefined): Transport {
       const name = withoutBrackets(host);
       return isIP(name) ? [name] : (await dns.lookup(name, { all: true })).map(({ address }) => address);
     },
-    async send(request) {
-      const response = await respond(request, request.url.protocol === 'https:' ? secure : plain);
-      return { status: response.statusCode ?? 0, body: await readBody(response) };
-    },
+    send: (request, cancellation) =>
+      exchange(request, request.url.protocol === 'https:' ? secure : plain, cancellation),
     close() {
       plain.destroy();
       secure.destroy();
@@ -34,18 +34,24 @@ export function platformTransport(ca: string | undefined): Transport {
   };
 }
 
-function respond({ url, address, method, headers, body, signal, isBackground }: HttpRequest, agent: http.Agent) {
-  return new Promise<http.IncomingMessage>((resolve, reject) => {
+function exchange(
+  { url, address, method, headers, body, isBackground }: HttpRequest,
+  agent: http.Agent,
+  cancellation: Cancellation,
+) {
+  return new Promise<HttpResponse>((resolve, reject) => {
     const isSecure = url.protocol === 'https:';
     const name = withoutBrackets(url.hostname);
-    const request = (isSecure ? https : http).request(url, {
+    const request = (isSecure ? https : http).request({
       agent,
       hostname: address ?? name,
-      servername: isIP(name) ? '' : name, // the certificate has to have the name, and not the address
+      port: url.port === '' ? undefined : Number(url.port),
+      path: url.pathname + url.search,
+      servername: !isSecure || isIP(name) ? '' : name, // the certificate has to have the name, and not the address
       method,
-      headers: { ...headers, host: url.host },
-      signal,
+      headers: { host: url.host, ...headers },
     });
+    cancellation.cancel = () => request.destroy();
     let isConnected = false;
     request.on('socket', (socket) => {
       if (isBackground) socket.unref();
@@ -53,7 +59,19 @@ function respond({ url, address, method, headers, body, signal, isBackground }: 
       else isConnected = true;
     });
     request.on('error', (error) => reject(isConnected ? error : new NotSent(error)));
-    request.on('response', resolve);
+    request.on('response', (response) => {
+      const chunks: Buffer[] = [];
+      let bytes = 0;
+      response.on('data', (chunk: Buffer) => {
+        bytes += chunk.length;
+        if (bytes > maxAnswerBytes) reject(tooLarge());
+        else chunks.push(chunk);
+      });
+      response.on('error', reject);
+      response.on('end', () =>
+        resolve({ status: response.statusCode ?? 0, body: decoder.decode(Buffer.concat(chunks)) }),
+      );
+    });
     request.end(body);
   });
 }

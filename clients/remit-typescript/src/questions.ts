@@ -35,7 +35,7 @@ export const check: Method = {
   added: (question) => question,
   body([{ fields }]) {
     const { permission, resource_uri, ...subject } = fields;
-    return { ...subject, permissions: [permission], resource_uris: [resource_uri] };
+    return { permissions: [permission], resource_uris: [resource_uri], ...subject };
   },
   read: (answer) => [field(answer, 'passed', isBoolean)],
 };

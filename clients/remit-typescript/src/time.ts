@@ -4,16 +4,31 @@ export interface Waiter {
   readonly isBackground?: boolean | undefined;
 }
 
+/** Where work registers how to stop it. In Node, an `AbortSignal` for each request would be a large part of its cost. */
+export interface Cancellation {
+  cancel: (() => void) | undefined;
+}
+
+export function signalOf(cancellation: Cancellation): AbortSignal {
+  const controller = new AbortController();
+  cancellation.cancel = () => controller.abort();
+  return controller.signal;
+}
+
 export class TimedOut extends Error {}
 
 // A longer timer would fire at once.
 const maxTimerMs = 2 ** 31 - 1;
 
-/** Waits for some work, even if that ignores its signal. It throws `TimedOut`, or the reason of the waiter's signal. */
-export async function within<T>(ms: number, waiter: Waiter, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+/** Waits for some work, even if that cannot be cancelled. It throws `TimedOut`, or the reason of the waiter's signal. */
+export async function within<T>(
+  ms: number,
+  waiter: Waiter,
+  work: (cancellation: Cancellation) => Promise<T>,
+): Promise<T> {
   const { signal, isBackground } = waiter;
   signal?.throwIfAborted();
-  const controller = new AbortController();
+  const cancellation: Cancellation = { cancel: undefined };
   let timer: ReturnType<typeof setTimeout> | undefined;
   let onAbort: (() => void) | undefined;
   try {
@@ -23,10 +38,10 @@ export async function within<T>(ms: number, waiter: Waiter, work: (signal: Abort
       const timeOut = () => reject(new TimedOut(`no response within ${Math.round(ms)} ms`));
       timer = setTimeout(timeOut, Math.min(Math.ceil(ms), maxTimerMs));
       if (isBackground && typeof timer === 'object') timer.unref(); // outside of Node, timers are numbers
-      work(controller.signal).then(resolve, reject);
+      work(cancellation).then(resolve, reject);
     });
   } catch (error) {
-    controller.abort();
+    cancellation.cancel?.();
     throw error;
   } finally {
     clearTimeout(timer);

@@ -12,7 +12,15 @@ const epochAt = 17;
 const revisionAt = 33;
 const sumAt = 41;
 
+// Between two writes, all responses have the same token.
+let latest: Token | undefined;
+
 export function parseToken(text: string): Token | undefined {
+  if (latest?.text !== text) latest = decode(text);
+  return latest;
+}
+
+function decode(text: string): Token | undefined {
   if (!/^[\w-]{60}$/.test(text)) return undefined;
   const binary = atob(text.replaceAll('-', '+').replaceAll('_', '/'));
   const bytes = Uint8Array.from(binary, (byte) => byte.charCodeAt(0));

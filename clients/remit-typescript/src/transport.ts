@@ -1,4 +1,5 @@
 import { unexpected } from './answer.js';
+import type { Cancellation } from './time.js';
 
 export type HttpMethod = 'GET' | 'POST' | 'PUT' | 'DELETE';
 
@@ -10,7 +11,6 @@ export interface HttpRequest {
   readonly headers: Readonly<Record<string, string>>;
   readonly method: HttpMethod;
   readonly body: string | undefined;
-  readonly signal: AbortSignal;
   /** Whether the process may end before the answer comes. */
   readonly isBackground: boolean;
 }
@@ -24,7 +24,7 @@ export interface HttpResponse {
 export interface Transport {
   /** All addresses of a host, if the transport can choose between them. */
   lookup?(host: string): Promise<string[]>;
-  send(request: HttpRequest): Promise<HttpResponse>;
+  send(request: HttpRequest, cancellation: Cancellation): Promise<HttpResponse>;
   close?(): void;
 }
 
@@ -36,16 +36,8 @@ export class NotSent extends Error {
 }
 
 // Nodes put less than 4 MiB into a page. Escapes in JSON can make that six times as long.
-const maxAnswerBytes = 32 << 20;
+export const maxAnswerBytes = 32 << 20;
 
-export async function readBody(chunks: AsyncIterable<Uint8Array>): Promise<string> {
-  const decoder = new TextDecoder();
-  let text = '';
-  let bytes = 0;
-  for await (const chunk of chunks) {
-    bytes += chunk.length;
-    if (bytes > maxAnswerBytes) throw unexpected(`the response exceeds ${maxAnswerBytes} bytes`);
-    text += decoder.decode(chunk, { stream: true });
-  }
-  return text + decoder.decode();
+export function tooLarge(): Error {
+  return unexpected(`the response exceeds ${maxAnswerBytes} bytes`);
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import dns from 'node:dns/promises';
+import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
@@ -117,6 +118,18 @@ for (const [name, transport] of [
       reason: 'UNEXPECTED_ANSWER',
       message: /exceeds \d+ bytes/,
     });
+  });
+
+  test(`with ${name}, an aborted call closes its connection`, { timeout: 20_000 }, async (t) => {
+    const controller = new AbortController();
+    let closed: Promise<unknown> | undefined;
+    const server = http.createServer((_, response) => {
+      closed = once(response, 'close');
+      response.write('{', () => controller.abort());
+    });
+    const remit = new Remit({ ...patient, url: `http://127.0.0.1:${await listen(t, server)}`, ...transport });
+    await assert.rejects(remit.check(...question, { signal: controller.signal }), { name: 'AbortError' });
+    await closed;
   });
 }
 
