@@ -92,6 +92,7 @@ var sections = []section{
 	{"idle", "Idle nodes", measureIdle},
 	{"commit", "Commits", measureCommits},
 	{"check", "Checks", measureChecks},
+	{"sdks", "Checks from Python and TypeScript", measureSDKs},
 	{"disk", "Disk", measureDisk},
 	{"imports", "Imports", measureImports},
 	{"large", "A large state", measureLarge},
