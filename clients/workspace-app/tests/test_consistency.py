@@ -135,6 +135,21 @@ def test_no_outsider_after_the_acknowledgement(system, anna, visit, workspace, p
         assert ben_gets() == denied
 
 
+def test_an_outsider_does_not_wait_for_the_workspace(system, anna, visit, workspace):
+    with paused(system.relay):
+        responses = [user.submit(f"{workspace}/folders", name="a") for user in (anna, visit("ben"), visit("hana"))]
+    assert [response.status_code for response in responses] == [202, 503, 404]
+
+
+def test_the_assistant_cannot_summarize_what_it_cannot_read(system, anna, workspace):
+    document = anna.do(anna.do(f"{workspace}/folders", name="a") + "/documents", title="a")
+    on = f"--on=/ws/{id_of(workspace)}"
+    system.cluster.cli("grant", authz.ASSISTANT, "--permission=comment.create", on)
+    system.cluster.cli("revoke", authz.ASSISTANT, "--role=assistant", on)
+    anna.do(f"{workspace}/folders", name="b")  # advances the token
+    assert anna.submit(f"{document}/assistant/summarize").status_code == 404
+
+
 def test_a_list_does_not_apply_an_old_filter_to_new_rows(anna, visit, workspace):
     folder = anna.do(f"{workspace}/folders", name="Folder")
     readable = authz.Access.readable

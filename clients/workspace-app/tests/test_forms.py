@@ -16,6 +16,7 @@ PLAN, BONUSES = "/w/1/documents/1", "/w/1/documents/2"
     [
         ("anna", "/w/1/folders", {"name": "a", "csrf": "wröng"}, 403),
         ("anna", "/w/1/folders", {"name": "a\0"}, 400),
+        ("anna", "/w/1/folders", {"name": " \u200b"}, 400),
         ("anna", "/w/1/folders", {"name": "a", "parent_id": 2**70}, 400),
         ("anna", "/w/1/settings/roles", {"name": "a", "permissions": "folder.manage"}, 400),
         ("anna", "/w/1/settings/members", {"email": "ben@example.com"}, 409),
@@ -73,8 +74,10 @@ def test_a_guest_expires(anna, visit, workspace):
     gus, folder = visit("gus"), anna.do(f"{workspace}/folders", name="a")
     anna.do(f"{folder}/shares", to="gus@example.com", role="editor", seconds=3600)
     own = gus.do(f"{workspace}/folders", name="b", parent_id=id_of(folder))
+    assert f'"{workspace}"' in gus.get("/").text
     anna.do(f"{folder}/shares", to="gus@example.com", role="editor", seconds=1)
     wait_until(lambda: gus.get(own).status_code == 404, "the guest has expired")
+    assert f'"{workspace}"' not in gus.get("/").text
 
 
 @pytest.mark.parametrize(

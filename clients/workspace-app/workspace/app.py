@@ -58,7 +58,7 @@ def error_page(request: Request, error: Exception) -> Response:
         case HTTPException():
             status, message = error.status_code, error.detail
         case RequestValidationError():
-            status, message = 400, f"The {error.errors()[0]['loc'][-1]} is missing, too long or invalid."
+            status, message = 400, f"The field “{error.errors()[0]['loc'][-1]}” is missing, too long or invalid."
         case IntegrityError():
             status, message = 409, "That already exists."
         case PendingError():

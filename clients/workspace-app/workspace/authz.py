@@ -1,14 +1,13 @@
-"""All authorization code: what rows are called in remit, what they grant, and how requests are checked."""
+"""All calls to remit: what rows are called there, what they grant, and how requests are checked."""
 
 from collections.abc import Sequence
-from itertools import compress
 from typing import Any
 
 import remit_client as rc
 from remit_client import RemitError as RemitError
 from remit_client import outbox
 from remit_client.sqlalchemy import ModelTable
-from sqlalchemy import ColumnElement, orm
+from sqlalchemy import ColumnElement, orm, select
 
 from . import models as m
 
@@ -49,12 +48,15 @@ class Access:
 
     def filter(self, permission: str, rows: Sequence[m.Row]) -> list[m.Row]:
         checks = [rc.Question(self.principal, permission, name(row), **context(row)) for row in rows]
-        return list(compress(rows, remit.check_many(checks, token=self.token())))
+        return [row for row, ok in zip(rows, remit.check_many(checks, token=self.token()), strict=True) if ok]
 
     def readable(self, model: type[m.Folder | m.Document]) -> ColumnElement[bool]:
         parents = ["/ws/{workspace_id}/folder/{folder_id}"] if model is m.Document else []
         table = ModelTable(model, NAMES[model], parents=parents)
         return table.where(remit.list_filter(self.principal, "doc.read", table, below=self.tenant, token=self.token()))
+
+    def can_enter(self, workspace: m.Workspace) -> bool:  # a guest has access to folders, but not to the root
+        return bool(self.permissions(workspace) or self.db.scalar(select(m.Folder.id).where(self.readable(m.Folder))))
 
     def who(self, folder: m.Folder) -> list[rc.Holder]:
         return remit.who(name(folder), "doc.read", token=self.token())

@@ -91,11 +91,12 @@ class Share(TenantRow):
     user_id: Mapped[int | None] = references("users")
     team_id: Mapped[int | None] = references("teams")
     secret: Mapped[str | None] = mapped_column(unique=True)
+    creator_id: Mapped[int | None] = references("users")  # of a link
     standard_role: Mapped[str] = mapped_column(default="")
     role_id: Mapped[int | None] = references("roles")
     until: Mapped[datetime | None] = mapped_column(DateTime(timezone=True))
     folder: Mapped[Folder] = relationship()
-    user: Mapped[User | None] = relationship(lazy="joined")
+    user: Mapped[User | None] = relationship(foreign_keys=user_id, lazy="joined")
     team: Mapped[Team | None] = relationship()
     role: Mapped[Role | None] = relationship()
 

@@ -27,6 +27,10 @@ class Tenant:
         self.db, self.workspace, self.caller = db, workspace, caller
         self.access = Access(db, workspace, caller)
 
+    def enter(self) -> None:
+        if not self.access.can_enter(self.workspace):
+            raise HTTPException(404, NOT_FOUND)
+
     def begin(self) -> None:
         """Lock the workspace for a write, and wait until remit has all earlier ones.
 
@@ -47,7 +51,7 @@ class Tenant:
 
     def require(self, permission: str, row: Row, *, assistant: bool = False) -> None:
         held = self.access.permissions(row, assistant=assistant)
-        if not held:
+        if "doc.read" not in held:  # every action also reads the row
             raise HTTPException(404, NOT_FOUND)
         if permission not in held:
             raise HTTPException(403, f"{'The assistant is' if assistant else 'You are'} not allowed to do this.")

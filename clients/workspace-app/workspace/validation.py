@@ -14,11 +14,12 @@ MAX_SHORTCUTS = 15  # remit allows 16 parents per resource,
 MAX_FOLDERS = 500  # 10,000 links above one,
 MAX_TEAMS_PER_USER = 500  # and 1,000 memberships per principal
 WITHOUT_NUL = r"^[^\x00]*$"  # PostgreSQL cannot store it
+VISIBLE_LINE = r"^\P{Cc}*[^\s\p{Cc}\p{Cf}]\P{Cc}*$"  # no control characters, and not only blank ones
 
 Id = Annotated[int, Path(ge=1, le=MAX_ID)]
 FormId = Annotated[int, Form(ge=0, le=MAX_ID)]
 Flag = Annotated[bool, Form()]
-Name = Annotated[str, Form(max_length=100, pattern=r"^ *[^\s\x00-\x1f][^\x00-\x1f]*$")]
+Name = Annotated[str, Form(max_length=100, pattern=VISIBLE_LINE)]
 Text = Annotated[str, Form(max_length=50_000, pattern=WITHOUT_NUL)]
 
 

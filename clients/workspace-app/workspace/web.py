@@ -49,6 +49,7 @@ def current_tenant(
         raise HTTPException(404, NOT_FOUND)
     tenant = Tenant(db, workspace, caller)
     if request.method != "GET":
+        tenant.enter()  # or an outsider could take the workspace's lock
         tenant.begin()
     return tenant
 

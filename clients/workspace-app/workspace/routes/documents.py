@@ -52,7 +52,7 @@ def add_comment(request: Request, tenant: CurrentTenant, document_id: Id, body: 
 @router.post("/comments/{comment_id}")
 def edit_comment(request: Request, tenant: CurrentTenant, comment_id: Id, body: Text) -> Response:
     comment = tenant.load(Comment, comment_id, "comment.edit")
-    comment.body = body
+    comment.body, comment.by_assistant = body, False
     return saved(request, tenant, "Comment saved.", url(comment.document))
 
 

@@ -24,8 +24,7 @@ class Search:
 
 @router.get("")
 def show_workspace(request: Request, tenant: CurrentTenant, search: Annotated[Search, Depends()]) -> Response:
-    if not tenant.folders:  # a guest has access to folders, but not to the workspace
-        tenant.require("doc.read", tenant.workspace)
+    tenant.enter()
     return render(request, "folder.html", 200, **contents(tenant, None, search))
 
 

@@ -2,8 +2,9 @@
 
 from fastapi import APIRouter, Request, Response
 from fastapi.responses import RedirectResponse
-from sqlalchemy import func, select
+from sqlalchemy import select
 
+from ..authz import Access
 from ..models import Member, Share, User, Workspace
 from ..tenant import Tenant
 from ..validation import FormId, Name
@@ -29,9 +30,10 @@ def sign_in(request: Request, db: Database, user_id: FormId) -> Response:
 @router.get("/")
 def list_workspaces(request: Request, db: Database, user: CurrentUser) -> Response:
     joined = select(Member.workspace_id).filter_by(user=user)
-    invited = select(Share.workspace_id).filter_by(user=user).where(Share.until.is_(None) | (Share.until > func.now()))
+    invited = select(Share.workspace_id).filter_by(user=user)
     query = select(Workspace).where(Workspace.id.in_(joined.union(invited))).order_by(Workspace.name)
-    return render(request, "home.html", workspaces=db.scalars(query))
+    workspaces = [workspace for workspace in db.scalars(query) if Access(db, workspace, user).can_enter(workspace)]
+    return render(request, "home.html", workspaces=workspaces)
 
 
 @router.post("/workspaces")

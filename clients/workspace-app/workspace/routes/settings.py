@@ -42,7 +42,7 @@ def remove_member(request: Request, tenant: CurrentTenant, id: FormId) -> Respon
     ensure(member.user is not tenant.caller, "You cannot remove yourself. Ask another admin.")
     for row in *tenant.all(Share, user=member.user), *tenant.all(TeamMember, user=member.user):
         tenant.db.delete(row)  # in remit, removing the member covers these
-    tenant.delete(member)
+    tenant.delete(member, *tenant.all(Share, creator_id=member.user_id))  # their links would let them back in
     return done(request, tenant, "Member removed.")
 
 

@@ -64,7 +64,8 @@ def share(
 
 @router.post("/links")
 def create_link(request: Request, tenant: CurrentTenant, folder: Managed, until: Expiry) -> Response:
-    tenant.add(Share(folder=folder, secret=secrets.token_urlsafe(), standard_role="viewer", until=until))
+    secret = secrets.token_urlsafe()
+    tenant.add(Share(folder=folder, secret=secret, creator_id=tenant.caller.id, standard_role="viewer", until=until))
     return saved(request, tenant, "Link created.", url(folder, "/share"))
 
 
