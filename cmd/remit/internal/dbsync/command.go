@@ -129,7 +129,7 @@ func plain(err error) error {
 	}
 	hints := map[codes.Code]string{
 		codes.Unimplemented:    "upgrade every node: remit sync needs cluster level 21",
-		codes.PermissionDenied: "remit sync needs a key that can read and change the grants of the whole project",
+		codes.PermissionDenied: "remit sync needs a key that can read and change the grants of the whole project: remit key create relay --admin-role editor",
 	}
 	return &cli.Failure{Message: cmp.Or(s.Message(), s.Code().String()), Hint: hints[s.Code()], Cause: err}
 }

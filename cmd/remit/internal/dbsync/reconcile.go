@@ -70,7 +70,7 @@ live system one tenant at a time. The changes form one operation, which remit un
 --dry-run changes and pauses nothing. Its exit code is 0 if there are no differences, 1 if there are
 differences, and 2 on error.`,
 		Example: `  remit sync reconcile --on /ws/1 --grants @grants.sql --memberships @members.sql --dry-run
-  remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE tenant = $1'`,
+  remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE starts_with(resource, $1)'`,
 		Args: cli.ExactArgs(),
 		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, _ grpc.ClientConnInterface) error {
 			if err := r.readFlags(cmd); err != nil {

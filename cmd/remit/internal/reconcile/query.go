@@ -48,7 +48,9 @@ type desired struct {
 
 func (d *desired) read(ctx context.Context, snapshot pgx.Tx) error {
 	var now time.Time
-	if err := snapshot.QueryRow(ctx, `SELECT clock_timestamp(), set_config('DateStyle', 'ISO', true)`).Scan(&now, nil); err != nil {
+	// Without row_security, a query fails instead of omitting the rows that a policy hides, whose records would be deleted.
+	const prepare = `SELECT clock_timestamp(), set_config('DateStyle', 'ISO', true), set_config('row_security', 'off', true)`
+	if err := snapshot.QueryRow(ctx, prepare).Scan(&now, nil, nil); err != nil {
 		return fmt.Errorf("database: %w", err)
 	}
 	d.now = expiryAt(now)
@@ -57,10 +59,22 @@ func (d *desired) read(ctx context.Context, snapshot pgx.Tx) error {
 			continue
 		}
 		if err := d.query(ctx, snapshot.Conn(), kind); err != nil {
-			return fmt.Errorf("--%s: %w", kind.Flag(), err)
+			return fmt.Errorf("--%s: %w", kind.Flag(), explainQuery(err, d.Queries[kind]))
 		}
 	}
 	return nil
+}
+
+func explainQuery(err error, query string) error {
+	const insufficientPrivilege, syntaxError = "42501", "42601"
+	switch e, ok := errors.AsType[*pgconn.PgError](err); {
+	case ok && e.Code == insufficientPrivilege:
+		return fmt.Errorf("%w: the database user must see all rows, so grant it SELECT, and BYPASSRLS if the table has row-level security", err)
+	case ok && e.Code == syntaxError && strings.HasSuffix(strings.ToLower(query), ".sql"):
+		return fmt.Errorf("%w: to read the query from a file, put @ before its name", err)
+	default:
+		return err
+	}
 }
 
 func (d *desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
