@@ -37,6 +37,7 @@ const (
 	explain              feature = "which change took this away (server/internal/api/access/lost_access.go)"
 	export               feature = "export (server/rows)"
 	caches               feature = "invalidation of caches (AwaitChange)"
+	replicas             feature = "local replicas (Delta.note in fsm/replica_source.go)"
 	lists                feature = "who has access, and where (ListHolders, ListResources)"
 	usage                feature = "memory usage (fsm.Usage)"
 	quotas               feature = "quotas (batch.checkQuotas in fsm)"
@@ -53,7 +54,7 @@ var features = []struct {
 	{history, (*run).history}, {filters, (*run).filters}, {preview, (*run).preview}, {unchangedSince, (*run).unchangedSince},
 	{effectUnchangedSince, (*run).effectUnchangedSince}, {digest, (*run).digest}, {snapshot, (*run).snapshot}, {explain, (*run).explain},
 	{export, (*run).export}, {caches, (*run).caches}, {lists, (*run).lists}, {usage, (*run).usage}, {moves, (*run).moves},
-	{restores, (*run).restores}, {quotas, (*run).quotas},
+	{restores, (*run).restores}, {quotas, (*run).quotas}, {replicas, (*run).replicas},
 	// These write, so they come last.
 	{undo, (*run).undo}, {undoConflicts, (*run).undoConflicts}, {visibility, (*run).visibility},
 }

@@ -49,6 +49,7 @@ const (
 	onlyHistory  = "only the history has reviews"
 	cutsOff      = "a full quota must not keep anybody from cutting off access"
 	linkedPath   = "a path move is rejected where there are links"
+	revives      = "replicas reload, because the event does not name the grants that come back"
 	cleanUp      = "it cleans up after a deletion, whose event says it all"
 )
 
@@ -137,7 +138,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 				explain: "the denial says that there is no such permission", restores: revocation,
 			}},
 			{"undelete a permission", fsm.Created, gains, commands{grant("anna", "/docs"), deleteRead},
-				&fsm.UndeletePermission{Scope: production, ID: read, Name: "doc.read"}, nil},
+				&fsm.UndeletePermission{Scope: production, ID: read, Name: "doc.read"}, exceptions{replicas: revives}},
 		},
 	},
 	fsm.TypeRole: {
@@ -150,7 +151,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"set conditions", fsm.Updated, loses, annaReads, &fsm.SetConditions{Scope: production, Role: reader, Conditions: []string{"amount <= 500"}}, nil},
 			{"delete a role", fsm.Deleted, loses, annaReads, deleteReader, exceptions{restores: revocation}},
 			{"undelete a role", fsm.Created, gains, commands{grant("anna", "/docs"), deleteReader},
-				&fsm.UndeleteRole{Scope: production, ID: reader, Name: "reader"}, nil},
+				&fsm.UndeleteRole{Scope: production, ID: reader, Name: "reader"}, exceptions{replicas: revives}},
 		},
 	},
 	fsm.TypeKey: {
@@ -218,13 +219,17 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"restore", fsm.Restored, loses, commands{grant("anna", "/docs"), beginRestore, restoreChunk}, commitRestore, exceptions{
 				preview: "State.AfterRestore previews it", explain: "what was before led to another state",
 				unchangedSince: "it conflicts with everything", filters: "it matches every filter", restores: revocation,
+				replicas: "they reload, because everything is replaced",
 			}},
 		},
 	},
 	fsm.TypeProvider: {
 		readWith: []string{"organisation.get"},
 		who:      "corp/anna",
-		except:   exceptions{export: notInProject, undo: "only an owner changes who can sign in, and on purpose", unchangedSince: noID},
+		except: exceptions{
+			export: notInProject, undo: "only an owner changes who can sign in, and on purpose", unchangedSince: noID,
+			replicas: "they reload, because the settings decide which names are the provider's",
+		},
 		scenarios: []scenario{
 			{"add a provider", fsm.Created, same, nil, provider("partner", "console", fsm.ID{}), nil},
 			{"change a provider", fsm.Updated, same, nil, provider("corp", "portal", scimKey), nil},

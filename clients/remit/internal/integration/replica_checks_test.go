@@ -97,7 +97,7 @@ func TestLocalCheckDoesNotAllocate(t *testing.T) {
 }
 
 func BenchmarkLocalCheck(b *testing.B) {
-	c := newCluster(b, 1)
+	c := newCluster(b, 1, 0)
 	var questions []remit.Question
 	for range 10 {
 		var grants []remit.Change

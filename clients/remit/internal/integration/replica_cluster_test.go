@@ -61,10 +61,10 @@ type node struct {
 }
 
 func inCluster(t *testing.T, nodes int, test func(*cluster)) {
-	synctest.Test(t, func(t *testing.T) { test(newCluster(t, nodes)) })
+	synctest.Test(t, func(t *testing.T) { test(newCluster(t, nodes, 0)) })
 }
 
-func newCluster(t testing.TB, nodes int) *cluster {
+func newCluster(t testing.TB, nodes int, memory uint64) *cluster {
 	halt := func(err error) { t.Errorf("halted: %v", err) }
 	c := &cluster{TB: t, store: fsm.NewStore(halt)}
 	for range nodes {
@@ -75,7 +75,7 @@ func newCluster(t testing.TB, nodes int) *cluster {
 		Key: rootKey, KeyName: "root", KeyHash: hashOf(rootKey),
 	}})
 	for _, n := range c.nodes {
-		n.start()
+		n.start(memory)
 	}
 	c.root = c.client(rootKey, remit.Config{})
 	c.addViewer(appKey, "")
@@ -87,9 +87,9 @@ func reads(principal, resource string) remit.Grant {
 	return remit.Grant{Principal: principal, Resource: resource, Roles: reader}
 }
 
-func (n *node) start() {
+func (n *node) start(memory uint64) {
 	c := n.cluster
-	n.server = server.New(server.Config{Log: n, Store: n.store, Logger: slog.New(slog.DiscardHandler), StalenessBound: stalenessBound})
+	n.server = server.New(server.Config{Log: n, Store: n.store, Logger: slog.New(slog.DiscardHandler), StalenessBound: stalenessBound, MemoryLimit: memory})
 	n.grpc = grpc.NewServer(grpc.ForceServerCodecV2(server.Codec()), grpc.WaitForHandlers(true),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: time.Second, PermitWithoutStream: true}),
 		grpc.UnaryInterceptor(n.server.Interceptor), grpc.StreamInterceptor(n.server.StreamInterceptor))
@@ -173,6 +173,7 @@ func (c *cluster) client(key fsm.ID, config remit.Config) *remit.Client {
 			return listeners[address].DialContext(ctx)
 		}),
 		grpc.WithUnaryInterceptor(c.intercept), grpc.WithStreamInterceptor(c.interceptStream),
+		grpc.WithStaticStreamWindowSize(64 << 10), // so that a slow replica holds up its node
 	}
 	client := must(remit.New(config))
 	c.Cleanup(func() { client.Close() })

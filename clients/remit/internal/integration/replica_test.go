@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/remit-io/remit/clients/remit"
@@ -247,13 +248,47 @@ func TestReplicaReportsUsedGrants(t *testing.T) {
 	})
 }
 
+// longResources have a kilobyte each.
+func longResources(n int) (all []string) {
+	long := strings.Repeat("/"+strings.Repeat("x", 199), 5)
+	for i := range n {
+		all = append(all, fmt.Sprint(long, "/", i))
+	}
+	return all
+}
+
+func TestReplicaLoadEndsWithItsKey(t *testing.T) {
+	inCluster(t, 1, func(c *cluster) {
+		c.grantLongAgo("ben", longResources(2000)...)
+		c.delay.Store(int64(100 * time.Millisecond))
+		app := c.client(appKey, remit.Config{LocalReplica: true})
+		time.Sleep(250 * time.Millisecond)
+		c.propose(rootKey, &fsm.InvalidateKey{Scope: production, ID: appKey})
+		if err := app.WaitForReplica(c.Context(), ""); remit.Reason(err) != "API_KEY_INVALID" {
+			c.Errorf("got %v, want API_KEY_INVALID", err)
+		}
+	})
+}
+
+func TestReplicasLeaveMemoryForOtherCalls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1, 256<<20)
+		for range 128 {
+			c.replica(appKey)
+		}
+		app := c.client(appKey, remit.Config{LocalReplica: true})
+		time.Sleep(instant)
+		if err := app.ReplicaStatus().Err; remit.Reason(err) != "TOO_MANY_REPLICAS" {
+			c.Errorf("got %v, want TOO_MANY_REPLICAS", err)
+		}
+		c.expect(app, "anna", "true from a node")
+	})
+}
+
 // It also loads a project of many chunks.
 func TestFullQueueFallsBackToANode_Long(t *testing.T) {
 	inCluster(t, 1, func(c *cluster) {
-		resources, long := make([]string, 33_000), strings.Repeat("/"+strings.Repeat("x", 199), 5)
-		for i := range resources {
-			resources[i] = fmt.Sprint(long, "/", i)
-		}
+		resources := longResources(33_000)
 		c.grantLongAgo("ben", resources...)
 		app := c.replica(appKey)
 		c.holdsReports.Store(true)
