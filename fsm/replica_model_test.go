@@ -1,0 +1,261 @@
+package fsm
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// checkedRows returns what checks can read in a project, without what only waits for a sweep.
+func checkedRows(p *Project) (all []string) {
+	add := func(fields ...any) { all = append(all, fmt.Sprintln(fields...)) }
+	existing := func(numbers []number) []number { return slices.DeleteFunc(slices.Clone(numbers), p.isDeleted) }
+	for x := range p.Permissions("") {
+		add("permission", x.ID, x.Name, x.number)
+	}
+	for r := range p.roles.ids.from("") {
+		add("role", r.ID, r.number, existing(r.own), existing(r.includes), existing(p.roleNumbers(r)), r.conditionTexts())
+	}
+	for g := range p.grants.Grants(index.Grant{}) {
+		if numbers := existing(packed.Set(g.Value).Numbers()); len(numbers) > 0 && !p.isDeletedGroup(g.Principal) {
+			add("grant", g.Principal, g.Pattern, numbers)
+		}
+	}
+	if p.groups != nil {
+		for m := range p.groups.memberships.Grants(index.Grant{}) {
+			if !p.isDeletedGroup(m.Principal) && !p.isDeletedGroup(m.Pattern) {
+				add("member", m.Principal, m.Pattern)
+			}
+		}
+	}
+	add("links", slices.Collect(p.LinksFrom("/", Link{})))
+	add("closed", slices.Collect(p.ClosedBelow("/", "")))
+	add("stopped", slices.Collect(p.Stopped("")))
+	for _, provider := range p.providers.all() {
+		add("provider", provider.Name, slices.Collect(provider.memberships.Grants(index.Grant{})), provider.deactivated.len())
+		for _, name := range provisionedNames {
+			add("deactivated", name, p.providers.hasDeactivated(provider.Person(name)))
+		}
+	}
+	return all
+}
+
+func updateReplica(r *Replica, d *Delta) (*Replica, error) {
+	u := r.Update()
+	last, err := d.Encode(u.Add)
+	if err == nil {
+		err = u.Add(last)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return u.Finish()
+}
+
+// A followingReplica is a replica, and what a test knows about it.
+type followingReplica struct {
+	*Replica
+	since Since
+	rows  []string
+}
+
+// replicaComparer has two replicas of each project: one is updated after every command, and one at random intervals.
+type replicaComparer struct {
+	t         *testing.T
+	r         *rand.Rand
+	name      string
+	replicas  map[Scope]*[2]followingReplica
+	deleted   map[ID]bool
+	mayReload uint64 // the last revision that justifies a reload, besides a restore
+	counts    map[string]int
+}
+
+func newReplicaComparer(t *testing.T, history string, seed uint64, counts map[string]int) *replicaComparer {
+	return &replicaComparer{
+		t: t, r: rand.New(rand.NewPCG(seed, 59)), name: fmt.Sprint(history, " history ", seed), counts: counts,
+		replicas: map[Scope]*[2]followingReplica{}, deleted: map[ID]bool{},
+	}
+}
+
+func (c *replicaComparer) play(m *machine, commands ...*Command) (results []Result) {
+	for _, command := range commands {
+		result, s := m.play(command)[0], m.store.State()
+		results = append(results, result)
+		for _, change := range result.Changes {
+			c.counts[string(change.Type)]++
+			comesBack := change.Action == Created && c.deleted[change.ID]
+			if comesBack || change.Type == TypeProvider || change.Type == TypeCluster { // which can cut the history
+				c.mayReload = s.Revision
+			}
+			if change.Action == Deleted && (change.Type == TypePermission || change.Type == TypeRole || change.Type == TypeProject) {
+				c.deleted[change.ID] = true
+			}
+		}
+		for o := range s.Organisations(ID{}) {
+			for p := range o.Projects("") {
+				if err := c.compareProject(s, o, p); err != nil {
+					c.t.Fatalf("%s, revision %d, after %T: %v", c.name, s.Revision, command.Body, err)
+				}
+			}
+		}
+	}
+	return results
+}
+
+func (c *replicaComparer) compareProject(s *State, o *Organisation, p *Project) error {
+	if p.IsBuiltIn() || s.RequireHistory() != nil {
+		return nil
+	}
+	scope, want := Scope{o.ID, p.ID}, checkedRows(p)
+	if c.replicas[scope] == nil {
+		c.replicas[scope] = new([2]followingReplica)
+	}
+	for i := range 1 + c.r.IntN(8)/7 {
+		f := &c.replicas[scope][i]
+		next, err := c.update(f, s, o, p)
+		if err != nil {
+			return err
+		}
+		if f.Replica != nil && !slices.Equal(checkedRows(&f.project), f.rows) {
+			return errors.New("the update has changed the previous version")
+		}
+		if *f = (followingReplica{next, Since{Epoch: s.Epoch, Revision: s.Revision}, checkedRows(&next.project)}); !slices.Equal(f.rows, want) {
+			return fmt.Errorf("replica %d has %q in place of %q", i, rowsNotIn(f.rows, want), rowsNotIn(want, f.rows))
+		}
+		if err := c.compareDecisions(next, p); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func rowsNotIn(rows, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(rows), func(row string) bool { return slices.Contains(others, row) })
+}
+
+func (c *replicaComparer) update(f *followingReplica, s *State, o *Organisation, p *Project) (next *Replica, err error) {
+	if f.Replica != nil && c.r.IntN(40) > 0 { // or its process starts again
+		d, err := s.DeltaSince(o.ID, p, f.since, nil)
+		if err == nil {
+			next, err = updateReplica(f.Replica, d)
+		}
+		if !errors.Is(err, ErrReload) || c.mayReload <= f.since.Revision && s.Epoch == f.since.Epoch {
+			c.counts["updates"]++
+			return next, err
+		}
+		c.counts["reloads"]++
+	}
+	return updateReplica(nil, s.WholeDelta(p))
+}
+
+func (c *replicaComparer) compareDecisions(replica *Replica, p *Project) error {
+	h, grants := projectHistory{r: c.r, acting: true}, slices.Collect(p.grants.Grants(index.Grant{}))
+	for range min(len(grants), 4) {
+		g := pick(c.r, grants)
+		who := Subject{Principal: pick(c.r, []string{g.Principal, pick(c.r, modelPrincipals), "corp/" + pick(c.r, provisionedNames)})}
+		h.drawActing(&rightsModel{}, &who)
+		uris := []string{strings.ReplaceAll(g.Pattern, "*", "a"), h.uri(false, 3), "/linked" + strings.TrimSuffix(h.uri(false, 1), "/")}
+		decide := func(check func(*Budget, Subject, []string, []string, func(string, string)) (Decision, error)) string {
+			var used []string
+			d, err := check(nil, who, uris, modelPermissions, func(holder, uri string) { used = append(used, holder, uri) })
+			c.counts["checks that use a grant"] += min(len(used), 1)
+			return fmt.Sprint(d, used, err)
+		}
+		if got, want := decide(replica.Check), decide(p.CheckWithin); got != want {
+			return fmt.Errorf("check %+v on %q: got %s, want %s", who, uris, got, want)
+		}
+	}
+	return nil
+}
+
+var provisionedNames = []string{"a", "A", "b", "c"}
+
+// drawProvisioning returns a command about a provider's people. Grants in two projects make renames and deletions take several commands.
+func drawProvisioning(m *machine, r *rand.Rand, projects []Scope, byExternalID bool) *Command {
+	if _, exists := m.store.State().FindProvider(m.scope.Organisation, "corp"); !exists {
+		return byCluster(m.provider("corp", withSCIM, func(s *ProviderSettings) { s.UsersByExternalID = byExternalID }))
+	}
+	id, name := pick(r, []byte{1, 1, 2, 100, 101}), pick(r, provisionedNames)
+	switch n := r.IntN(100); {
+	case n < 1:
+		return byCluster(&DeleteProvider{Organisation: m.scope.Organisation, Name: "corp"})
+	case n < 8:
+		return by(emptyKey, &DeletePushed{m.scope.Organisation, ID{id}, id >= 100})
+	case n < 12:
+		return byCluster(&Stop{m.scope, "corp/" + name, r.IntN(3) > 0})
+	case n < 20:
+		return byCluster(&AddMembers{m.scope, pick(r, modelGroups), []string{"corp/" + name}})
+	case n < 50:
+		return byCluster(&PutGrant{pick(r, projects), pick(r, []string{"corp/", "corp/", "group:corp/"}) + name, "/a", []ID{{0xf0, 15: 0xf0}}, nil})
+	}
+	push := m.push(id, name)
+	if push.Fields.ExternalID, push.Fields.Deactivated = pick(r, provisionedNames), !push.IsGroup && r.IntN(2) == 0; push.IsGroup {
+		push.Join, push.Leave = []ID{{byte(1 + r.IntN(3))}}, []ID{{byte(1 + r.IntN(3))}}
+	}
+	return by(emptyKey, push)
+}
+
+// runMixedHistory adds links, a provider and restores to a history of removals. Its model only guides what is drawn.
+func (c *replicaComparer) runMixedHistory(seed uint64) {
+	m, r := newMachine(c.t), rand.New(rand.NewPCG(seed, 7))
+	h := &removalHistory{projectHistory{r: r, scope: m.scope, public: true, acting: seed%2 == 1, scoped: seed%3 == 0}, newRightsModel(), map[ID]bool{}}
+	for _, o := range h.setUp() {
+		m.must(o.body)
+		o.apply(h.model)
+	}
+	other := Scope{m.scope.Organisation, ID{70}}
+	m.apply(newKey(builtInScope, emptyKey, ID{}), &CreateProject{other, "other"},
+		&PutPermission{other, ID{0xf0, 15: 0xf0}, "doc.read", "", nil}, &PutPermission{m.scope, ID{0xf0, 15: 0xf0}, "provisioned", "", nil})
+	var backup []byte
+	for step := range 250 {
+		switch n, child := r.IntN(20), "/linked"+h.uri(false, 1); {
+		case step == 220:
+			backup = snapshotOf(c.t, m.store.State().Backup())
+		case step == 230:
+			c.play(m, restoreOf(rootID, backup, MaxChunkBytes)...)
+		case n == 0:
+			c.play(m, byCluster(&LinkResource{m.scope, child, h.uri(false, 1), nil}))
+		case n == 1:
+			link := pick(r, append(slices.Collect(m.project().LinksFrom("/", Link{})), Link{}))
+			c.play(m, byCluster(&UnlinkResource{m.scope, link.Child, link.Parent}))
+		case n < 9:
+			if c.play(m, drawProvisioning(m, r, []Scope{m.scope, other}, seed%4 == 2))[0].More {
+				c.counts["unfinished provisioning"]++
+			}
+		default:
+			if body, apply, succeeds := h.next(h.now()); c.play(m, byCluster(body))[0].Err == nil && succeeds {
+				apply()
+			}
+		}
+	}
+}
+
+func TestReplicaHistories_Long(t *testing.T) {
+	t.Parallel()
+	counts := map[string]int{}
+	for seed := range sized[uint64](20, 1000) {
+		newReplicaComparer(t, "mixed", seed, counts).runMixedHistory(seed)
+		cluster, expiry := correctState(), correctState()
+		cluster.play, expiry.play = newReplicaComparer(t, "cluster", seed, counts).play, newReplicaComparer(t, "expiry", seed, counts).play
+		if err := errors.Join(
+			runClusterHistory(t, seed, cluster, &clusterCounts{codes: map[Code]int{}}), runExpiryHistory(t, seed, expiry, newExpiryCounts()),
+		); err != nil {
+			t.Fatalf("history %d: %v", seed, err)
+		}
+	}
+	t.Log(counts)
+	for _, name := range []RecordType{
+		TypePermission, TypeRole, TypeGrant, TypeGroup, TypeMembership, TypeResource, TypePrincipal, TypeLink, TypeBackup, TypeProvider,
+		TypePushedUser, TypePushedGroup, TypePushedMembership, "unfinished provisioning", "checks that use a grant", "reloads",
+	} {
+		if counts[string(name)] < 20 {
+			t.Errorf("%s: %d are too few to say much", name, counts[string(name)])
+		}
+	}
+}

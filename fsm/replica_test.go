@@ -1,0 +1,96 @@
+package fsm
+
+import (
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/delta"
+)
+
+// goldenDeltas returns a project, a delta of it, and the project after that. Together they have every kind of record.
+func goldenDeltas(t testing.TB) (whole, changes []byte, after *Project) {
+	m := newFixtureAt(t, 21)
+	for _, body := range []Body{
+		newKey(builtInScope, emptyKey, ID{}), m.provider("corp", withSCIM),
+		&PutGroup{m.scope, "group:a", ""}, &AddMembers{m.scope, "group:a", []string{"usr_1"}}, &LinkResource{m.scope, "/a", "/project/456", nil},
+		&CloseResource{Scope: m.scope, URI: "/a/b"}, &Stop{m.scope, "usr_2", false},
+		&SetConditions{Scope: m.scope, Role: viewerID, Conditions: []string{"amount <= 5", "region in eu, us"}},
+	} {
+		m.must(body)
+	}
+	anna := m.push(1, "anna")
+	anna.Fields.Deactivated = true
+	m.mustBy(by(emptyKey, anna))
+	m.mustBy(by(emptyKey, m.push(100, "staff", ID{1})))
+	before := m.store.State()
+	whole, _ = before.WholeDelta(m.project()).Encode(nil)
+	for _, body := range []Body{
+		&PutPermission{m.scope, newID, "new", "", nil}, &DeleteRole{Scope: m.scope, ID: editorID}, &DeleteGroup{Scope: m.scope, Name: "group:a"},
+		&PutGrant{m.scope, Everyone, "/*", []ID{newID}, nil}, &UnlinkResource{m.scope, "/a", "/project/456"}, &Stop{m.scope, "usr_2", true},
+	} {
+		m.must(body)
+	}
+	m.mustBy(by(emptyKey, m.push(1, "anne")))
+	d, err := m.store.State().DeltaSince(m.scope.Organisation, m.project(), Since{Epoch: before.Epoch, Revision: before.Revision}, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes, _ = d.Encode(nil)
+	return whole, changes, m.project()
+}
+
+// replicaOf applies deltas of one chunk each.
+func replicaOf(deltas ...[]byte) (r *Replica, err error) {
+	for i := 0; i < len(deltas) && err == nil; i++ {
+		u := r.Update()
+		if err = u.Add(deltas[i]); err == nil {
+			r, err = u.Finish()
+		}
+	}
+	return r, err
+}
+
+func TestGoldenDeltas(t *testing.T) {
+	whole, changes, p := goldenDeltas(t)
+	r, err := replicaOf(golden(t, "replica_whole", whole), golden(t, "replica_changes", changes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := checkedRows(&r.project), checkedRows(p); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	kinds := map[delta.Kind]bool{}
+	err = delta.Read(slices.Concat(whole, changes), func(kind delta.Kind, _ *delta.Fields) error { kinds[kind] = true; return nil })
+	if err != nil || len(kinds) != int(delta.Deactivated) {
+		t.Errorf("the files have only the kinds %v: %v", kinds, err)
+	}
+}
+
+func TestReplicaRejectsAnUnknownLevel(t *testing.T) {
+	m := newFixture(t)
+	later := *m.store.State()
+	later.Level = MaxLevel + 1
+	if _, err := updateReplica(nil, later.WholeDelta(m.project())); !errors.Is(err, ErrUpgrade) {
+		t.Errorf("got %v, want ErrUpgrade", err)
+	}
+}
+
+// FuzzReplica: no chunk crashes the application, when it is read or in a later check.
+func FuzzReplica(f *testing.F) {
+	whole, changes, _ := goldenDeltas(f)
+	f.Add(whole, changes)
+	f.Add(whole, whole)
+	f.Fuzz(func(_ *testing.T, whole, changes []byte) {
+		for _, deltas := range [][][]byte{{whole}, {whole, changes}} {
+			r, err := replicaOf(deltas...)
+			if err != nil {
+				return
+			}
+			for _, principal := range []string{"usr_1", "usr_2", "corp/anna", "corp/anne"} {
+				who := Subject{Principal: principal, Values: map[string]string{"amount": "1", "region": "eu"}}
+				_, _ = r.Check(nil, who, []string{"/a", "/a/b", "/project/456/documents"}, modelPermissions, nil)
+			}
+		}
+	})
+}
