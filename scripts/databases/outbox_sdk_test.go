@@ -50,7 +50,7 @@ func TestGoOutboxStates(t *testing.T) {
 	must(t, err)
 	_, err = db.Exec(string(schema))
 	must(t, err)
-	_, err = db.Exec("INSERT INTO remit_outbox_tokens VALUES ('a', 1, 'older'), ('b''', 2, 'newer'), ('c', 3, 'other')")
+	_, err = db.Exec("INSERT INTO remit_outbox_tokens VALUES ('stale', 1, 'stale'), ('', 2, 'reconciled'), ('a', 3, 'older'), ('b''', 4, 'newer'), ('c', 5, 'other')")
 	must(t, err)
 	for name, driver := range outboxDrivers(t, postgresSource(db.address["host"].(string))) {
 		t.Run(name, func(t *testing.T) {
@@ -91,7 +91,18 @@ func TestGoOutboxStates(t *testing.T) {
 			if got, err := remitoutbox.Wait(t.Context(), driver.pool, second, 0); got != "done" {
 				t.Errorf("got %q: %v", got, err)
 			}
-			for want, keys := range map[string][]string{"": {"unknown"}, "older": {"a"}, "newer": {"a", "b'"}} {
+			for _, step := range []struct{ update, token, reason string }{
+				{"parked = true", "", remitoutbox.RowRejected},
+				{"parked = false, error = NULL", "", remitoutbox.Timeout},
+				{"delivered_at = now(), token = 'done'", "reconciled", ""},
+			} {
+				_, err = db.Exec("UPDATE remit_outbox SET "+step.update+" WHERE id = $1", first)
+				must(t, err)
+				if got, err := remitoutbox.WaitAll(t.Context(), driver.pool, name, 100*time.Millisecond); got != step.token || sdk.Reason(err) != step.reason {
+					t.Errorf("WaitAll with %s: got %q: %v", step.update, got, err)
+				}
+			}
+			for want, keys := range map[string][]string{"reconciled": {"unknown", "stale"}, "older": {"a"}, "newer": {"a", "b'"}} {
 				if got, err := remitoutbox.Token(t.Context(), driver.pool, keys...); got != want || err != nil {
 					t.Errorf("%v: got %q, want %q: %v", keys, got, want, err)
 				}

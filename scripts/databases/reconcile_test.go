@@ -228,11 +228,14 @@ func (r *reconciled) testPreview() {
 
 func (r *reconciled) testBatches() {
 	r.run(0, "sync", "reconcile", "--on", "/ws/2", "--links", "SELECT '/ws/2/a' AS resource, '/ws/1/a' AS parent")
+	if !r.holds(`EXISTS (SELECT FROM remit_outbox_tokens WHERE ordering_key = '')`) {
+		r.t.Error("a tenant without a delivered row has no token")
+	}
 	r.exec(r.share("grant", "anna") + `DELETE FROM grants; INSERT INTO grants SELECT n, '/ws/1', 'viewer' FROM generate_series(1, 1100) n;
 		INSERT INTO links VALUES ('/ws/1/a', '/ws/2/a')`)
 	failed := r.reconcileTables(2, "/ws/1")
 	r.says(failed, "stopped after 1001 of 1102 changes (remove 1 grant; add 1000 grants)", "/ws/1/a to /ws/2/a", "cycle")
-	if !r.holds(`(SELECT token FROM remit_outbox_tokens) <> (SELECT token FROM remit_outbox)`) {
+	if !r.holds(`EXISTS (SELECT FROM remit_outbox_tokens t, remit_outbox o WHERE t.ordering_key = '' AND t.batch > o.batch AND t.token <> o.token)`) {
 		r.t.Error("the tenant's token does not include the revocation")
 	}
 	r.run(0, append(strings.Fields(regexp.MustCompile(`undo \d+`).FindString(failed)), "--yes")...)
@@ -333,7 +336,7 @@ func (r *reconciled) testWriters() {
 			}
 		})
 	}
-	r.await(`EXISTS (SELECT FROM remit_outbox_tokens)`)
+	r.await(`EXISTS (SELECT FROM remit_outbox_tokens WHERE ordering_key <> '')`)
 	for n := range 10 {
 		r.exec(`INSERT INTO grants VALUES ($1, '/ws/1', 'viewer')`, fmt.Sprint("drifted", n))
 		r.says(r.reconcileTables(0, "/ws/1"), "applied 1 change: add 1 grant")

@@ -245,6 +245,6 @@ func (s *syncRig) holds(want ...string) {
 // checkWithToken checks as an application does. The ordering key is the resource.
 func (s *syncRig) checkWithToken(principal, key string) error {
 	request := s.node.CheckRequest(principal, key)
-	request.Token = s.value(`SELECT token FROM remit_outbox_tokens WHERE ordering_key IN ($1) ORDER BY batch DESC LIMIT 1`, key)
+	request.Token = s.value(`SELECT token FROM remit_outbox_tokens WHERE ordering_key IN ('', $1) ORDER BY batch DESC LIMIT 1`, key)
 	return s.node.Check(s.t.Context(), request)
 }

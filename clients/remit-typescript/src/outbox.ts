@@ -10,6 +10,11 @@ import { signalOf, sleep, TimedOut, within } from './time.js';
 const maxKeyBytes = 2048;
 const firstPauseMs = 5;
 const maxPauseMs = 50;
+const maxId = '9223372036854775807';
+
+// One branch for each partial index, so that it reads no delivered rows.
+const before = 'SELECT max(id + 0) FROM remit_outbox WHERE ordering_key = $1 AND id + 0 < $2';
+const lastQueued = `SELECT greatest((${before} AND delivered_at IS NULL AND NOT parked), (${before} AND parked))::text AS id`;
 
 /** A client or pool of `pg`, or anything else with its `query` method. */
 export interface Queryable {
@@ -58,21 +63,56 @@ export async function enqueue(
  * @throws {RemitError} `OUTBOX_ROW_REJECTED`, `OUTBOX_ROW_BLOCKED`, `OUTBOX_ROW_NOT_FOUND` or `OUTBOX_TIMEOUT`.
  */
 export async function wait(db: Queryable, id: string | number | bigint, options: CallOptions = {}): Promise<string> {
+  return withTimeout(options, { row: String(id) }, (signal) => poll(db, String(id), signal));
+}
+
+/**
+ * Like `wait`, for all rows committed so far with an ordering key. Returns that key's `token`. Use it before a write that
+ * relies on an earlier restriction, such as moving a document into a private folder.
+ */
+export async function waitAll(
+  db: Queryable,
+  orderingKey: string,
+  options: CallOptions = {},
+): Promise<string | undefined> {
+  const awaited: { row?: string } = {};
+  return withTimeout(options, awaited, async (signal) => {
+    // A row with a lower ID can have been committed, and so be delivered, later.
+    for (;;) {
+      const last = await queryOne(db, lastQueued, [validKey(orderingKey), awaited.row ?? maxId]);
+      signal.throwIfAborted();
+      if (last?.id === null) return token(db, orderingKey);
+      awaited.row = column(last, 'id');
+      await poll(db, awaited.row, signal);
+    }
+  });
+}
+
+async function withTimeout<T>(
+  options: CallOptions,
+  awaited: { row?: string },
+  run: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
   const ms = atLeast(1, 'timeoutMs', options.timeoutMs ?? 10_000);
   try {
-    return await within(ms, options, (cancellation) => poll(db, String(id), signalOf(cancellation)));
+    return await within(ms, options, (cancellation) => run(signalOf(cancellation)));
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
-    const message = `outbox row ${id} was not delivered within ${ms} ms and stays queued: check that it is committed, that this connection is not in a transaction, and that remit sync is running`;
-    throw new RemitError('DEADLINE_EXCEEDED', 'OUTBOX_TIMEOUT', message, { row: String(id) });
+    const message = awaited.row
+      ? `outbox row ${awaited.row} was not delivered within ${ms} ms and stays queued: check that it is committed, that this connection is not in a transaction, and that remit sync is running`
+      : `the outbox could not be read within ${ms} ms: check the database connection`;
+    throw new RemitError('DEADLINE_EXCEEDED', 'OUTBOX_TIMEOUT', message, { ...awaited });
   }
 }
 
-/** Returns the revision token of the latest delivery for any of the keys. Pass it as `token` to checks and filters. */
+/**
+ * Returns the revision token of the latest reconciliation or delivery for any of the keys. Read it after the rows that it
+ * protects, and pass it as `token` to checks and filters.
+ */
 export async function token(db: Queryable, ...orderingKeys: string[]): Promise<string | undefined> {
-  if (orderingKeys.length === 0) return undefined;
+  validKey(orderingKeys[0]);
   const parameters = orderingKeys.map((_, i) => `$${i + 1}`).join(', ');
-  const sql = `SELECT token FROM remit_outbox_tokens WHERE ordering_key IN (${parameters}) ORDER BY batch DESC LIMIT 1`;
+  const sql = `SELECT token FROM remit_outbox_tokens WHERE ordering_key IN ('', ${parameters}) ORDER BY batch DESC LIMIT 1`;
   const latest = await queryOne(db, sql, orderingKeys.map(validKey));
   return latest && column(latest, 'token');
 }

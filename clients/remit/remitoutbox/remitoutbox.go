@@ -12,6 +12,8 @@ import (
 	"context"
 	"database/sql"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,7 +25,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// Reasons of the [remit.Error] that [Wait] returns.
+// Reasons of the [remit.Error] that [Wait] and [WaitAll] return.
 const (
 	// RowRejected means that remit rejected the row. The metadata has row, rejected_row and error_reason.
 	RowRejected = "OUTBOX_ROW_REJECTED"
@@ -82,7 +84,7 @@ type Row struct{ OrderingKey, Request string }
 // Row returns the entry's row, for inserting it yourself, such as with an ORM.
 func (e Entry) Row() (Row, error) {
 	if e.OrderingKey == "" {
-		return Row{}, invalid("INCOMPLETE_REQUEST", "the ordering key is empty: use the tenant, such as /ws/1")
+		return Row{}, emptyKey()
 	}
 	if len(e.Changes) == 0 {
 		return Row{}, invalid("INVALID_BATCH_SIZE", "the entry has 0 changes: add at least one")
@@ -94,6 +96,14 @@ func (e Entry) Row() (Row, error) {
 		return Row{}, invalid("INVALID_TEXT", "the entry contains a string that is not valid UTF-8: "+err.Error())
 	}
 	return Row{e.OrderingKey, string(request)}, nil
+}
+
+func emptyKey() error {
+	return invalid("INCOMPLETE_REQUEST", "the ordering key is empty: use the tenant, such as /ws/1")
+}
+
+func inTransaction() error {
+	return invalid("INVALID_ARGUMENT", "cannot wait for an outbox row in a transaction: commit it, and pass the pool or connection")
 }
 
 func invalid(reason, message string) error {
@@ -117,10 +127,40 @@ func Enqueue(ctx context.Context, tx DB, entry Entry) (id int64, err error) {
 // seconds. It needs a pool or a connection, because a transaction may never see the delivery.
 func Wait(ctx context.Context, db DB, id int64, timeout time.Duration) (token string, err error) {
 	if db.isTransaction {
-		return "", invalid("INVALID_ARGUMENT", "cannot wait for an outbox row in a transaction: commit it, and pass the pool or connection")
+		return "", inTransaction()
 	}
-	timeout = cmp.Or(timeout, defaultTimeout)
-	deadline := time.Now().Add(timeout)
+	return waitUntil(ctx, db, id, time.Now().Add(cmp.Or(timeout, defaultTimeout)))
+}
+
+// lastQueued has a branch for each partial index, so that it reads no delivered rows.
+const lastQueued = `SELECT greatest(
+	(SELECT max(id + 0) FROM remit_outbox WHERE ordering_key = $1 AND id + 0 < $2 AND delivered_at IS NULL AND NOT parked),
+	(SELECT max(id + 0) FROM remit_outbox WHERE ordering_key = $1 AND id + 0 < $2 AND parked))`
+
+// WaitAll is like [Wait] for all rows committed so far with an ordering key, and returns that key's [Token]. Use it
+// before a write that relies on an earlier restriction, such as moving a document into a private folder.
+func WaitAll(ctx context.Context, db DB, orderingKey string, timeout time.Duration) (token string, err error) {
+	if db.isTransaction {
+		return "", inTransaction()
+	}
+	deadline := time.Now().Add(cmp.Or(timeout, defaultTimeout))
+	bounded, cancel := context.WithDeadline(ctx, deadline.Add(queryGrace))
+	defer cancel()
+	// A row with a lower ID can have been committed, and so be delivered, later.
+	for last := (sql.NullInt64{Int64: math.MaxInt64}); ; {
+		if err := db.queryRow(bounded, lastQueued, orderingKey, last.Int64).Scan(&last); err != nil {
+			return "", fmt.Errorf("remit: cannot read the outbox: %w", err)
+		}
+		if !last.Valid {
+			return Token(bounded, db, orderingKey)
+		}
+		if _, err := waitUntil(ctx, db, last.Int64, deadline); err != nil {
+			return "", err
+		}
+	}
+}
+
+func waitUntil(ctx context.Context, db DB, id int64, deadline time.Time) (string, error) {
 	bounded, cancel := context.WithDeadline(ctx, deadline.Add(queryGrace))
 	defer cancel()
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
@@ -131,7 +171,7 @@ func Wait(ctx context.Context, db DB, id int64, timeout time.Duration) (token st
 			return "", fmt.Errorf("remit: stopped waiting for outbox row %d, which stays queued: %w", id, ctx.Err())
 		case !time.Now().Before(deadline):
 			return "", rowError(codes.DeadlineExceeded, Timeout, id,
-				"was not delivered within %v, and stays queued: check that it is committed and that remit sync is running", timeout)
+				"was not delivered in time, and stays queued: check that it is committed and that remit sync is running")
 		}
 		select {
 		case <-ctx.Done():
@@ -170,17 +210,17 @@ func rowError(code codes.Code, reason string, id int64, format string, args ...a
 	return &remit.Error{Code: code, Reason: reason, Message: "outbox row " + row + " " + fmt.Sprintf(format, args...), Metadata: map[string]string{"row": row}}
 }
 
-// Token returns the revision token of the latest delivery for any of the ordering keys, or the empty string if
-// there was none. Pass it to [remit.AtLeast].
+// Token returns the revision token of the latest reconciliation or delivery for any of the ordering keys, or the
+// empty string if there was none. Read it after the rows that it protects, and pass it to [remit.AtLeast].
 func Token(ctx context.Context, db DB, orderingKeys ...string) (token string, err error) {
-	if len(orderingKeys) == 0 {
-		return "", nil
+	if len(orderingKeys) == 0 || slices.Contains(orderingKeys, "") {
+		return "", emptyKey()
 	}
 	placeholders, args := make([]string, len(orderingKeys)), make([]any, len(orderingKeys))
 	for i, key := range orderingKeys {
 		placeholders[i], args[i] = "$"+strconv.Itoa(i+1), key
 	}
-	query := "SELECT coalesce((SELECT token FROM remit_outbox_tokens WHERE ordering_key IN (" + strings.Join(placeholders, ", ") +
+	query := "SELECT coalesce((SELECT token FROM remit_outbox_tokens WHERE ordering_key IN ('', " + strings.Join(placeholders, ", ") +
 		") ORDER BY batch DESC LIMIT 1), '')"
 	if err := db.queryRow(ctx, query, args...).Scan(&token); err != nil {
 		return "", fmt.Errorf("remit: cannot read the outbox's tokens: %w", err)

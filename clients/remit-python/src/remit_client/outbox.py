@@ -36,11 +36,14 @@ __all__ = [
 
 _FIRST_PAUSE = 0.005
 _LONGEST_PAUSE = 0.05
+_MAX_ID = 2**63 - 1
 
 _INSERT = """INSERT INTO remit_outbox (ordering_key, request)
     VALUES (:ordering_key, CAST(CAST(:request AS text) AS jsonb)) RETURNING id"""
 _STATUS = "SELECT state, token, rejected_id, error_reason, error FROM remit_outbox_status WHERE id = :id"
-_LAST_PENDING = "SELECT max(id) FROM remit_outbox WHERE ordering_key = :key AND delivered_at IS NULL"
+# One branch for each partial index, so that it reads no delivered rows.
+_BEFORE = "SELECT max(id + 0) FROM remit_outbox WHERE ordering_key = :key AND id + 0 < :id"
+_LAST_QUEUED = f"SELECT greatest(({_BEFORE} AND delivered_at IS NULL AND NOT parked), ({_BEFORE} AND parked))"
 _TOKEN = "SELECT token FROM remit_outbox_tokens WHERE ordering_key = ANY(:keys) ORDER BY batch DESC LIMIT 1"
 
 
@@ -85,7 +88,7 @@ def wait_all(db: Any, ordering_key: str, *, timeout: float = DEFAULT_TIMEOUT) ->
 
 
 def token(db: Any, *ordering_keys: str) -> str | None:
-    """Return the token of the latest delivery for these keys, to pass to checks and filters.
+    """Return the token of the latest reconciliation or delivery for these keys, to pass to checks and filters.
 
     Read it after the rows that it protects, or in the same snapshot.
     """
@@ -126,7 +129,7 @@ def _insert(values: Row) -> Statements[int]:
 
 
 def _token(*keys: str) -> Statements[str | None]:
-    found = yield Query(_TOKEN, {"keys": [_key(key) for key in keys or [""]]})
+    found = yield Query(_TOKEN, {"keys": ["", *map(_key, keys or [""])]})
     return str(found[0]) if found else None
 
 
@@ -137,12 +140,12 @@ def _wait(db: Any, row_id: int, timeout: float) -> Statements[str]:
 
 def _wait_all(db: Any, key: str, timeout: float) -> Statements[str | None]:
     yield from _reject_snapshot(db)
-    [last] = yield Query(_LAST_PENDING, {"key": _key(key)})
+    [last] = yield Query(_LAST_QUEUED, {"key": _key(key), "id": _MAX_ID})
     deadline = time.monotonic() + valid_timeout(timeout)
     while last is not None:
         yield from _poll(last, max(deadline - time.monotonic(), _FIRST_PAUSE))
         # A row with a lower ID can have been committed, and so be delivered, later.
-        [last] = yield Query(_LAST_PENDING + " AND id < :id", {"key": key, "id": last})
+        [last] = yield Query(_LAST_QUEUED, {"key": key, "id": last})
     return (yield from _token(key))
 
 

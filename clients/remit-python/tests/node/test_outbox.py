@@ -105,3 +105,9 @@ def test_errors(url):
         db.rollback()
         with pytest.raises(RemitError, match="OUTBOX_ROW_NOT_FOUND"):
             outbox.wait(db, uncommitted)
+
+
+def test_a_reconciliation_gives_every_key_a_token(url):
+    with psycopg.connect(url) as db, db.transaction(force_rollback=True):
+        db.execute("INSERT INTO remit_outbox_tokens VALUES ('old', 1, 'a'), ('', 2, 'b'), ('new', 3, 'c')")
+        assert [outbox.token(db, key) for key in ("none", "old", "new")] == ["b", "b", "c"]

@@ -41,6 +41,7 @@ test('wait returns the token of a delivered row, or the error that blocks it', a
   const blocked = await outbox.enqueue(db, 'other', [reader('ben')]);
   const id = await outbox.enqueue(db, tenant, [reader('anna')], { reason: 'shared', onBehalfOf: 'carl' });
   assert.equal(await outbox.token(db, tenant), undefined);
+  await assert.rejects(outbox.waitAll(db, tenant, { timeoutMs: 20 }), { reason: 'OUTBOX_TIMEOUT' });
 
   const relay = spawn(process.env.REMIT_BINARY ?? 'remit', ['sync', '--database', database], {
     env: node.env,
@@ -48,7 +49,8 @@ test('wait returns the token of a delivered row, or the error that blocks it', a
   });
   t.after(() => relay.kill('SIGKILL'));
 
-  const token = await outbox.wait(db, id, { timeoutMs: 60_000 });
+  const token = await outbox.waitAll(db, tenant, { timeoutMs: 60_000 });
+  assert.equal(await outbox.wait(db, id), token);
   assert.equal(await outbox.token(db, 'unknown', tenant), token);
   const granted = (await node.client.explain(...question, { token })).sources[0]?.granted;
   assert.deepEqual([granted?.reason, granted?.onBehalfOf], ['shared', 'carl']);
@@ -59,4 +61,11 @@ test('wait returns the token of a delivered row, or the error that blocks it', a
     const metadata = { row, rejected_row: rejected, error_reason: 'ROLE_NOT_FOUND' };
     await assert.rejects(outbox.wait(db, row), { code: 'FAILED_PRECONDITION', reason, metadata });
   }
+  await assert.rejects(outbox.waitAll(db, 'other'), { reason: 'OUTBOX_ROW_BLOCKED' });
+
+  const links = "SELECT '/new/a' AS resource, '/new/b' AS parent";
+  await node.cli('sync', 'reconcile', '--database', database, '--on', '/new', '--links', links);
+  const reconciled = await outbox.waitAll(db, 'new');
+  assert.ok(reconciled && reconciled !== token);
+  assert.equal(await outbox.token(db, tenant), reconciled);
 });

@@ -19,7 +19,8 @@ CREATE INDEX IF NOT EXISTS remit_outbox_parked ON remit_outbox (ordering_key, (i
 CREATE INDEX IF NOT EXISTS remit_outbox_rejected ON remit_outbox (ordering_key, (id + 0)) WHERE error IS NOT NULL;
 CREATE INDEX IF NOT EXISTS remit_outbox_delivered ON remit_outbox (delivered_at) WHERE delivered_at IS NOT NULL;
 
--- The revision token of the latest delivery for each ordering key.
+-- The revision token of the latest delivery for each ordering key. The key '' has that of the latest reconciliation or
+-- reset, which applies to all keys: read it with your own, and use the token of the highest batch.
 CREATE TABLE IF NOT EXISTS remit_outbox_tokens (
     ordering_key text PRIMARY KEY,
     batch        bigint NOT NULL,

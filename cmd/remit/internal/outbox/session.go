@@ -149,11 +149,14 @@ func (s *Session) Apply(ctx context.Context, req *changesv1.ApplyRequest) error 
 	return err
 }
 
-// Publish gives all ordering keys a token that includes what Apply has changed.
+// Publish gives all ordering keys a token that includes what Apply has changed. Readers always include the empty key.
 func (s *Session) Publish(ctx context.Context) error {
 	cursor, err := s.outbox.cursor(ctx, s.name)
 	if err == nil {
-		_, err = s.outbox.exec(ctx, `UPDATE remit_outbox_tokens SET batch = $1, token = $2 WHERE batch < $1`, batchNumber(s.value), cursor.Token)
+		_, err = s.outbox.exec(ctx, `
+			INSERT INTO remit_outbox_tokens AS t (ordering_key, batch, token) VALUES ('', $1, $2)
+			ON CONFLICT (ordering_key) DO UPDATE SET batch = excluded.batch, token = excluded.token WHERE t.batch <= excluded.batch`,
+			batchNumber(s.value), cursor.Token)
 	}
 	return err
 }
