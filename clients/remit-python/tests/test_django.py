@@ -2,7 +2,7 @@ import asyncio
 
 import pytest
 from django.http import Http404, HttpResponse
-from django.test import AsyncClient, Client
+from django.test import AsyncClient, Client, RequestFactory
 from django.urls import path
 from django.utils.asyncio import async_unsafe
 from django.utils.decorators import method_decorator
@@ -99,3 +99,15 @@ def test_status(status, view, caplog):
 
 def test_a_function_can_say_that_there_is_nothing(status):
     assert status("/sync/computed/404", "anna") == 404
+
+
+@pytest.mark.parametrize(("own", "status"), [(404, 404), (502, 503), (200, 503), (None, 503)])
+def test_only_a_4xx_status_passes_through(own, status):
+    class LookupFailedError(Exception):
+        status_code = own
+
+    def look_up(_):
+        raise LookupFailedError
+
+    view = Guard(CLIENTS["sync"], subject=lambda _: "anna")("read", look_up)(handle)
+    assert view(RequestFactory().get("/")).status_code == status

@@ -126,8 +126,16 @@ def test_a_wrong_template_fails_at_once(template):
         Guard(fake(), subject=user)("read", template)
 
 
-def test_an_error_with_a_handler_passes_through():
+@pytest.mark.parametrize(
+    ("kind", "own", "status"), [(KeyError, 404, 410), (OSError, 404, 404), (KeyError, 502, 503), (KeyError, None, 503)]
+)
+def test_only_an_error_with_a_4xx_status_passes_through(kind, own, status):
+    def look_up(_):
+        error = kind()
+        error.status_code = own
+        raise error
+
     app, requires = FastAPI(), Guard(fake(*CHANGES), subject=lambda: "anna")
-    app.add_exception_handler(LookupError, lambda *_: Response(status_code=404))
-    app.get("/{id}", dependencies=[requires("read", lambda _, id: {"1": "/documents/1"}[id])])(lambda: "ok")
-    assert [TestClient(app).get(path).status_code for path in ("/1", "/2")] == [200, 404]
+    app.add_exception_handler(LookupError, lambda *_: Response(status_code=410))
+    app.get("/", dependencies=[requires("read", look_up)])(lambda: "ok")
+    assert TestClient(app).get("/").status_code == status

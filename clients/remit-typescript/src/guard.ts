@@ -1,7 +1,7 @@
 // What the middleware of all frameworks has in common.
 import { isObject } from './answer.js';
 import type { Remit } from './client.js';
-import { hasReason, RemitError } from './errors.js';
+import { hasReason } from './errors.js';
 import type { QuestionOptions } from './options.js';
 import type { Subject } from './subject.js';
 import { parseTemplate } from './template.js';
@@ -39,8 +39,8 @@ interface Route<Args extends unknown[]> {
 }
 
 /**
- * Makes the function that authorizes the requests of one route. That rethrows the application's own errors from
- * `resource` and `options`, such as a 404, and whatever `onError` throws.
+ * Makes the function that authorizes the requests of one route. That rethrows the application's own 4xx errors, and
+ * whatever `onError` throws.
  */
 export function judge<Args extends [unknown, ...unknown[]]>(
   remit: Remit,
@@ -49,23 +49,26 @@ export function judge<Args extends [unknown, ...unknown[]]>(
 ): (...args: Args) => Promise<Refusal | 'allowed'> {
   const resourceOf = typeof resource === 'string' ? fromTemplate(resource, paramsOf) : resource;
   return async (...args) => {
-    let isInLookup = false;
     try {
       const who = await subject(args[0]);
       if (!who || (typeof who === 'object' && !who.principal)) return 401;
-      isInLookup = typeof resource !== 'string';
       const uri = await resourceOf(...args);
-      isInLookup = true;
       const asked = typeof options === 'function' ? await options(...args) : options;
-      isInLookup = false;
       return (await remit.check(who, permission, uri, asked)) ? 'allowed' : 403;
     } catch (error) {
-      if (isInLookup && !(error instanceof RemitError)) throw error;
+      if (ownStatus(error)) throw error;
       if (hasReason(error, 'INVALID_RESOURCE_URI')) return 400;
       onError(error, args[0]);
       return 503;
     }
   };
+}
+
+/** Returns the 4xx status with which the application rejects a request. A `RemitError` has none. */
+export function ownStatus(error: unknown): number | undefined {
+  if (!isObject(error)) return undefined;
+  const status = [error.status, error.statusCode].find((value) => typeof value === 'number');
+  return status && Number.isInteger(status) && status >= 400 && status < 500 ? status : undefined;
 }
 
 export function logError(error: unknown): void {
@@ -75,8 +78,8 @@ export function logError(error: unknown): void {
 /** Express and Fastify let a request go on if what they get as an error is falsy. */
 export function asError(thrown: unknown): Error {
   if (thrown instanceof Error) return thrown;
-  // Error handlers read fields such as status from plain objects too.
-  return Object.assign(new Error('the permission check failed', { cause: thrown }), isObject(thrown) ? thrown : {});
+  const [error, status] = [new Error('the permission check failed', { cause: thrown }), ownStatus(thrown)];
+  return status ? Object.assign(error, thrown, { status }) : error;
 }
 
 function fromTemplate<Args extends unknown[]>(template: string, paramsOf: (...args: Args) => unknown) {

@@ -5,6 +5,7 @@ import {
   judge,
   logError,
   type OptionsOf,
+  ownStatus,
   type Refusal,
   type ResourceOf,
   statusTexts,
@@ -78,8 +79,9 @@ export function guard(remit: Remit, { subject, onError = logError, onRefusal }: 
     });
     return async (request: Req, context: Context) => {
       const verdict = await decide(request, context).catch((thrown: unknown) => {
-        if (thrown instanceof Response) return thrown;
-        throw thrown;
+        const status = ownStatus(thrown); // Next.js would ignore it, and respond with 500
+        if (!status) throw thrown;
+        return thrown instanceof Response ? thrown : new Response(null, { status });
       });
       if (verdict instanceof Response) return verdict;
       return verdict === 'allowed'

@@ -40,8 +40,12 @@ function rethrow(error: unknown): never {
 const lookupErrors = [
   [Object.assign(new Error('no such row'), { statusCode: 404 }), 404],
   [{ status: 410 }, 410],
-  [undefined, 500],
-  ['route', 500],
+  [new Response(null, { status: 404 }), 404],
+  [new Error('the database is down'), 503],
+  [{ status: 502 }, 503],
+  [{ status: 200 }, 503],
+  [undefined, 503],
+  ['route', 503],
 ] as const;
 const lookUp = ({ url }: { url: string }) => Promise.reject(lookupErrors[Number(url.at(-1))]?.[0]);
 
@@ -148,7 +152,7 @@ for (const [name, serve] of Object.entries({
     assert.deepEqual([app.handle.mock.callCount(), app.onError.mock.callCount()], [4, 4]);
   });
 
-  test(`${name} passes the application's own errors through`, async (t) => {
+  test(`${name} passes only the application's 4xx errors through`, async (t) => {
     t.mock.method(console, 'error', () => {});
     const app = { remit: double(), onError: t.mock.fn(), handle: t.mock.fn(() => 'secret') };
     const get = await getter(t, await serve(app));
@@ -156,7 +160,7 @@ for (const [name, serve] of Object.entries({
       for (const path of [`/resource/${i}`, `/options/${i}`])
         assert.equal(parseInt(await get(path, 'anna')), status, path);
     }
-    assert.deepEqual([app.handle.mock.callCount(), app.onError.mock.callCount()], [0, 0]);
+    assert.deepEqual([app.handle.mock.callCount(), app.onError.mock.callCount()], [0, 10]);
   });
 
   test(`${name} fails closed when onError throws`, async (t) => {
@@ -203,13 +207,14 @@ test('assert returns only after a yes, whatever onRefusal does', async (t) => {
 });
 
 test("Next.js gets the application's own error or response", async () => {
-  const can = nextGuard(double(), { subject: () => 'anna' });
+  const can = nextGuard(double(), { subject: () => 'anna', onError: () => {} });
   const get = (thrown: unknown) =>
     can(
       'read',
       () => rethrow(thrown),
       () => new Response('secret'),
     )(new Request('http://localhost'), { params: Promise.resolve({}) });
-  await assert.rejects(get(new Error('no such row')), /no such row/);
-  assert.equal((await get(new Response(null, { status: 404 }))).status, 404);
+  const notFound = { digest: 'NEXT_HTTP_ERROR_FALLBACK;404' };
+  await assert.rejects(get(notFound), notFound);
+  for (const [thrown, status] of lookupErrors) assert.equal((await get(thrown)).status, status);
 });

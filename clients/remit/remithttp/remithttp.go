@@ -5,7 +5,7 @@
 //
 // A handler runs only if the check passes. Otherwise the response is 401 if there is no subject, 403 if the
 // check is denied, 400 if the resource is invalid, and 503 on any other error, which is logged with
-// [log/slog]. Your own functions can choose another status with a [StatusError].
+// [log/slog]. Your own functions can choose a 4xx status with a [StatusError].
 package remithttp
 
 import (
@@ -35,7 +35,7 @@ type Guard struct {
 	Parents func(ctx context.Context, resource string) ([]remit.Link, error)
 }
 
-// A StatusError rejects a request with an HTTP status from 400 to 599. Return it, wrapped or not, from a
+// A StatusError rejects a request with an HTTP status from 400 to 499. Return it, wrapped or not, from a
 // function that looks up the subject, resource or parents: StatusError(http.StatusNotFound) for a missing row.
 type StatusError int
 
@@ -76,7 +76,7 @@ func (g Guard) RequireFunc(permission string, resource func(*http.Request) (stri
 			code := route.Judge(r.Context(), g.Client,
 				func() (remit.Subject, error) { return g.Subject(r) }, permission, func() (string, error) { return resource(r) }, g.Parents,
 				func(err error) bool {
-					if status, _ := errors.AsType[StatusError](err); status >= 400 && status <= 599 {
+					if status, _ := errors.AsType[StatusError](err); status >= 400 && status <= 499 {
 						own = int(status)
 					}
 					return own != 0

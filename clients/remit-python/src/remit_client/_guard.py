@@ -61,6 +61,12 @@ def is_nobody(subject: Who | None) -> bool:
     return (subject.principal if isinstance(subject, Subject) else subject) in (None, "")
 
 
+def own_status(error: Exception) -> HTTPStatus | None:
+    """Return the 4xx status with which the application rejects a request. A `RemitError` has none."""
+    code = getattr(error, "status_code", None)
+    return next((status for status in HTTPStatus if status == code and status in range(400, 500)), None)
+
+
 def status_of(error: Exception, permission: str) -> HTTPStatus:
     """Return the status for a check that could not be made. Only the log hears of the cause."""
     if isinstance(error, RemitError) and error.reason == "INVALID_RESOURCE_URI":

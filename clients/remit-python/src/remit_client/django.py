@@ -14,7 +14,7 @@ from django.views import View
 from ._async_client import AsyncRemit
 from ._client import Remit
 from ._django_orm import ModelTable, covered
-from ._guard import Template, is_nobody, status_of
+from ._guard import Template, is_nobody, own_status, status_of
 from ._links import Parents
 from ._questions import Values, Who
 
@@ -72,9 +72,10 @@ class Guard:
             except (Http404, PermissionDenied, BadRequest):
                 raise
             except Exception as error:
-                if getattr(error, "status_code", None) in range(400, 500):  # as in Django REST framework
+                # Django REST framework renders its errors only inside its views, whose requests have this attribute.
+                if (status := own_status(error)) and hasattr(request, "accepted_renderer"):
                     raise
-                return _response(status_of(error, permission))
+                return _response(status or status_of(error, permission))
             if not allowed:
                 raise PermissionDenied  # for the site's own page
             return None

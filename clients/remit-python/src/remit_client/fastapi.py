@@ -16,8 +16,7 @@ from starlette.exceptions import HTTPException as StarletteHTTPException
 
 from ._async_client import AsyncRemit
 from ._client import Remit
-from ._errors import RemitError
-from ._guard import Template, is_nobody, status_of
+from ._guard import Template, is_nobody, own_status, status_of
 from ._links import Parents
 from ._questions import Values, Who
 
@@ -74,9 +73,9 @@ class Guard:
             except StarletteHTTPException:
                 raise
             except Exception as error:
-                if _has_handler(request, error):
+                if (status := own_status(error)) and _has_handler(request, error):
                     raise
-                raise HTTPException(status_of(error, permission).value) from None
+                raise HTTPException((status or status_of(error, permission)).value) from None
             if not allowed:
                 raise HTTPException(HTTPStatus.FORBIDDEN.value)
             return who
@@ -85,9 +84,9 @@ class Guard:
 
 
 def _has_handler(request: HTTPConnection, error: Exception) -> bool:
-    """Return whether this is an error of the application, for which it has registered a response."""
+    """Return whether the application has registered its own response for an error."""
     handled = request.app.exception_handlers.keys() - {Exception}
-    return not isinstance(error, RemitError) and not handled.isdisjoint(type(error).__mro__)
+    return not handled.isdisjoint(type(error).__mro__)
 
 
 async def _call(function: Callable[..., Any], /, *args: object, **kwargs: object) -> Any:
