@@ -87,8 +87,7 @@ func (c *Client) Who(ctx context.Context, resource, permission string, options .
 		ProjectName: c.project, ResourceUri: resource, Permission: permission, Values: o.values, Parents: linkMessages(o.parents),
 		ExpandGroups: o.expandGroups, IncludeConditional: o.conditional, ActorId: o.actor,
 	}
-	pages, err := readPages[accessv1.ListHoldersResponse](ctx, c.reading(o),
-		accessv1.AccessService_ListHolders_FullMethodName, request, snapshotPageSize)
+	pages, err := c.holderPages(ctx, request, o)
 	if err != nil {
 		return Holders{}, err
 	}
@@ -104,6 +103,13 @@ func (c *Client) Who(ctx context.Context, resource, permission string, options .
 		return Holder{m.PrincipalId, m.Everyone, mapSlice(m.Sources, sourceOf), m.MoreSources}
 	})
 	return Holders{list, pages[0].ClosedResource, slices.Compact(unresolved)}, nil
+}
+
+func (c *Client) holderPages(ctx context.Context, request *accessv1.ListHoldersRequest, o *questionOptions) ([]*accessv1.ListHoldersResponse, *Error) {
+	// The list is about one resource, so the closed resources below it do not matter.
+	request.AcceptClosedResources, request.MaxClosedResources = true, 1
+	return readPages[accessv1.ListHoldersResponse](ctx, c.reading(o),
+		accessv1.AccessService_ListHolders_FullMethodName, request, snapshotPageSize)
 }
 
 // HeldPermissions returns the permissions that a subject has on a resource, sorted by name.

@@ -13,6 +13,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -24,7 +25,7 @@ func TestWatchKeepsItsPositionAcrossFailures(t *testing.T) {
 			switch {
 			case !ok:
 				return &historyv1.AwaitChangeResponse{Token: tokenAt(0, 5)}, nil
-			case polls.Add(1)%2 == 1:
+			case polls.Add(1)%5 != 0: // longer than the deadline of a call
 				return s.hang()
 			}
 			next := token.Parse(poll.After).Revision + 1
@@ -77,4 +78,27 @@ func TestOptionsThatAnOlderNodeIgnores(t *testing.T) {
 			t.Errorf("got %v and %v", stored, actor)
 		}
 	})
+}
+
+func TestDryRunHasOneRevision(t *testing.T) {
+	for _, tc := range []struct {
+		lastWrite, revision uint64
+		differences         int
+		more                bool
+	}{{1, 1, 2, false}, {2, 2, 2, false}, {100, 5, 1, true}} {
+		inWorld(t, func(t *testing.T, w *world) {
+			var calls atomic.Uint64
+			w.answers(func(s seen) (proto.Message, error) {
+				effect := &changesv1.Effect{Differences: []*changesv1.Difference{{}}}
+				if s.request.(*changesv1.ApplyRequest).Pagination.GetCursor() == "" {
+					effect.Pagination = &paginationv1.PaginationResponse{NextCursor: "next"}
+				}
+				return &changesv1.ApplyResponse{Effect: effect, Token: tokenAt(0, min(calls.Add(1), tc.lastWrite))}, nil
+			})
+			got, err := w.client(Config{}).DryRun(t.Context(), nil)
+			if err != nil || got.Token != tokenAt(0, tc.revision) || len(got.Differences) != tc.differences || got.More != tc.more {
+				t.Errorf("%+v: got %+v: %v", tc, got, err)
+			}
+		})
+	}
 }

@@ -19,7 +19,8 @@ type Effect struct {
 	Differences       []Difference
 	MovedDifferences  []Difference // between a moved resource's old and new path
 	ExpiryDifferences []Difference // access that remains, with another expiry
-	// More means that the effect may be incomplete: it is too large, or the API key cannot see all of it.
+	// More means that the effect may be incomplete: it is too large, the API key cannot see all of it, or
+	// writes kept arriving between its pages.
 	More bool
 	// Token is the revision token of the first page, for [RequireEffectUnchanged].
 	Token string
@@ -45,8 +46,8 @@ func differenceOf(m *changesv1.Difference) Difference {
 	}
 }
 
-// maxEffectPages bounds a dry run, because a node computes the effect again for each page.
-const maxEffectPages = 10
+// These bound a dry run, because a node computes the effect again for each page.
+const maxEffectPages, maxEffectRestarts = 10, 2
 
 // DryRun returns the effect of a transaction without applying it, with up to 10,000 differences.
 func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
@@ -56,7 +57,7 @@ func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
 	}
 	var effect Effect
 	deadline := time.Now().Add(c.timeout)
-	for i := range maxEffectPages {
+	for pages, restarts := 0, 0; pages < maxEffectPages; {
 		response := new(changesv1.ApplyResponse)
 		// A node cuts the preview short when the attempt's time is up.
 		call := call{method: changesv1.ChangesService_Apply_FullMethodName, request: request, answer: response, deadline: deadline, slow: c.timeout / 3}
@@ -67,7 +68,15 @@ func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
 		if m == nil {
 			return Effect{}, unexpected("it has no effect")
 		}
-		if i == 0 {
+		// Each page is computed at the latest revision, so a write in between can shift the differences.
+		if pages > 0 && response.Token != effect.Token {
+			if restarts++; restarts > maxEffectRestarts {
+				break
+			}
+			pages, request.Pagination.Cursor = 0, nil
+			continue
+		}
+		if pages++; pages == 1 {
 			effect = Effect{
 				Gaining: m.Gaining, Losing: m.Losing, ExpiringEarlier: m.ExpiringEarlier, ExpiringLater: m.ExpiringLater,
 				EveryoneGains: m.EveryoneGains, EveryoneLoses: m.EveryoneLoses, Token: response.Token,
@@ -76,7 +85,7 @@ func (c *Client) DryRun(ctx context.Context, changes []Change) (Effect, error) {
 		effect.Differences = append(effect.Differences, mapSlice(m.Differences, differenceOf)...)
 		effect.MovedDifferences = append(effect.MovedDifferences, mapSlice(m.MovedDifferences, differenceOf)...)
 		effect.ExpiryDifferences = append(effect.ExpiryDifferences, mapSlice(m.ExpiryDifferences, differenceOf)...)
-		effect.More = effect.More || m.More
+		effect.More = effect.More || m.More || m.TimedOut
 		if m.Pagination.GetNextCursor() == "" || m.TimedOut {
 			return effect, nil
 		}

@@ -24,8 +24,7 @@ func Inherited() QuestionOption { return func(o *questionOptions) { o.inherited 
 func (c *Client) ResourceGrants(ctx context.Context, resource string, options ...QuestionOption) (Listing[StoredGrant], error) {
 	o := questionOptionsOf(options)
 	request := &accessv1.ListHoldersRequest{ProjectName: c.project, ResourceUri: resource, Stored: true, Parents: linkMessages(o.parents)}
-	pages, err := readPages[accessv1.ListHoldersResponse](ctx, c.reading(o),
-		accessv1.AccessService_ListHolders_FullMethodName, request, snapshotPageSize)
+	pages, err := c.holderPages(ctx, request, o)
 	if err != nil {
 		return Listing[StoredGrant]{}, err
 	}

@@ -2,8 +2,6 @@ package remit
 
 import (
 	"context"
-	"slices"
-	"strings"
 	"time"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -36,8 +34,8 @@ func groupOf(m *accessv1.Group) Group {
 
 // Groups returns the groups that a filter selects.
 func (c *Client) Groups(ctx context.Context, filter GroupFilter, options ...QuestionOption) (Listing[Group], error) {
-	if filter.Scope != "" && filter.Member == "" {
-		request := &accessv1.ListScopedGroupsRequest{ProjectName: c.project, Scope: filter.Scope}
+	if filter.Scope != "" {
+		request := &accessv1.ListScopedGroupsRequest{ProjectName: c.project, Scope: filter.Scope, Member: filter.Member}
 		pages, err := readPages[accessv1.ListScopedGroupsResponse](ctx, c.reading(questionOptionsOf(options)),
 			accessv1.AccessService_ListScopedGroups_FullMethodName, request, pageSize)
 		if err != nil {
@@ -45,17 +43,10 @@ func (c *Client) Groups(ctx context.Context, filter GroupFilter, options ...Ques
 		}
 		return listingOf(pages, (*accessv1.ListScopedGroupsResponse).GetGroups, groupOf), nil
 	}
-	if filter.Scope != "" { // the node does not see it
-		if err := validateScope(filter.Scope); err != nil {
-			return Listing[Group]{}, err
-		}
-	}
 	request := &accessv1.ListGroupsRequest{ProjectName: c.project, Member: filter.Member}
 	pages, err := readPages[accessv1.ListGroupsResponse](ctx, c.reading(questionOptionsOf(options)),
 		accessv1.AccessService_ListGroups_FullMethodName, request, pageSize)
-	list := listingOf(pages, (*accessv1.ListGroupsResponse).GetGroups, groupOf)
-	list.Items = slices.DeleteFunc(list.Items, func(g Group) bool { return !strings.HasPrefix(g.Scope+"/", filter.Scope+"/") })
-	return list, asError(err)
+	return listingOf(pages, (*accessv1.ListGroupsResponse).GetGroups, groupOf), asError(err)
 }
 
 // Group returns a group by its full name, and a revision token for [RequireUnchanged].

@@ -2,6 +2,7 @@ package remit
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"time"
 
@@ -67,8 +68,8 @@ const (
 // Watch yields the events after a revision token, in order and exactly once, also across node failures. With an
 // empty token, it starts when the loop does.
 //
-// It ends with an error when the context ends, when no node responds for about a minute, or when the history no
-// longer reaches back to its position. To resume, pass the token of the last event.
+// It retries through outages, and ends with an error when the context ends, or when the history no longer reaches
+// back to its position. To resume, pass the token of the last event. A hung node delays events by up to 21 seconds.
 func (c *Client) Watch(ctx context.Context, filter WatchFilter, after string) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		history := historyv1.NewHistoryServiceClient(c.Conn())
@@ -86,6 +87,10 @@ func (c *Client) Watch(ctx context.Context, filter WatchFilter, after string) it
 		}
 		for request.After != "" {
 			response, err := history.PollEvents(ctx, request, grpc.MaxCallRecvMsgSize(maxEventBytes))
+			if failed, ok := errors.AsType[*Error](err); ok && isTransient(failed) && ctx.Err() == nil {
+				c.sleep(ctx, maxPause, nil)
+				continue
+			}
 			if err != nil {
 				yield(Event{}, err)
 				return

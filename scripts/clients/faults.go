@@ -92,6 +92,7 @@ func (t trial) playFaults(ctx context.Context, dir string, kinds []kind) error {
 		{"a key reaches its rate limit", c.limitRate},
 		{"caches hear of changes", c.tellCaches},
 		{"caches hear nothing", c.deafenCaches},
+		{"nodes are killed during a watch", c.killWatched},
 		{"a backup is restored", func(ctx context.Context, all troupe) (string, error) { return c.restore(ctx, all, dir+".backup") }},
 		{"a node is cut off", c.cutOff},
 		{"the leader is killed every five seconds", func(ctx context.Context, all troupe) (string, error) { return c.killOften(ctx, all, t.kills) }},

@@ -75,3 +75,35 @@ func (c *cluster) killEach(ctx context.Context, kills int) error {
 	}
 	return nil
 }
+
+// killWatched kills nodes while clients wait for events, and writes while the leader is down.
+func (c *cluster) killWatched(ctx context.Context, all troupe) (string, error) {
+	const person = "watched"
+	writer, err := all[0].start(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer writer.end()
+	writer.open(c.settings())
+	after, _ := writer.must(countedWrite(person, "earlier")).(string)
+	watched := make(chan error, 1)
+	go func() {
+		watched <- all.play(func(p *puppet) {
+			p.open(c.settings())
+			p.want(command{Op: "watch", Token: after, origin: origin{OnBehalfOf: person, Reason: "last"}}, []string{"first", "down", "last"})
+		})
+	}()
+	writer.must(countedWrite(person, "first"))
+	var leader *harness.Node
+	for _, node := range c.nodes { // without a write, a poll stays on its node until that is killed
+		node.Kill()
+		if leader, err = c.leader(ctx); err != nil {
+			return "", err
+		}
+	}
+	leader.Kill()
+	writer.must(countedWrite(person, "down"))
+	_, err = c.leader(ctx)
+	writer.must(countedWrite(person, "last"))
+	return "each event arrives once, in order", cmp.Or(err, writer.err, <-watched)
+}

@@ -39,8 +39,8 @@ type way struct {
 const (
 	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1"
 	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
-	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|fsm|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
-		` && rm main_test.go && go mod tidy && ! grep -E msgpack go.sum`
+	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
+		` && rm main_test.go && go mod tidy && ! grep go-jose go.sum`
 )
 
 // ways are those of each package.

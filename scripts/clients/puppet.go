@@ -38,6 +38,7 @@ type command struct {
 	//	remove_principal_from_resource  Principal, Resource, origin: the token
 	//	remove_resource                 Resource, origin: the token
 	//	move_resource                   Resource, To, origin: the token
+	//	watch                           Token, OnBehalfOf: the reasons of the events after that token, up to Reason
 	//	token                           the client's token, or ""
 	//	resource                        Names: the resource that has them as its segments
 	//	scoped_name                     Name, Scope: the full name

@@ -129,6 +129,12 @@ class Puppet:
                 return client.remove_resource(asked.resource, **origin)
             case "move_resource":
                 return client.move_resource(asked.resource, command.get("to", ""), **origin)
+            case "watch":
+                events = client.watch(after=command["token"], on_behalf_of=command["on_behalf_of"])
+                reasons: list[str] = []
+                while command["reason"] not in reasons:
+                    reasons.append(self.wait(anext(events) if self.is_async else next(events)).reason)
+                return reasons
             case "token":
                 return client.token
             case "resource":

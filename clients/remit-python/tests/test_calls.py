@@ -19,6 +19,7 @@ from remit_client import (
     Subject,
     UnavailableError,
     Where,
+    _queries,
     resource,
 )
 from world import HANG, YES, World, error, ok, token
@@ -250,3 +251,16 @@ def test_both_clients_have_the_same_calls():
         }
 
     assert calls(Remit) == calls(AsyncRemit)
+
+
+@pytest.mark.parametrize(("revisions", "kept"), [([1, 2, 2, 2], ["2", "2"]), ([1, 2, 3, 4, 5, 6], ["5"])])
+def test_a_dry_run_has_one_revision(world, revisions, kept):
+    def page(i, revision):
+        found = {"principal_id": str(revision), "permission": "read", "resource_uri": "/a", "gained": True}
+        effect = {"gaining": "2", "losing": "0", "more": False, "differences": [found]}
+        return ok(token=token(revision), effect={**effect, "pagination": {"next_cursor": "" if i % 2 else "next"}})
+
+    world.script(*(page(i, revision) for i, revision in enumerate(revisions)))
+    effect = world.run(_queries.dry_run(world.core, []))
+    assert [difference.principal for difference in effect.differences] == kept
+    assert (effect.more, effect.token) == (len(kept) == 1, token(int(kept[0])))

@@ -78,13 +78,13 @@ export async function dryRun(session: Session, changes: readonly Change[], optio
     if (left <= 0) return { ...effect, more: true };
     const page = await readPage(session, fields, left, cursor, limits);
     // Each page is computed at the latest revision, so a write in between can shift the differences.
-    const mayBeShifted = page.effect.token !== effect.token;
-    if (mayBeShifted && restarts++ < maxRestarts) {
+    if (page.effect.token !== effect.token) {
+      if (restarts++ >= maxRestarts) return { ...effect, more: true };
       ({ effect, cursor } = await readPage(session, fields, max, '', limits));
       continue;
     }
     for (const list of lists) effect[list].push(...page.effect[list]);
-    effect.more ||= page.effect.more || mayBeShifted;
+    effect.more ||= page.effect.more;
     cursor = page.cursor;
   }
   return effect;

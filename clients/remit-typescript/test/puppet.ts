@@ -193,6 +193,14 @@ async function run(command: Command): Promise<unknown> {
       return remit.removeResource(uri, origin);
     case 'move_resource':
       return remit.moveResource(uri, command.to ?? '', origin);
+    case 'watch': {
+      const reasons = [];
+      for await (const event of await remit.watch({ after: token, onBehalfOf: origin.onBehalfOf })) {
+        reasons.push(event.reason);
+        if (event.reason === reason) break;
+      }
+      return reasons;
+    }
     case 'token':
       return remit.token ?? '';
     case 'resource':

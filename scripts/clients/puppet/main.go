@@ -154,6 +154,14 @@ func (c *fields) do(ctx context.Context, client *remit.Client) (any, error) {
 		return client.RemoveResource(ctx, c.Resource, writing...)
 	case "move_resource":
 		return client.MoveResource(ctx, c.Resource, c.To, writing...)
+	case "watch":
+		var reasons []string
+		for event, err := range client.Watch(ctx, remit.WatchFilter{OnBehalfOf: c.OnBehalfOf}, c.Token) {
+			if reasons = append(reasons, event.Reason); err != nil || event.Reason == c.Reason {
+				return reasons, err
+			}
+		}
+		return reasons, nil
 	case "token":
 		return client.Token(), nil
 	case "resource": // in Go, the call that gets a wrong one fails

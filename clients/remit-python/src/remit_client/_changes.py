@@ -81,7 +81,7 @@ class UpdateRole:
     _: KW_ONLY
     description: str = ""
     new_name: str = ""
-    permissions: Sequence[str] = ()
+    permissions: Sequence[str]  # without a default, because a rename that omits it would empty the role
     roles: Sequence[str] = ()
 
     def __post_init__(self) -> None:

@@ -14,7 +14,7 @@ from ._answers import field, texts, token_in
 from ._attempts import Call
 from ._change_fields import change_fields
 from ._changes import Change
-from ._core import APPLY, LIST_LINKS, PAGE_SIZE, SCOPED_GROUPS, SCOPED_ROLES, Core, next_cursor
+from ._core import APPLY, LIST_LINKS, SCOPED_GROUPS, SCOPED_ROLES, Core, next_cursor
 from ._errors import InvalidArgumentError, UnimplementedError
 from ._links import Parents, parents_field
 from ._options import ReadOptions
@@ -36,6 +36,10 @@ PERMISSIONS = "/permissions-service/v1/permissions"
 ROLES = "/permissions-service/v1/roles"
 
 DRY_RUN_SECONDS = 2.0  # added to each attempt
+DRY_RUN_PAGE_SIZE = 1000
+DRY_RUN_RESTARTS = 2
+# Holders are listed for one resource, so the closed resources below it do not matter.
+_IGNORE_CLOSED = {"accept_closed_resources": True, "max_closed_resources": 1}
 _WITHOUT_PROJECT = ("/organisation-service/", "/cluster-service/", "/identity-service/")
 
 
@@ -60,10 +64,11 @@ def who(
     """
     fields = {"resource_uri": resource, "expand_groups": expand_groups, "include_conditional": include_conditional}
     fields |= filters(permission=permission, actor_id=actor) | values_field(values) | parents_field(parents)
-    pages = yield from core.read_pages("POST", HOLDERS, {**fields, "accept_closed_resources": True}, options)
+    pages = yield from core.read_pages("POST", HOLDERS, fields | _IGNORE_CLOSED, options)
     found = _listing(pages, "holders", records.holder_in)
     holders = Holders(found, found.token, found.redacted)
     holders.unresolved_groups = tuple(dict.fromkeys(g for page in pages for g in texts(page, "unresolved_groups")))
+    holders.closed_resource = pages[0].get("closed_resource") or None
     return holders
 
 
@@ -113,7 +118,7 @@ def resource_grants(
 ) -> Steps[Listing[StoredGrant]]:
     """Return the grants that are stored on a resource. `inherited` adds those that reach it by path or link."""
     resource = parse(resource)
-    fields = {"resource_uri": resource, "stored": True, "accept_closed_resources": True, **parents_field(parents)}
+    fields = {"resource_uri": resource, "stored": True, **_IGNORE_CLOSED, **parents_field(parents)}
     pages = yield from core.read_pages("POST", HOLDERS, fields, options)
     if not all(page.get("stored") for page in pages):
         raise UnimplementedError("UNKNOWN_METHOD", "the node is too old to list stored grants: upgrade every node")
@@ -192,7 +197,7 @@ def linked_children(core: Core, parent: str, **options: Unpack[ReadOptions]) -> 
 
 
 def dry_run(
-    core: Core, changes: Iterable[Change], *, max_differences: int = 1000, timeout: float | None = None
+    core: Core, changes: Iterable[Change], *, max_differences: int = 10_000, timeout: float | None = None
 ) -> Steps[Effect]:
     """Return who would gain and lose access through a transaction, without applying it.
 
@@ -201,23 +206,23 @@ def dry_run(
     """
     deadline = core.deadline(timeout)
     fields = {"changes": [change_fields(change) for change in changes], "dry_run": True}
-    page: Json = {"limit": PAGE_SIZE}
-    access: list[records.Difference] = []
-    expiries: list[records.Difference] = []
-    token, more = "", False
+    pages: list[Json] = []
+    token, cursor, restarts = "", "", 0
     while True:
+        page = {"limit": min(max_differences, DRY_RUN_PAGE_SIZE), "cursor": cursor}
         call = Call(APPLY, {**fields, "pagination": page}, extra_seconds=DRY_RUN_SECONDS)
         message = yield from core.send(call, deadline)
-        effect, token = field(message, "effect", dict), token or _token(message)
-        found = objects_in(effect, "differences") + objects_in(effect, "moved_differences")
-        access += map(records.difference_in, found)
-        expiries += map(records.difference_in, objects_in(effect, "expiry_differences"))
-        more |= field(effect, "more", bool)
-        cursor = next_cursor(effect) if effect.get("pagination") else ""
-        if not cursor or len(access) + len(expiries) >= max_differences:
-            gaining, losing = records.number_in(effect, "gaining"), records.number_in(effect, "losing")
-            return Effect(gaining, losing, tuple(access), tuple(expiries), more or bool(cursor), token)
-        page["cursor"] = cursor
+        # Each page is computed at the latest revision, so a write in between can shift the differences.
+        if pages and _token(message) != token:
+            if restarts == DRY_RUN_RESTARTS:
+                break
+            pages, cursor, restarts = [], "", restarts + 1
+            continue
+        pages.append(field(message, "effect", dict))
+        token, cursor = _token(message), next_cursor(pages[-1]) if pages[-1].get("pagination") else ""
+        if not cursor or len(pages) * DRY_RUN_PAGE_SIZE >= max_differences:
+            break
+    return records.effect_in(pages, token, truncated=bool(cursor))
 
 
 def request(

@@ -57,6 +57,8 @@ class Holders(Listing[Holder]):
 
     unresolved_groups: tuple[str, ...] = ()
     """Groups that have access but no members in remit. A check can still name them."""
+    closed_resource: str | None = None
+    """The nearest closed resource at or above the requested one."""
 
 
 @dataclass(frozen=True)
@@ -163,15 +165,19 @@ class Difference:
 
 @dataclass(frozen=True)
 class Effect:
-    """The result of `dry_run`. `gaining` and `losing` count principals."""
+    """The result of `dry_run`. The counts are of principals, and `EVERYONE` counts as one."""
 
     gaining: int
     losing: int
+    expiring_earlier: int
+    expiring_later: int
+    everyone_gains: bool
+    everyone_loses: bool
     differences: tuple[Difference, ...]
     expiry_differences: tuple[Difference, ...]
     """Access that remains, with another expiry."""
     more: bool
-    """Whether the effect may be incomplete."""
+    """Whether the effect may be incomplete: too large, partly hidden from the API key, or interrupted by writes."""
     token: str
 
 
@@ -281,7 +287,26 @@ def member_in(message: Json) -> Member:
     return Member(field(message, "principal_id", str), field(message, "group", str), time_in(message, "until"))
 
 
-def difference_in(message: Json) -> Difference:
+def effect_in(pages: list[Json], token: str, *, truncated: bool) -> Effect:
+    def differences(*lists: str) -> tuple[Difference, ...]:
+        return tuple(_difference_in(found) for page in pages for name in lists for found in objects_in(page, name))
+
+    first = {"expiring_earlier": "0", "expiring_later": "0", **pages[0]}
+    return Effect(
+        gaining=number_in(first, "gaining"),
+        losing=number_in(first, "losing"),
+        expiring_earlier=number_in(first, "expiring_earlier"),
+        expiring_later=number_in(first, "expiring_later"),
+        everyone_gains=bool(first.get("everyone_gains")),
+        everyone_loses=bool(first.get("everyone_loses")),
+        differences=differences("differences", "moved_differences"),
+        expiry_differences=differences("expiry_differences"),
+        more=truncated or any(field(page, "more", bool) for page in pages),
+        token=token,
+    )
+
+
+def _difference_in(message: Json) -> Difference:
     return Difference(
         principal=principal_in(message),
         permission=field(message, "permission", str),

@@ -20,7 +20,7 @@ from ._steps import Sleep, Steps
 
 AWAIT_CHANGE = "/history-service/v1/change"
 POLL_EVENTS = "/history-service/v1/events/next"
-POLL_SECONDS = 21.0  # a node holds a poll for up to 20
+POLL_SECONDS = 20.0  # how long a node holds a poll
 
 
 class WatchFilters(TypedDict, total=False):
@@ -28,6 +28,9 @@ class WatchFilters(TypedDict, total=False):
     resource: str | None
     role: str | None
     permission: str | None
+    key: str | None
+    on_behalf_of: str | None
+    escalations: bool
 
 
 @dataclass(frozen=True)
@@ -60,6 +63,8 @@ class Event:
     key_name: str
     reason: str
     on_behalf_of: str
+    person: str
+    operation: str
 
 
 _Batch: TypeAlias = tuple[list[Event], str]
@@ -76,7 +81,9 @@ class _Feed:
             resource_uri=selected.get("resource"),
             role=selected.get("role"),
             permission=selected.get("permission"),
-        )
+            key=selected.get("key"),
+            on_behalf_of=selected.get("on_behalf_of"),
+        ) | {"escalations": bool(selected.get("escalations"))}
         self._events: deque[Event] = deque()
 
     def _poll(self) -> Steps[_Batch]:
@@ -85,7 +92,8 @@ class _Feed:
             return [], str(token_in(message))
         call = Call(POLL_EVENTS, {**self._query, "after": self.position}, "GET", extra_seconds=POLL_SECONDS)
         try:
-            message = yield from self._core.send(call, self._core.deadline(None, POLL_SECONDS))
+            # This leaves time for a whole poll after one to a hung node.
+            message = yield from self._core.send(call, self._core.deadline(None, 2 * POLL_SECONDS))
         except RemitError as error:
             if not is_worth_retry(error):
                 raise
@@ -172,6 +180,8 @@ def _event_in(message: Json) -> Event:
         key_name=field(message, "key_name", str),
         reason=field(message, "reason", str),
         on_behalf_of=field(message, "on_behalf_of", str),
+        person=message.get("person") or "",
+        operation=message.get("operation") or "",
     )
 
 

@@ -62,7 +62,7 @@ def test_definitions_with_odd_names(remit, name):
     role = remit.role(name)
     assert (role.permissions, role.roles, role.included_permissions) == (("write",), ("reader",), ("read",))
     with pytest.raises(rc.FailedPreconditionError):
-        remit.apply([update[0], rc.UpdateRole(name)])
+        remit.apply([update[0], rc.UpdateRole(name, permissions=[])])
     remit.apply([rc.DeleteRole(name), rc.DeleteGroup(group)])
     assert ([role.name for role in remit.roles()], remit.groups()) == (["editor", "reader"], [])
 

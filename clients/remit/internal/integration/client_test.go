@@ -88,6 +88,7 @@ func (s scenario) shareDialog() {
 		remit.CreateScopedGroup{Scope: "/ws/10", Name: "group:eng"}, remit.AddMembers{Group: "group:eng@/ws/10", Members: []string{"anna"}},
 		remit.AddMembers{Group: team, Members: []string{"anna"}, Until: until}, remit.Grant{Principal: team, Resource: folder, Roles: reader},
 		remit.LinkResource{Resource: doc, Parent: folder}, remit.Grant{Principal: "ben", Resource: doc, Permissions: []string{"write"}, Until: until})
+	s.apply("", remit.CloseResource{Resource: doc + "/notes"})
 
 	why := []remit.Source{{
 		Resource: folder, Roles: []remit.Granted{{Name: "reader"}}, Groups: []string{team}, Links: []remit.Link{{Resource: doc, Parent: folder}}, Until: until,
@@ -108,6 +109,7 @@ func (s scenario) shareDialog() {
 
 	s.equal(must(s.Members(s.ctx, team)).Items, []remit.Member{{Principal: "anna", Group: team, Until: until}})
 	s.equal(len(must(s.Groups(s.ctx, remit.GroupFilter{Member: "anna"})).Items), 2)
+	s.equal(len(must(s.Groups(s.ctx, remit.GroupFilter{Scope: "/", Member: "anna"})).Items), 2)
 	s.equal(must(s.Groups(s.ctx, remit.GroupFilter{Scope: "/ws/1", Member: "anna"})).Items,
 		[]remit.Group{{Name: team, LocalName: "group:eng", Scope: "/ws/1", Description: "Engineers", Until: until}})
 	group, _, err := s.Group(s.ctx, team)
