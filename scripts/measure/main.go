@@ -93,6 +93,7 @@ var sections = []section{
 	{"commit", "Commits", measureCommits},
 	{"check", "Checks", measureChecks},
 	{"sdks", "Checks from Python and TypeScript", measureSDKs},
+	{"rest", "Checks over REST", measureREST},
 	{"disk", "Disk", measureDisk},
 	{"imports", "Imports", measureImports},
 	{"large", "A large state", measureLarge},
@@ -105,7 +106,7 @@ var sections = []section{
 const onRequest = 2
 
 // defaultGrants has the sizes of the sections that take -grants: in a full run, and in a smoke test.
-var defaultGrants = map[string]struct{ full, smoke int }{"large": {10_000_000, 20_000}, "throughput": {100_000, 1000}, "tenants": {1_000_000, 3000}}
+var defaultGrants = map[string]struct{ full, smoke int }{"large": {10_000_000, 20_000}, "rest": {100_000, 1000}, "throughput": {100_000, 1000}, "tenants": {1_000_000, 3000}}
 
 func sectionName(one section) string { return one.name }
 
@@ -115,7 +116,7 @@ func main() {
 		{voters: 3, replicas: 2, aside: true}, {voters: 3, replicas: 4, aside: true},
 	}, tenantSettings: tenantSettings{checkRounds: 41, checks: 500, baseline: 10 * time.Second, quiet: 4 * time.Second, managing: 20_000}}
 	flag.StringVar(&s.remit, "remit", "bin/remit", "the remit to measure")
-	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections hang, beside, large and throughput")
+	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections hang, beside, large, rest and throughput")
 	flag.StringVar(&s.etcd, "etcd", "bin/etcd", "the etcd to measure beside it")
 	flag.IntVar(&s.forms, "forms", 10, "clusters to form")
 	flag.IntVar(&s.kills, "kills", 20, "leaders to kill")
@@ -124,7 +125,7 @@ func main() {
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "how long each thing is measured in a round")
 	flag.DurationVar(&s.disk, "disk", 10*time.Minute, "how long to write while the disk is watched; a fifth of it again with frequent snapshots")
 	flag.IntVar(&s.rows, "rows", 1_000_000, "rows of the tables that are imported")
-	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), throughput (100000) and tenants (1000000, of what is deleted)")
+	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), rest and throughput (100000) and tenants (1000000, of what is deleted)")
 	flag.IntVar(&s.scopedTenants, "tenants", manyTenants, "scopes: tenants in the large project")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d calls at a time", streamsAtATime))
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
@@ -136,6 +137,7 @@ func main() {
 	only := flag.String("only", script.Names(sections[:len(sections)-onRequest], sectionName), "the sections to run; there are also throughput and tenants")
 	flag.BoolVar(&s.smoke, "smoke", false, "only try that all of it works, with tiny numbers")
 	echo, raftFolder := flag.Bool("echo", false, ""), flag.String("raft", "", "")
+	httpEcho := flag.String("http", "", "")
 	flag.Parse()
 	if s.smoke {
 		s.forms, s.kills, s.transfers, s.rounds, s.slice, s.disk, s.samples, s.rows = 1, 1, 1, 1, 100*time.Millisecond, time.Second, 2, 20_000
@@ -148,6 +150,9 @@ func main() {
 	}
 
 	script.Main("measure", func(ctx context.Context) error {
+		if *httpEcho != "" {
+			return serveHTTPEcho(ctx, *httpEcho)
+		}
 		if *echo {
 			return serveEcho(ctx, *raftFolder, flag.Args())
 		}
