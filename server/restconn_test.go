@@ -23,6 +23,7 @@ import (
 
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/httpcall"
+	"github.com/remit-io/remit/server/internal/local"
 	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/rest"
 )
@@ -160,7 +161,7 @@ type restConn struct {
 }
 
 func newRESTConn(n *node) *restConn {
-	return &restConn{n.t, rest.Handler(n.local, httpcall.Options{Admit: n.server.Admit, Node: n.cluster.ID()})}
+	return &restConn{n.t, local.WithCleanup(rest.Handler(n.local, httpcall.Options{Admit: n.server.Admit, Node: n.cluster.ID()}))}
 }
 
 func (c *restConn) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {

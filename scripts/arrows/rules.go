@@ -150,8 +150,9 @@ var rooms = []room{
 	{folder: "server/signin/signintest", modules: []string{jose}, onlyTests: true},
 	{folder: "server/tracing", modules: []string{"go.opentelemetry.io", grpc, rpcTypes}},
 	{folder: "server/usage", modules: []string{"github.com/cespare/xxhash/v2"}},
-	{folder: "server/httpcall", rooms: []string{"proto"}, modules: []string{grpc}},
-	{folder: "server/rest", rooms: []string{"proto", "server/httpcall", "server/internal/wait", "server/lines"}, modules: []string{grpc, protobuf}},
+	{folder: "server/httpcall", rooms: []string{"proto", "server/internal/local"}, modules: []string{grpc}},
+	{folder: "server/rest", rooms: []string{"proto", "server/httpcall", "server/internal/fastjson", "server/internal/local", "server/internal/wait", "server/lines"}, modules: []string{grpc, protobuf}},
+	{folder: "server/internal/fastjson", testRooms: []string{"proto"}, modules: []string{protobuf}},
 	{folder: "server/authzen", rooms: []string{"proto", "server/httpcall"}, testRooms: []string{"server/node"}, modules: []string{grpc, protobuf}},
 	{
 		folder: "server/scim", rooms: []string{"proto", "server/httpcall"},
@@ -160,7 +161,7 @@ var rooms = []room{
 	},
 	{
 		folder:      "server/node",
-		rooms:       []string{"cluster", "cluster/limit", "cluster/mismatch", "cluster/wire", "fsm", "proto", "server", "server/auditlog", "server/authzen", "server/console", "server/httpcall", "server/ingress", "server/internal/convert", "server/internal/forwardauth", "server/internal/routes", "server/internal/wait", "server/metrics", "server/rest", "server/scim", "server/seed", "server/session", "server/signin", "server/tracing"},
+		rooms:       []string{"cluster", "cluster/limit", "cluster/mismatch", "cluster/wire", "fsm", "proto", "server", "server/auditlog", "server/authzen", "server/console", "server/httpcall", "server/ingress", "server/internal/convert", "server/internal/forwardauth", "server/internal/local", "server/internal/routes", "server/internal/wait", "server/metrics", "server/rest", "server/scim", "server/seed", "server/session", "server/signin", "server/tracing"},
 		testRooms:   []string{"cluster/clustertest", "server/signin/signintest"},
 		modules:     []string{grpc, protobuf, raft, uuid},
 		testModules: []string{"go.opentelemetry.io/proto/otlp", xsync, jose},

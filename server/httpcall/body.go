@@ -6,6 +6,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 )
@@ -23,7 +24,7 @@ func (c *Call) ReadBody(parse func(body []byte) error) error {
 
 // ReadBodyAs is ReadBody for a protocol that has a media type of its own for JSON. It takes both.
 func (c *Call) ReadBodyAs(own string, parse func(body []byte) error) error {
-	if contentType := strings.Join(c.r.Header.Values("Content-Type"), ", "); contentType != "" {
+	if contentType := strings.Join(c.r.Header["Content-Type"], ", "); contentType != "" && contentType != "application/json" {
 		if media, _, err := mime.ParseMediaType(contentType); err != nil || media != "application/json" && media != own {
 			return contentTypeWrong.With("Content-Type", Excerpt(contentType))
 		}
@@ -32,13 +33,9 @@ func (c *Call) ReadBodyAs(own string, parse func(body []byte) error) error {
 	if err != nil {
 		return err
 	}
-	var read bytes.Buffer
-	if c.r.ContentLength > 0 { // whose memory the call was admitted with
-		read.Grow(int(min(c.r.ContentLength, maxBody)) + bytes.MinRead)
-	}
-	_, err = read.ReadFrom(text)
-	body := bytes.TrimPrefix(read.Bytes(), []byte("\ufeff")) // with which some editors begin a file
-	if maxBytes := (*http.MaxBytesError)(nil); errors.As(err, &maxBytes) {
+	body, err := readAll(text, c.r.ContentLength)
+	body = bytes.TrimPrefix(body, []byte("\ufeff")) // with which some editors begin a file
+	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); tooLarge {
 		// A client that writes all before it reads gets its answer only if what it
 		// writes is read; one that goes on writing is cut off.
 		_, _ = io.CopyN(io.Discard, c.r.Body, 4*maxBody)
@@ -63,6 +60,22 @@ func (c *Call) ReadBodyAs(own string, parse func(body []byte) error) error {
 	}
 	defer done()
 	return parse(body)
+}
+
+// readAll reads a body that is expected to have so many bytes, whose memory the call was admitted with.
+func readAll(body io.Reader, expected int64) ([]byte, error) {
+	text := make([]byte, 0, min(max(expected, 0), maxBody)+1) // one more, to see the end
+	for {
+		n, err := body.Read(text[len(text):cap(text)])
+		switch text = text[:len(text)+n]; {
+		case err == io.EOF:
+			return text, nil
+		case err != nil:
+			return nil, err
+		case len(text) == cap(text):
+			text = slices.Grow(text, max(len(text), bytes.MinRead))
+		}
+	}
 }
 
 // wrongCoding says if a text that begins so is not UTF-8, but something else that people send.

@@ -3,6 +3,7 @@ package httpcall
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -38,6 +39,21 @@ func escaped(text string) string {
 // traced are the headers of W3C Trace Context. A request whose trace cannot be read is answered without one.
 var traced = []string{"Traceparent", "Tracestate"}
 
+// returned are the usual headers of a response that come from metadata.
+var returned = []string{"Remit-Node", "Remit-Token", "Remit-Revision", "Ratelimit", "Ratelimit-Policy"}
+
+// metadataKeys and headerNames translate between the canonical names of all these headers and their lowercase keys, without allocating.
+var metadataKeys, headerNames = func() (keys, names map[string]string) {
+	keys, names = map[string]string{}, map[string]string{}
+	for _, name := range slices.Concat(forwarded, traced) {
+		keys[name] = strings.ToLower(name)
+	}
+	for _, name := range returned {
+		names[strings.ToLower(name)] = name
+	}
+	return keys, names
+}()
+
 // printable says whether text may be a metadata value.
 func printable(text string) bool {
 	for i := range len(text) {
@@ -51,7 +67,9 @@ func printable(text string) bool {
 // writeMetadata sets the headers of the answer that the call set.
 func writeMetadata(w http.ResponseWriter, md metadata.MD) {
 	for name, values := range md {
-		if strings.HasPrefix(name, "remit-") || strings.HasPrefix(name, "ratelimit") || name == "retry-after" {
+		if canonical, ok := headerNames[name]; ok {
+			w.Header()[canonical] = values
+		} else if strings.HasPrefix(name, "remit-") || strings.HasPrefix(name, "ratelimit") || name == "retry-after" {
 			w.Header()[http.CanonicalHeaderKey(name)] = values
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
+
+	"github.com/remit-io/remit/server/internal/local"
 )
 
 // Options are those of all calls of a node.
@@ -41,7 +43,7 @@ type Call struct {
 // NameNode says in the headers of the answer which node gives it.
 func (o Options) NameNode(w http.ResponseWriter) {
 	if o.Node != "" {
-		w.Header().Set("Remit-Node", o.Node)
+		w.Header()["Remit-Node"] = []string{o.Node}
 	}
 }
 
@@ -83,7 +85,7 @@ func (c *Call) AwaitTurn(bytes int) (done func(), err error) {
 func callContext(r *http.Request) (context.Context, error) {
 	md := metadata.MD{}
 	for _, name := range forwarded {
-		values := r.Header.Values(name)
+		values := r.Header[name]
 		switch {
 		case len(values) == 0 || len(values) == 1 && values[0] == "":
 			continue
@@ -94,7 +96,7 @@ func callContext(r *http.Request) (context.Context, error) {
 		}
 		switch {
 		case printable(values[0]):
-			md.Set(name, values[0])
+			md[metadataKeys[name]] = values
 		case name == "Authorization": // whose value is a secret
 			return nil, keyWrong.With(name)
 		case slices.Contains(encoded, name):
@@ -104,13 +106,13 @@ func callContext(r *http.Request) (context.Context, error) {
 		}
 	}
 	for _, name := range traced {
-		if value := r.Header.Get(name); value != "" && printable(value) {
-			md.Set(name, value)
+		if values := r.Header[name]; len(values) > 0 && values[0] != "" && printable(values[0]) {
+			md[metadataKeys[name]] = values[:1]
 		}
 	}
-	ctx := metadata.NewOutgoingContext(r.Context(), md)
+	ctx := r.Context()
 	if _, ok := peer.FromContext(ctx); !ok {
 		ctx = peer.NewContext(ctx, &peer.Peer{Addr: address(r.RemoteAddr)})
 	}
-	return ctx, nil
+	return local.NewOutgoingContext(ctx, md), nil
 }

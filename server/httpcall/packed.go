@@ -35,7 +35,7 @@ func unpacked(w http.ResponseWriter, r *http.Request) (io.Reader, error) {
 
 // unpackedBy returns what reads the text of a body. If it is packed, bounded limits the text.
 func unpackedBy(w http.ResponseWriter, r *http.Request, body io.Reader, bounded func(*gzip.Reader) io.Reader) (io.Reader, error) {
-	switch coding := strings.Join(r.Header.Values("Content-Encoding"), ", "); strings.ToLower(coding) {
+	switch coding := strings.Join(r.Header["Content-Encoding"], ", "); strings.ToLower(coding) {
 	case "", "identity":
 		return body, nil
 	case "gzip", "x-gzip":

@@ -22,6 +22,7 @@ import (
 	"github.com/remit-io/remit/server/console"
 	"github.com/remit-io/remit/server/httpcall"
 	"github.com/remit-io/remit/server/ingress"
+	"github.com/remit-io/remit/server/internal/local"
 	"github.com/remit-io/remit/server/rest"
 	"github.com/remit-io/remit/server/scim"
 )
@@ -132,11 +133,11 @@ func newNodeServer(api *server.Server) *grpc.Server {
 
 // httpHandler answers clients of REST, AuthZEN and SCIM, reverse proxies, and the console.
 func (n *Node) httpHandler(api *server.Server) http.Handler {
-	local := server.NewLocal(api.LocalInterceptor).WithStreams(api.LocalStreamInterceptor)
-	api.Register(local)
+	conn := server.NewLocal(api.LocalInterceptor).WithStreams(api.LocalStreamInterceptor)
+	api.Register(conn)
 	options := httpcall.Options{Admit: api.Admit, Node: n.cluster.ID()}
-	calls := authzen.Handler(local, options, n.cfg.ResourceTemplates, scim.Handler(local, options, rest.Handler(local, options)))
-	return n.withForwardAuth(local, options, n.withSessions(console.Handler(calls)))
+	calls := authzen.Handler(conn, options, n.cfg.ResourceTemplates, scim.Handler(conn, options, rest.Handler(conn, options)))
+	return local.WithCleanup(n.withForwardAuth(conn, options, n.withSessions(console.Handler(calls))))
 }
 
 // newHTTPServer answers health checks, and calls once the node has opened.

@@ -43,7 +43,9 @@ func (n *Node) withHealth(api http.Handler) http.Handler {
 
 // forbidStoring keeps caches between the caller and the node from giving an answer to anybody else, or again when it is
 // not right any more. Nearly every answer depends on the key and the moment.
-func forbidStoring(w http.ResponseWriter) { w.Header().Set("Cache-Control", "no-store") }
+func forbidStoring(w http.ResponseWriter) { w.Header()["Cache-Control"] = noStore }
+
+var noStore = []string{"no-store"}
 
 // answered tells the listener that the connection of this request, which may have no key, was
 // answered, as a health check is.

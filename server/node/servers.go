@@ -8,6 +8,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -92,6 +93,7 @@ func (n *Node) serveHTTP() {
 type lateHandler struct {
 	once    sync.Once
 	open    chan struct{}
+	isOpen  atomic.Bool
 	handler http.Handler
 }
 
@@ -99,11 +101,16 @@ type lateHandler struct {
 func (l *lateHandler) set(handler http.Handler) {
 	l.once.Do(func() {
 		l.handler = handler
+		l.isOpen.Store(true)
 		close(l.open)
 	})
 }
 
 func (l *lateHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if l.isOpen.Load() { // the select would allocate a channel, and lock one that all requests share
+		l.handler.ServeHTTP(w, r)
+		return
+	}
 	select {
 	case <-l.open:
 		l.handler.ServeHTTP(w, r)

@@ -9,11 +9,11 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/httpcall"
+	"github.com/remit-io/remit/server/internal/fastjson"
 )
 
 // Failing answers every request with one error, in the form of all errors.
@@ -67,26 +67,25 @@ func writeMessage(w http.ResponseWriter, m proto.Message, call *httpcall.Call) {
 }
 
 func encode(m proto.Message, call *httpcall.Call) ([]byte, error) {
-	done, err := call.AwaitTurn(proto.Size(m))
+	size := proto.Size(m)
+	done, err := call.AwaitTurn(size)
 	if err != nil {
 		return nil, err
 	}
 	defer done()
-	text, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(m)
+	text, err := fastjson.Append(make([]byte, 0, 2*size), m)
 	if err != nil {
 		return nil, err
 	}
-	// protojson's spaces differ from build to build.
-	var body bytes.Buffer
-	err = json.Compact(&body, text)
-	body.WriteByte('\n')
-	return call.Pack(body.Bytes()), err
+	return call.Pack(append(text, '\n')), nil
 }
+
+var jsonType = []string{"application/json"}
 
 // write sends an answer. When it fails the caller has gone.
 func write(w http.ResponseWriter, status int, body []byte) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Header().Set("Content-Length", strconv.Itoa(len(body))) // HEAD tells it, too
+	w.Header()["Content-Type"] = jsonType
+	w.Header()["Content-Length"] = []string{strconv.Itoa(len(body))} // HEAD tells it, too
 	w.WriteHeader(status)
 	_, _ = w.Write(body)
 }

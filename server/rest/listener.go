@@ -97,6 +97,9 @@ func (c *conn) Write(p []byte) (int, error) {
 // refusal returns the status and the text of an answer that net/http gives by itself, and 0 for any other.
 func refusal(answer []byte) (status int, text string) {
 	const headers = "\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n"
+	if bytes.HasPrefix(answer, []byte("HTTP/1.1 200 ")) {
+		return 0, ""
+	}
 	head, body, found := bytes.Cut(answer, []byte(headers))
 	line, isLine := bytes.CutPrefix(head, []byte("HTTP/1.1 "))
 	if !found || !isLine || bytes.IndexByte(line, '\n') >= 0 {

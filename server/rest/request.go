@@ -13,13 +13,13 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/httpcall"
+	"github.com/remit-io/remit/server/internal/fastjson"
 )
 
 // plainAddress finds an email address with a plus sign that was put into a query as it is. The plus sign means a blank
@@ -64,14 +64,17 @@ func fillFromQuery(message protoreflect.Message, r *http.Request, query url.Valu
 }
 
 // conditions are headers by which a request does something else, or nothing, if a service knows them.
-var conditions = []string{"If-Match", "If-None-Match", "If-Unmodified-Since", "X-HTTP-Method-Override"}
+var conditions = []struct{ name, canonical string }{
+	{"If-Match", "If-Match"}, {"If-None-Match", "If-None-Match"}, {"If-Unmodified-Since", "If-Unmodified-Since"},
+	{"X-HTTP-Method-Override", "X-Http-Method-Override"},
+}
 
 // noConditions refuses a request that means something else than remit would do. Reads may have such headers.
 func noConditions(r *http.Request) error {
-	for _, name := range conditions {
-		value := r.Header.Get(name)
-		if value != "" && !strings.EqualFold(value, r.Method) && r.Method != http.MethodGet && r.Method != http.MethodHead {
-			return headerUnsupported.With(name, httpcall.Excerpt(value), r.Method)
+	for _, header := range conditions {
+		values := r.Header[header.canonical]
+		if len(values) > 0 && values[0] != "" && !strings.EqualFold(values[0], r.Method) && r.Method != http.MethodGet && r.Method != http.MethodHead {
+			return headerUnsupported.With(header.name, httpcall.Excerpt(values[0]), r.Method)
 		}
 	}
 	return nil
@@ -276,7 +279,7 @@ func parseBody(body []byte, m proto.Message) error {
 	if n := bytes.Count(body, []byte{'"'}) / 2; n > most {
 		return tooManyStrings.With(n, most)
 	}
-	if err := protojson.Unmarshal(body, m); err != nil {
+	if err := fastjson.Unmarshal(body, m); err != nil {
 		if !utf8.Valid(body) {
 			return bodyNoText.With()
 		}

@@ -8,7 +8,7 @@
 // unescaping mode of its suits both a principal with an escaped slash and a
 // resource URI, and it ignores unknown query parameters, empty bodies and what
 // follows a body's JSON value. What is left of its work is a table of routes
-// for each service and one call of protojson each way.
+// for each service and one call of the JSON codec each way.
 package rest
 
 import (
@@ -21,6 +21,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/server/httpcall"
+	"github.com/remit-io/remit/server/internal/local"
 )
 
 // Handler serves /permissions-service/v1, /organisation-service/v1, /history-service/v1, /usage-service/v1,
@@ -30,7 +31,7 @@ import (
 // It must be given paths as they came: an http.ServeMux in front of it would
 // redirect resource URIs whose leading slash is doubled.
 func Handler(conn grpc.ClientConnInterface, options httpcall.Options) http.Handler {
-	return router{options, slices.Concat(permissionsRoutes(conn), organisationRoutes(conn), historyRoutes(conn), usageRoutes(conn), accessRoutes(conn), changesRoutes(conn), identityRoutes(conn), clusterRoutes(conn))}
+	return newRouter(options, slices.Concat(permissionsRoutes(conn), organisationRoutes(conn), historyRoutes(conn), usageRoutes(conn), accessRoutes(conn), changesRoutes(conn), identityRoutes(conn), clusterRoutes(conn)))
 }
 
 // methods are the calls of one path by HTTP method.
@@ -93,7 +94,7 @@ func (rt router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeError(w, err)
 		return
 	}
-	answer, err := route.methods[r.Method](call.Context, func(m proto.Message) error { return fill(m, r, variables, call) }, call.Header())
+	answer, err := route.methods[r.Method](call.Context, func(m proto.Message) error { return fill(m, r, variables, call) }, call.Header(), local.NoCopy)
 	call.WriteHeaders()
 	if err != nil {
 		writeError(w, err)

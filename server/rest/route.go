@@ -15,10 +15,22 @@ import (
 type router struct {
 	options httpcall.Options
 	routes  []route
+	static  map[string]*route // by path, those without variables
+}
+
+func newRouter(options httpcall.Options, routes []route) router {
+	rt := router{options, routes, map[string]*route{}}
+	for _, r := range routes {
+		if first, variables := rt.match(strings.Split(r.pattern[1:], "/")); len(variables) == 0 {
+			rt.static[r.pattern] = first
+		}
+	}
+	return rt
 }
 
 // A route is one path with the calls on it.
 type route struct {
+	pattern string
 	parts   []part
 	methods methods
 	lines   map[string]lineMethod // those that take or answer JSON lines, if the caller wants that
@@ -44,8 +56,8 @@ func (b base) at(path string, m methods) route {
 	if get, ok := m[http.MethodGet]; ok {
 		m[http.MethodHead] = get // net/http leaves out the body
 	}
-	rt := route{methods: m, allow: strings.Join(slices.Sorted(maps.Keys(m)), ", ")}
-	for segment := range strings.SplitSeq((string(b) + path)[1:], "/") {
+	rt := route{pattern: string(b) + path, methods: m, allow: strings.Join(slices.Sorted(maps.Keys(m)), ", ")}
+	for segment := range strings.SplitSeq(rt.pattern[1:], "/") {
 		p := part{literal: segment}
 		if name, ok := strings.CutPrefix(segment, "{"); ok {
 			p.variable, p.rest = strings.CutSuffix(strings.TrimSuffix(name, "}"), "...")
@@ -62,24 +74,32 @@ func (rt route) withLines(method string, call lineMethod) route {
 }
 
 // find answers the route that has the request's path and method.
-func (rt router) find(w http.ResponseWriter, r *http.Request) (route, []variable, error) {
-	path := originalPath(r.URL)
-	segments, err := split(path)
-	if err != nil {
-		return route{}, nil, err
-	}
-	for _, found := range rt.routes {
-		variables, ok := found.match(segments)
-		if !ok {
-			continue
+func (rt router) find(w http.ResponseWriter, r *http.Request) (found *route, variables []variable, err error) {
+	if found = rt.static[r.URL.Path]; found == nil || r.URL.RawPath != "" {
+		path := originalPath(r.URL)
+		segments, err := split(path)
+		if err != nil {
+			return nil, nil, err
 		}
-		if _, ok := found.methods[r.Method]; !ok {
-			w.Header().Set("Allow", found.allow)
-			return route{}, nil, httpcall.MethodNotAllowed.With(r.Method, httpcall.Excerpt(path), found.allow)
+		if found, variables = rt.match(segments); found == nil {
+			return nil, nil, rt.unknown(path, segments)
 		}
-		return found, variables, nil
 	}
-	return route{}, nil, rt.unknown(path, segments)
+	if _, ok := found.methods[r.Method]; !ok {
+		w.Header().Set("Allow", found.allow)
+		return nil, nil, httpcall.MethodNotAllowed.With(r.Method, httpcall.Excerpt(originalPath(r.URL)), found.allow)
+	}
+	return found, variables, nil
+}
+
+// match returns the first route that has a path, or nil.
+func (rt router) match(segments []string) (*route, []variable) {
+	for i := range rt.routes {
+		if variables, ok := rt.routes[i].match(segments); ok {
+			return &rt.routes[i], variables
+		}
+	}
+	return nil, nil
 }
 
 // unknown says what may be wrong with a path that no route has.
@@ -99,10 +119,8 @@ func (rt router) unknown(path string, segments []string) error {
 // endsInName reports whether the longest route that a path begins with ends in a name, which the path may go on with.
 func (rt router) endsInName(segments []string) bool {
 	for length := len(segments) - 1; length > 0; length-- {
-		for _, route := range rt.routes {
-			if _, ok := route.match(segments[:length]); ok {
-				return route.parts[len(route.parts)-1].variable != ""
-			}
+		if route, _ := rt.match(segments[:length]); route != nil {
+			return route.parts[len(route.parts)-1].variable != ""
 		}
 	}
 	return false

@@ -3,6 +3,8 @@ package local
 
 import (
 	"context"
+	"reflect"
+	"slices"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -62,47 +64,64 @@ func (l *Local) RegisterService(desc *grpc.ServiceDesc, service any) {
 	}
 }
 
-// Invoke makes a unary call. Of the options it knows grpc.Header and
-// grpc.Trailer.
+// NoCopy is the option of a caller that gives its request away, and changes neither the header nor anything that the fields of the
+// response point to.
+var NoCopy grpc.CallOption = noCopy{}
+
+type noCopy struct{ grpc.EmptyCallOption }
+
+// Invoke makes a unary call. Of the options it knows grpc.Header, grpc.Trailer and NoCopy.
 func (l *Local) Invoke(ctx context.Context, method string, args, reply any, opts ...grpc.CallOption) error {
-	sent, _ := metadata.FromOutgoingContext(ctx)
-	// The handler gets a copy: it may keep or change what a caller still holds.
-	decode := func(v any) error {
-		proto.Merge(v.(proto.Message), args.(proto.Message))
+	stream := &CallStream{method: method, noCopy: slices.Contains(opts, NoCopy)}
+	resp, err := l.handle(Incoming(ctx), stream, func(v any) error {
+		stream.pass(v, args)
 		return nil
-	}
-	resp, header, trailer, err := l.Handle(metadata.NewIncomingContext(ctx, sent), method, decode)
+	})
 	for _, o := range opts {
 		switch o := o.(type) {
 		case grpc.HeaderCallOption:
-			*o.HeaderAddr = header
+			*o.HeaderAddr = stream.header
 		case grpc.TrailerCallOption:
-			*o.TrailerAddr = trailer
+			*o.TrailerAddr = stream.trailer
 		}
 	}
 	if err != nil {
 		return status.Convert(err).Err()
 	}
-	proto.Merge(reply.(proto.Message), resp.(proto.Message))
+	stream.pass(reply, resp)
 	return nil
 }
 
 // Handle runs the handler of a call that has come in.
 func (l *Local) Handle(ctx context.Context, method string, decode func(any) error) (resp any, header, trailer metadata.MD, err error) {
-	m, ok := l.methods[method]
-	if !ok {
-		return nil, nil, nil, problem.MethodNotFound.With(method)
-	}
 	stream := &CallStream{method: method}
-	resp, err = m.handler(m.service, grpc.NewContextWithServerTransportStream(ctx, stream), decode, l.interceptor)
+	resp, err = l.handle(ctx, stream, decode)
 	return resp, stream.header, stream.trailer, err
+}
+
+func (l *Local) handle(ctx context.Context, stream *CallStream, decode func(any) error) (any, error) {
+	m, ok := l.methods[stream.method]
+	if !ok {
+		return nil, problem.MethodNotFound.With(stream.method)
+	}
+	return m.handler(m.service, grpc.NewContextWithServerTransportStream(ctx, stream), decode, l.interceptor)
 }
 
 // CallStream collects the header and trailer that a handler sets.
 type CallStream struct {
 	method          string
+	noCopy          bool
 	mu              sync.Mutex
 	header, trailer metadata.MD
+}
+
+// pass fills an empty message. By default it makes a deep copy: either side may keep or change its message.
+func (s *CallStream) pass(to, from any) {
+	if source := reflect.ValueOf(from); s.noCopy && source.Type() == reflect.TypeOf(to) && !source.IsNil() {
+		reflect.ValueOf(to).Elem().Set(source.Elem())
+		return
+	}
+	proto.Merge(to.(proto.Message), from.(proto.Message))
 }
 
 // Method is the full name of the method called.
@@ -112,7 +131,11 @@ func (s *CallStream) Method() string { return s.method }
 func (s *CallStream) SetHeader(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.header = metadata.Join(s.header, md)
+	if s.noCopy && s.header == nil {
+		s.header = md
+	} else {
+		s.header = metadata.Join(s.header, md)
+	}
 	return nil
 }
 

@@ -20,9 +20,8 @@ func (l *Local) NewStream(ctx context.Context, _ *grpc.StreamDesc, method string
 	if !ok {
 		return nil, problem.MethodNotFound.With(method)
 	}
-	sent, _ := metadata.FromOutgoingContext(ctx)
 	s := &LocalStream{CallStream: CallStream{method: method}, ctx: ctx, opts: opts, requests: make(chan proto.Message), closed: make(chan struct{}), ended: make(chan struct{})}
-	handling, cancel := context.WithCancel(metadata.NewIncomingContext(ctx, sent))
+	handling, cancel := context.WithCancel(Incoming(ctx))
 	go func() {
 		defer close(s.ended)
 		defer cancel()

@@ -181,7 +181,7 @@ func (p *Pipeline) askKeeper(ctx context.Context, c *Call, node string) (respons
 		return response{call: c}, err
 	}
 	a := response{resp: reply, call: c}
-	a.header = p.headerOf(a)
+	a.header = p.headerOf(a).Copy()
 	a.header.Set(metadataNode, node)
 	return a, nil
 }

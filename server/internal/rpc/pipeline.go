@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -97,6 +98,8 @@ type Pipeline struct {
 
 	Reflections chan struct{} // holds one for each reflection stream
 	LargeWrites *turns.Queue  // which last until the write is applied
+
+	lastHeader atomic.Pointer[tokenHeader]
 }
 
 // New returns a pipeline that has no operations yet.

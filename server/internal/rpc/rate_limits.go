@@ -2,9 +2,9 @@ package rpc
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"math"
+	"strconv"
 	"time"
 
 	"google.golang.org/grpc"
@@ -75,12 +75,13 @@ func (r *rates) take(ctx context.Context, c *Call) error {
 }
 
 func rateHeader(b ratelimit.Balance) metadata.MD {
-	md := metadata.Pairs(
-		metadataRateLimitPolicy, fmt.Sprintf("%q;q=%d;w=60", b.Class, b.PerMinute),
-		metadataRateLimit, fmt.Sprintf("%q;r=%d;t=%d", b.Class, b.Left, seconds(b.Reset)),
-	)
+	class := `"` + b.Class.String() + `"`
+	md := metadata.MD{
+		metadataRateLimitPolicy: {class + ";q=" + strconv.Itoa(int(b.PerMinute)) + ";w=60"},
+		metadataRateLimit:       {class + ";r=" + strconv.Itoa(int(b.Left)) + ";t=" + strconv.Itoa(seconds(b.Reset))},
+	}
 	if b.Wait > 0 {
-		md.Set(metadataRetryAfter, fmt.Sprint(seconds(b.Wait)))
+		md.Set(metadataRetryAfter, strconv.Itoa(seconds(b.Wait)))
 	}
 	return md
 }

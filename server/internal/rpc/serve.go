@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
+	"github.com/remit-io/remit/server/internal/local"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/tokens"
@@ -71,7 +73,7 @@ func (p *Pipeline) serve(ctx context.Context, req any, info *grpc.UnaryServerInf
 	}
 	c.Consistency = consistency
 	resp, err := p.run(ctx, c, handler)
-	if elsewhere := (*keptElsewhere)(nil); errors.As(err, &elsewhere) {
+	if elsewhere, ok := errors.AsType[*keptElsewhere](err); ok {
 		return p.askKeeper(ctx, c, elsewhere.node)
 	}
 	return response{resp: resp, call: c}, err
@@ -202,14 +204,16 @@ func UnknownMethod(_ any, stream grpc.ServerStream) error {
 	return problem.MethodNotFound.With(method)
 }
 
-// headerOf describes what is known of where a response came from.
+// A tokenHeader is the header of all responses with one revision token.
+type tokenHeader struct {
+	token string
+	md    metadata.MD
+}
+
+// headerOf describes what is known of where a response came from. Calls share the result, so nobody may change it.
 func (p *Pipeline) headerOf(a response) metadata.MD {
 	if a.header != nil {
 		return a.header
-	}
-	md := metadata.MD{}
-	if p.Peers.self != "" {
-		md.Set(metadataNode, p.Peers.self)
 	}
 	text := ""
 	if r, ok := a.resp.(interface{ GetToken() string }); ok {
@@ -220,32 +224,40 @@ func (p *Pipeline) headerOf(a response) metadata.MD {
 			text = p.States.TokenOf(a.call.State)
 		}
 	}
+	if last := p.lastHeader.Load(); last != nil && last.token == text {
+		return last.md
+	}
+	md := metadata.MD{}
+	if p.Peers.self != "" {
+		md.Set(metadataNode, p.Peers.self)
+	}
 	if t, ok := tokens.Parse(text); ok {
 		md.Set(metadataToken, text)
 		md.Set(metadataRevision, strconv.FormatUint(t.Revision, 10))
 	}
+	p.lastHeader.Store(&tokenHeader{text, md})
 	return md
 }
 
 // Admit authenticates an in-process call and reserves memory for its body, before the body
-// is read. The memory is held until the request's context is done. It returns how
+// is read. The memory is held until the request is over. It returns how
 // the call waits for its turn to have a large message translated.
 func (p *Pipeline) Admit(request context.Context, bytes int64) (turn func(ctx context.Context) (done func(), err error), err error) {
-	ctx, exchange := p.Boundary.begin(request, "")
-	defer func() {
-		if err != nil { // else its call begins when the message is there
-			exchange.end(&err)
+	ctx, began := local.Incoming(request), time.Now()
+	var share memoryShare
+	c, err := p.Authenticator.Authenticate(ctx)
+	if err == nil {
+		share, err = p.Calls.take(ctx, c, bytes)
+	}
+	if err != nil { // else its call begins when the message is there
+		_, exchange := p.Boundary.begin(ctx, "")
+		if exchange.began = began; c != nil {
+			exchange.caller = &c.Caller
 		}
-	}()
-	sent, _ := metadata.FromOutgoingContext(ctx)
-	c, err := p.Authenticator.Authenticate(metadata.NewIncomingContext(ctx, sent))
-	if err != nil {
+		exchange.end(&err)
 		return nil, err
 	}
-	share, err := p.Calls.take(ctx, c, bytes)
-	if err != nil {
-		return nil, err
-	}
-	context.AfterFunc(request, share.release) // ctx would keep the caller, and with it a state
+	// The call is authenticated again when its body is there. Keeping c would let a slow client pin a state.
+	local.AfterRequest(request, share.release)
 	return p.Reader.translating(c), nil
 }
