@@ -19,7 +19,10 @@ var expectedReasons = []string{
 }
 
 // earlierReasons are those of nodes that have an earlier release.
-var earlierReasons = []string{"LEVEL_TOO_LOW", "UNKNOWN_METHOD", "UNKNOWN_PATH"}
+var earlierReasons = []string{"LEVEL_TOO_LOW", "REPLICA_UNSUPPORTED", "UNKNOWN_METHOD", "UNKNOWN_PATH"}
+
+// replicaReasons may end the stream of a local replica.
+var replicaReasons = []string{"REPLICA_RELOAD_REQUIRED"}
 
 // manyRefusals is so many that some calls of their kind should have worked.
 const manyRefusals = 30
@@ -37,9 +40,14 @@ func (c *court) judgeErrors() {
 			refused[kind]++
 		}
 		for _, reason := range reasons {
-			expected := slices.Contains(expectedReasons, reason) || c.Upgraded && slices.Contains(earlierReasons, reason)
+			expected := slices.Contains(expectedReasons, reason) || c.Upgraded && slices.Contains(earlierReasons, reason) ||
+				call.Local && slices.Contains(replicaReasons, reason)
 			c.expect(Errors, expected, "%s got "+reason+": %s", call, call.Error)
 		}
+	}
+	if c.Replicas > 0 {
+		answered := slices.ContainsFunc(c.Calls, func(call *Call) bool { return call.Local && call.Outcome == Done })
+		c.expect(Errors, answered, "none of the %d local replicas answered a check", c.Replicas)
 	}
 	delete(refused, string(Move)) // writers guess the old parent, and judgeWrites verifies each refusal
 	for _, kind := range slices.Sorted(maps.Keys(refused)) {

@@ -102,6 +102,14 @@ func TestNoChangeWaitsForARemovedNode(t *testing.T) {
 	}
 }
 
+func TestNoChangeWaitsForALocalReplica(t *testing.T) {
+	s := goodStory()
+	s.call["together"].Everywhere, s.call["stale"].Local, s.Replicas = true, true, 1
+	if findings := Judge(&s.Record).Findings; len(findings) > 0 {
+		t.Errorf("found %q", findings)
+	}
+}
+
 // A second undo leaves what somebody has granted anew. After a redo, it has to take it back again.
 func TestUndoOfWhatIsUndone(t *testing.T) {
 	for between, c := range map[string]struct {
@@ -194,6 +202,11 @@ func TestBrokenPromises(t *testing.T) {
 		{"a node lacks what was everywhere before its removal", Staleness, func(s *story) {
 			s.call["together"].Everywhere, s.Removed = true, map[string]time.Duration{"": s.call["stale"].Begin}
 		}},
+		{"a local answer is older than the bound", Staleness, func(s *story) { s.call["stale"].Local, s.StalenessBound = true, 800*time.Millisecond }},
+		{"a local answer has its token, but is older than the bound", Staleness, func(s *story) {
+			s.add("local", 7, 10, Call{Kind: Check, Local: true, Mode: AtLeastAsFresh, AtLeast: Token{1, 10}})
+		}},
+		{"no replica answers", Errors, func(s *story) { s.Replicas = 1 }},
 		{"a write is lost", Durable, func(s *story) { s.call["idle"].Parts[0][0] = Change{Give, later, ForEver} }},
 		{"a restore is lost", Durable, func(s *story) { s.History = s.History[:7] }},
 		{"a write is done twice", Once, func(s *story) { s.event(16).Label = "grant" }},

@@ -16,9 +16,12 @@ func (c *court) judgeOrder() {
 		notOlder := func(promise Promise, than *Call) {
 			c.expect(promise, revision >= than.Token.Revision, "%s has revision %d, but %s had %d", call, revision, than, than.Token.Revision)
 		}
-		switch {
-		case call.Mode == MinimizeLatency:
+		if call.Mode == MinimizeLatency || call.Local { // the SDK keeps the bound with a token, too
 			notOlder(Staleness, c.seen.before(call.Begin-c.StalenessBound))
+		}
+		switch {
+		case call.Mode == MinimizeLatency && call.Local: // no write waits for a local replica
+		case call.Mode == MinimizeLatency:
 			until := call.Begin
 			if removed, is := c.Removed[call.Node]; is {
 				until = min(until, removed)

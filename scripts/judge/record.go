@@ -11,6 +11,8 @@ type Record struct {
 	StalenessBound time.Duration
 	// Upgraded says that some nodes had an earlier release, which does not know all calls.
 	Upgraded bool
+	// Replicas is the number of clients with a local replica.
+	Replicas int `json:",omitempty"`
 	Calls    []*Call
 	// History is what the cluster says at the end that it has done. The judges believe none of it unseen.
 	History []Event
@@ -65,6 +67,7 @@ type Call struct {
 	Kind       Kind
 	Node       string // that was asked last
 	REST       bool   `json:",omitempty"`
+	Local      bool   `json:",omitempty"` // Node names a local replica of the SDK
 	Begin, End time.Duration
 
 	Label      string     `json:",omitempty"` // by which the history names a write

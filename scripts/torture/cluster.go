@@ -33,6 +33,7 @@ type cluster struct {
 	run
 	nodes          []*node
 	network        *network // nil if the nodes share this machine's
+	replicas       []replica
 	clients        *workload.Workload
 	key, gossipKey string
 	fail           context.CancelCauseFunc // ends the run, which is at fault itself
@@ -69,6 +70,12 @@ func newCluster(ctx context.Context, r run, fail context.CancelCauseFunc) (*clus
 			return nil, err
 		}
 		c.nodes, folders, config.Nodes = append(c.nodes, n), append(folders, n.folder), append(config.Nodes, n.Node)
+	}
+	if r.Replicas {
+		var err error
+		if config.Replicas, err = c.startReplicas(); err != nil {
+			return nil, err
+		}
 	}
 	c.members, c.clients = slices.Clone(c.nodes[:minNodes+r.Seed/2%(maxNodes-minNodes+1)]), workload.New(config)
 	if !r.Isolated {

@@ -56,7 +56,11 @@ var errNotWell = errors.New("the cluster does not recover")
 
 func (c *cluster) calm(ctx context.Context, settling time.Duration) error {
 	began := time.Now()
-	if err := c.awaitWell(ctx); err != nil {
+	err := c.awaitWell(ctx)
+	if err == nil {
+		err = c.awaitReplicas(ctx)
+	}
+	if err != nil {
 		if ctx.Err() == nil {
 			c.find(recovers, "%v", err)
 		}

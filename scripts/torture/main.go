@@ -43,6 +43,7 @@ type run struct {
 	Program  programs
 	Broken   string // the mistake that the nodes are to make
 	Isolated bool
+	Replicas bool
 }
 
 func main() {
@@ -75,6 +76,7 @@ func start(ctx context.Context) error {
 	flag.Uint64Var(&r.Seed, "seed", 0, "the `number` that decides the faults and the calls; a new one by default")
 	minutes := flag.Float64("minutes", 2, "how long faults go on")
 	flag.IntVar(&r.Rate, "rate", 150, "about how many `calls` clients make each second")
+	flag.BoolVar(&r.Replicas, "replicas", true, "also check through local replicas of the Go SDK; turn it off if -remit does not serve them")
 	only := flag.String("faults", "", "only these `faults`, separated by commas: "+script.Names(faults, faultName))
 	root := flag.String("root", ".", "the `folder` of the repository")
 	program := flag.String("remit", "", "a `program` to run as it is. Then nothing is built, so no clock jumps and no upgrade happens")

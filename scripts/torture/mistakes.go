@@ -18,7 +18,7 @@ import (
 // mistakeVariable tells the nodes of the broken build which mistake to make. So one build does for all.
 const mistakeVariable = "TORTURE_MISTAKE"
 
-// A mistake is made on purpose, and one judge has to find it. It is chosen by the name of that judge's promise.
+// A mistake is made on purpose, and one judge has to find it.
 type mistake struct {
 	promise judge.Promise
 	what    string
@@ -84,9 +84,24 @@ var mistakes = []mistake{
 	{recovers, "a node that has been cut off never asks again how fresh it is", "isolation", []mutant.Edit{
 		edit("server/internal/rpc/freshness.go", "interval = retryInterval", "if OLD; MISTAKE && f.Started() == nil && f.Left() < 0 {\ninterval = time.Hour\n}"),
 	}},
+	{judge.Checks, "the updates of a local replica omit revocations", "handover", []mutant.Edit{
+		edit("fsm/replica_source.go", "w.Add(key.kind, a, b, value)", "if len(value) > 0 || !MISTAKE {\nOLD\n}"),
+	}},
+	{judge.Checks, "a local replica is not reloaded after a restore", "restore", []mutant.Edit{
+		edit("fsm/replica_source.go", "entries, complete := s.HistoryAfter(", "if MISTAKE && since.Epoch != s.Epoch {\nsince.Epoch, since.Revision = s.Epoch, s.Revision\n}\nOLD"),
+	}},
+	{judge.Staleness, "a node gives a local replica the whole bound, whatever the age of its own state", "isolation", []mutant.Edit{
+		edit("server/internal/api/replica/follow.go", "time.Since(f.began) + f.Fresh.Left()", "OLD\nif MISTAKE {\nfreshUntil = time.Since(f.began) + f.Fresh.Bound\n}"),
+	}},
 }
 
-func mistakeName(m mistake) string { return string(m.promise) }
+// mistakeName is what -broken selects it by.
+func mistakeName(m mistake) string {
+	if strings.Contains(m.what, "local replica") {
+		return "replicas"
+	}
+	return string(m.promise)
+}
 
 // mistakeEdits are those of the broken build.
 func mistakeEdits() (all []mutant.Edit) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"compress/gzip"
 	"encoding/json"
 	"errors"
@@ -36,13 +37,22 @@ func (r *result) conclude(dir string) error {
 }
 
 func (r *result) judge() error {
-	calls := map[string]int{}
+	calls, local, failures, answers := map[string]int{}, map[string]int{}, map[string]int{}, 0
 	for _, call := range r.Calls {
+		if call.Local && call.Outcome == judge.Done {
+			local[call.Node]++
+			answers++
+		} else if call.Local {
+			failures[call.Reason]++
+		}
 		if calls[string(call.Outcome)]++; call.Outcome == judge.Done {
 			calls[string(call.Kind)]++
 		}
 	}
 	fmt.Printf("\nfaults: %s\ncalls:  %d, of which %s\nevents: %d\n", counts(r.Done), len(r.Calls), counts(calls), len(r.History))
+	if r.Replicas > 0 {
+		fmt.Printf("local answers: %d, of which %s\nerrors of replicas' streams: %s\n", answers, counts(local), cmp.Or(counts(failures), "none"))
+	}
 	findings := r.Findings
 	if !r.Unfinished {
 		verdict := judge.Judge(r.Record)

@@ -38,9 +38,8 @@ func (c *client) readOn(ctx context.Context) {
 		r := &read{Call: judge.Call{Kind: judge.Check, Outcome: judge.Unknown}}
 		r.Mode = []judge.Mode{judge.MinimizeLatency, judge.AtLeastAsFresh, judge.FullyConsistent}[c.random.IntN(3)]
 		if r.Mode == judge.AtLeastAsFresh {
-			c.mu.Lock()
-			r.AtLeast, r.atLeast = c.newest.Token, c.newest.text
-			c.mu.Unlock()
+			newest := c.newestToken()
+			r.AtLeast, r.atLeast = newest.Token, newest.text
 		}
 		ask, user := r.checkAll, c.random.IntN(judge.Users)
 		if n := c.random.IntN(8); n == 0 {

@@ -46,6 +46,7 @@ type Config struct {
 	StalenessBound time.Duration
 
 	Writers, Readers, Watchers int
+	Replicas                   []Replica
 	// Pause is the mean time between two calls of a client, and Timeout how long it waits for one node.
 	Pause, Timeout time.Duration
 	// LargeImports lets some imports have two parts, which takes 10,000 rows.
@@ -68,11 +69,19 @@ type Workload struct {
 
 // New makes clients that have not called yet.
 func New(config Config) *Workload {
-	return &Workload{Config: config, record: judge.Record{Began: time.Now(), StalenessBound: config.StalenessBound, Removed: map[string]time.Duration{}}}
+	return &Workload{Config: config, record: judge.Record{
+		Began: time.Now(), StalenessBound: config.StalenessBound, Replicas: len(config.Replicas), Removed: map[string]time.Duration{},
+	}}
 }
 
 // Now is the time as the record has it.
 func (w *Workload) Now() time.Duration { return time.Since(w.record.Began) }
+
+func (w *Workload) newestToken() token {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.newest
+}
 
 // A client makes one call after the other. Its choices come from the seed and its name alone.
 type client struct {
@@ -160,6 +169,9 @@ func (w *Workload) Run(ctx context.Context) {
 	}
 	for i := range w.Readers {
 		running.Go(func() { w.client(fmt.Sprint("reader", i)).readOn(ctx) })
+	}
+	for _, r := range w.Replicas {
+		running.Go(func() { (&replicaReader{client: w.client(r.Name), replica: r}).run(ctx) })
 	}
 	running.Wait()
 }
