@@ -98,6 +98,7 @@ var sections = []section{
 	{"imports", "Imports", measureImports},
 	{"large", "A large state", measureLarge},
 	{"scopes", "Tenants in one project", measureScopes},
+	{"replicas", "Local replicas", measureReplicas},
 	{"throughput", "Throughput of checks", measureThroughput},
 	{"tenants", "Many tenants", measureTenants},
 }
@@ -106,7 +107,9 @@ var sections = []section{
 const onRequest = 2
 
 // defaultGrants has the sizes of the sections that take -grants: in a full run, and in a smoke test.
-var defaultGrants = map[string]struct{ full, smoke int }{"large": {10_000_000, 20_000}, "rest": {100_000, 1000}, "throughput": {100_000, 1000}, "tenants": {1_000_000, 3000}}
+var defaultGrants = map[string]struct{ full, smoke int }{
+	"large": {10_000_000, 20_000}, "rest": {100_000, 1000}, "throughput": {100_000, 1000}, "tenants": {1_000_000, 3000}, "replicas": {1_000_000, 1000},
+}
 
 func sectionName(one section) string { return one.name }
 
@@ -125,7 +128,7 @@ func main() {
 	flag.DurationVar(&s.slice, "slice", 2*time.Second, "how long each thing is measured in a round")
 	flag.DurationVar(&s.disk, "disk", 10*time.Minute, "how long to write while the disk is watched; a fifth of it again with frequent snapshots")
 	flag.IntVar(&s.rows, "rows", 1_000_000, "rows of the tables that are imported")
-	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), rest and throughput (100000) and tenants (1000000, of what is deleted)")
+	flag.IntVar(&s.grants, "grants", 0, "grants in the sections large (10000000), replicas (1000000), rest and throughput (100000) and tenants (1000000, of what is deleted)")
 	flag.IntVar(&s.scopedTenants, "tenants", manyTenants, "scopes: tenants in the large project")
 	flag.IntVar(&s.connections, "connections", 8, fmt.Sprintf("throughput: connections, each with %d calls at a time", streamsAtATime))
 	flag.IntVar(&s.organisations, "organisations", 1000, "tenants: organisations to create")
