@@ -73,14 +73,7 @@ var assaults = map[string]func() (assault, error){
 	"imports": func() (assault, error) {
 		var next atomic.Int64
 		return func(ctx context.Context, as *tenant) error {
-			request, first := &changesv1.ApplyRequest{ProjectName: project, Operation: "import"}, int(next.Add(togetherChanges))
-			for i := first; i < first+togetherChanges; i++ {
-				request.Changes = append(request.Changes, &changesv1.Change{Change: &changesv1.Change_Grant{Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
-					UserId: fmt.Sprintf("usr_%07d", i/10), ResourceUri: fmt.Sprintf("/workspace/%03d/document/%06d", i/10%1000, i*7919%1_000_000), Permissions: []string{permission},
-				}}})
-			}
-			_, err := changesv1.NewChangesServiceClient(as).Apply(ctx, request)
-			return err
+			return as.ImportBatch(ctx, int(next.Add(1)))
 		}, nil
 	},
 	"long-uris": func() (assault, error) {

@@ -73,16 +73,22 @@ func (c *contender) measure(ctx context.Context, s settings, dir string) error {
 		c.rates = map[int][]float64{}
 	}
 	for n, callers := range writers {
-		if _, err := (harness.Load{Callers: callers, During: s.slice / 4}).Run(ctx, from(n*1_000_000, write)); err != nil { // to be warm
-			return err
-		}
-		result, err := harness.Load{Callers: callers, During: s.slice}.Run(ctx, from(n*1_000_000+500_000, write))
+		rate, err := writeRate(ctx, callers, s.slice, from(n*1_000_000, write))
 		if err != nil {
 			return err
 		}
-		c.rates[callers] = append(c.rates[callers], result.Rate)
+		c.rates[callers] = append(c.rates[callers], rate)
 	}
 	return nil
+}
+
+// writeRate warms a system up, and returns its writes per second.
+func writeRate(ctx context.Context, callers int, during time.Duration, write harness.Call) (float64, error) {
+	if _, err := (harness.Load{Callers: callers, During: during / 4}).Run(ctx, write); err != nil {
+		return 0, err
+	}
+	result, err := harness.Load{Callers: callers, During: during}.Run(ctx, from(500_000, write))
+	return result.Rate, err
 }
 
 func reportBeside(s settings, all []*contender) {

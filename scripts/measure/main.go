@@ -89,6 +89,7 @@ var sections = []section{
 	{"recovery", "Recovery", measureRecovery},
 	{"hang", "A disk that hangs", measureHangs},
 	{"beside", "Writes beside etcd", measureBeside},
+	{"writes", "Write targets", measureWrites},
 	{"idle", "Idle nodes", measureIdle},
 	{"commit", "Commits", measureCommits},
 	{"check", "Checks", measureChecks},
@@ -119,7 +120,7 @@ func main() {
 		{voters: 3, replicas: 2, aside: true}, {voters: 3, replicas: 4, aside: true},
 	}, tenantSettings: tenantSettings{checkRounds: 41, checks: 500, baseline: 10 * time.Second, quiet: 4 * time.Second, managing: 20_000}}
 	flag.StringVar(&s.remit, "remit", "bin/remit", "the remit to measure")
-	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections hang, beside, large, rest and throughput")
+	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections hang, beside, writes, large, rest and throughput")
 	flag.StringVar(&s.etcd, "etcd", "bin/etcd", "the etcd to measure beside it")
 	flag.IntVar(&s.forms, "forms", 10, "clusters to form")
 	flag.IntVar(&s.kills, "kills", 20, "leaders to kill")
