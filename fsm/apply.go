@@ -54,7 +54,8 @@ type batch struct {
 	kept        int      // the bytes of deleted groups in them
 	entry       []byte   // the last entry of the history; its memory is used again
 	indexer     entryIndexer
-	escalations escalations // of the current command
+	escalations escalations     // of the current command
+	prepared    *preparedGrants // for the current command; may be nil
 	// failsInLog says that the current command fails and changes something all the same. So it has
 	// to go into the log.
 	failsInLog bool

@@ -67,6 +67,15 @@ func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 			return result, err
 		}
 	}
+	if done := b.prepared; done != nil {
+		o.projectDrafts[p.ID], b.changes = done.draft, done.result.Changes
+		return done.result, nil
+	}
+	return c.putRows(b, o, p, numbers)
+}
+
+// putRows changes the grants in the project's draft. See preparedGrants for what it may depend on.
+func (c *ChangeGrants) putRows(b *batch, o *organisationDraft, p *projectDraft, numbers [][]number) (result Result, _ *Error) {
 	result.Parts = make([]Result, len(c.Grants))
 	bounds := make([]int, len(c.Grants)) // where the changes of each grant stop
 	b.changes = slices.Grow(b.changes, len(c.Grants))
@@ -174,6 +183,8 @@ func (c *ChangeGrants) DecodeMsgpack(d *msgpack.Decoder) error {
 		return fmt.Errorf("decompress a grant batch: %w", err)
 	}
 	c.Scope, c.Rights = from.Scope, from.Rights
+	const rowBytes = 8 // few are shorter
+	c.Grants = slices.Grow(c.Grants, min(len(rows)/rowBytes, maxParts))
 	texts, last := packed.Texts{Rest: rows, Room: maxTransactionBytes}, GrantChange{}
 	for len(texts.Rest) > 0 {
 		if len(c.Grants) == maxParts {

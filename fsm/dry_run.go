@@ -11,6 +11,8 @@ type Trial struct {
 	// bytes is what the first sized changes take in the history.
 	bytes, sized int
 	removals     removalGuard
+	commands     int
+	grants       *preparedGrants // if the only command is a ChangeGrants
 }
 
 // Try carries commands out on a copy of this state, one after the other. If one of them fails, it returns no Trial. It fails as
@@ -29,6 +31,7 @@ func (s *State) Try(commands ...*Command) (*Trial, error) {
 
 // Add carries one more command out. If it fails, it has changed nothing, unless all of them together are too much for the history.
 func (t *Trial) Add(c *Command) (*Result, error) {
+	t.commands, t.grants = t.commands+1, nil
 	if err := t.removals.admit(c.Body); err != nil {
 		return nil, err
 	}
@@ -51,6 +54,9 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 			return nil, err
 		}
 	}
+	if many, ok := c.Body.(*ChangeGrants); ok && t.commands == 1 && !repeated {
+		t.grants = &preparedGrants{before: t.Before, command: many, draft: t.batch.drafts[many.Organisation].projectDrafts[many.Project], result: r}
+	}
 	return &r, nil
 }
 
@@ -59,6 +65,7 @@ func (t *Trial) Changes() []Change { return t.changes }
 
 // Next returns the state that the change leads to, at the revision of the state before.
 func (t *Trial) Next() *State {
+	t.grants = nil // the state will share its draft
 	next := t.batch.finish(t.Before.Revision)
 	t.batch.restart(*next)
 	return next

@@ -110,8 +110,12 @@ func (b *batch) record(c *Command, changes []Change) {
 			e.KeyOrganisation = b.caller.Organisation
 		}
 	}
-	b.nameProjects(changes)
-	b.entry = e.appendTo(b.entry[:0], b.state.Level)
+	var encoded []byte
+	if b.prepared != nil {
+		e.Changes, encoded = nil, b.prepared.encoded
+	}
+	b.nameProjects(e.Changes)
+	b.entry = append(e.appendTo(b.entry[:0], b.state.Level), encoded...)
 	b.state.history = b.state.history.Append(b.revision, e.Time, b.entry)
 	// A few at a time: a node whose clock is wrong cannot end the history at once.
 	b.trimHistory(2)
@@ -127,7 +131,11 @@ func (b *batch) entryBytes(changes []Change, causes []Cause) int {
 
 func (b *batch) nameProjects(changes []Change) {
 	for i := range changes {
-		changes[i].ProjectName = b.projectName(&changes[i])
+		if c := &changes[i]; i > 0 && c.Type == TypeGrant && changes[i-1].Type == TypeGrant && c.Scope == changes[i-1].Scope {
+			c.ProjectName = changes[i-1].ProjectName
+		} else {
+			c.ProjectName = b.projectName(c)
+		}
 	}
 }
 

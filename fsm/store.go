@@ -24,6 +24,7 @@ type Store struct {
 	sums       pastSums
 	halt       func(error)
 	hasRoom    RoomFunc // to parse a backup; may be nil
+	prepared   sync.Map // organisation ID → *preparedGrants, or nil while Prepare runs
 
 	mu      sync.Mutex
 	waiters waiterHeap
@@ -67,6 +68,7 @@ func (s *Store) ApplyBatch(entries []LogEntry) []*Result {
 		if err != nil {
 			s.fail(fmt.Errorf("apply revision %d: %w", entry.Index, err))
 		}
+		b.prepared = s.takePrepared(b, c.Body)
 		r := b.apply(c, entry.Index)
 		b.addToSum(entry.Command, c, &r)
 		results[i] = &r

@@ -45,9 +45,7 @@ func (t *Texts) Next(before string) string {
 	if len(rest) == 0 {
 		return before[:same]
 	}
-	text := make([]byte, same+len(rest))
-	copy(text[copy(text, before[:same]):], rest)
-	return string(text)
+	return before[:same] + string(rest)
 }
 
 // NextPieces is Next without a copy. It returns how many bytes the text shares with one of a length before it, and what follows them.

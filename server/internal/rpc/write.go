@@ -32,6 +32,13 @@ type partWriter interface {
 	Write(c *Call, body fsm.Body) (*fsm.Result, string, error)
 }
 
+// A preparingStore can reuse a dry run when it applies the command.
+type preparingStore interface {
+	Prepare(*fsm.Trial) (release func())
+}
+
+var _ preparingStore = (*fsm.Store)(nil)
+
 // noResult is the result of a write that failed. Nobody changes it.
 var noResult = &fsm.Result{}
 
@@ -52,8 +59,13 @@ func (cs *Writer) Write(ctx context.Context, c *Call, body fsm.Body) (result *fs
 	cs.LevelMu.RLock()
 	defer cs.LevelMu.RUnlock()
 	// What the state rejects already need not go into the log.
-	if _, err := cs.dryRun(ctx, c, command); err != nil {
+	trial, err := cs.dryRun(ctx, c, command)
+	if err != nil {
 		return nil, "", err
+	}
+	if store, ok := cs.States.Store.(preparingStore); ok {
+		release := store.Prepare(trial)
+		defer release()
 	}
 	return cs.replicate(ctx, c, command)
 }

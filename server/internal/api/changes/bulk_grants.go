@@ -137,6 +137,9 @@ func sharedKey(change *changesv1.Change, g grantOrRevoke) string {
 	if !revoked && len(permissions) == 0 && len(roles) == 1 && !g.GetEveryone() {
 		return "role " + roles[0] // as most
 	}
+	if !revoked && len(permissions) == 1 && len(roles) == 0 && !g.GetEveryone() {
+		return "permission " + permissions[0]
+	}
 	return fmt.Sprintf("%t %t %q %q", revoked, g.GetEveryone(), permissions, roles)
 }
 

@@ -71,7 +71,7 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		c.Idle = !req.DryRun
 		return resp, nil
 	}
-	record := u.record(&found, c.State.Revision)
+	record, hasChanges := u.record(&found, c.State.Revision), len(t.dryRun.Changes()) > 0
 	switch {
 	case !req.DryRun:
 		if c.State.CanRecordUndo() {
@@ -91,7 +91,7 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		}
 		resp.Effect.More = resp.Effect.More || resp.NextCursor != ""
 	}
-	if len(t.dryRun.Changes()) > 0 { // otherwise, all of it was undone before
+	if hasChanges { // otherwise, all of it was undone before
 		resp.Undone = slices.DeleteFunc(found.events, func(e *historyv1.Event) bool {
 			_, undone := slices.BinarySearch(record.Revisions, e.Revision)
 			return !undone
