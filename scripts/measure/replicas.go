@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"strings"
 	"time"
@@ -83,6 +84,7 @@ func (t *replicaTables) measure(ctx context.Context, s settings, tenants int) er
 	if err != nil {
 		return err
 	}
+	defer os.Remove(backup)
 	c, err := formCluster(ctx, s, fleet{voters: 1}, withoutSnapshots...)
 	if err != nil {
 		return err
