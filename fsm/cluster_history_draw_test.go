@@ -226,6 +226,14 @@ func inProject(send operationMaker, s projectOperation, scope Scope) clusterOper
 			if old, ok := p.rights.roles[c.ID]; ok && p.name != "remit" && c.Name != "" && c.Name != old.name && !model.may(e, "role.update", root+"/role/"+c.Name) {
 				return CodePermissionDenied
 			}
+			if model.level >= levelOfLifting && p.rights.refusesUpdate(c) == 0 { // adding a permission is like granting it
+				had := p.rights.inRole(c.ID, p.rights.isUnconditional)
+				for _, id := range c.Permissions {
+					if !had[id] && !model.mayName(e, o, p, "permission.get", id) {
+						return CodePermissionDenied
+					}
+				}
+			}
 		}
 		if p.name == "remit" {
 			return CodePermissionDenied

@@ -489,6 +489,13 @@ func (m *rightsModel) putRole(c *PutRole) Code {
 }
 
 func (m *rightsModel) updateRole(c *UpdateRole) Code {
+	if code := m.refusesUpdate(c); code != 0 {
+		return code
+	}
+	return m.setRole(c.ID, cmp.Or(c.Name, m.roles[c.ID].name), c.Permissions, c.Includes)
+}
+
+func (m *rightsModel) refusesUpdate(c *UpdateRole) Code {
 	role, ok := m.roles[c.ID]
 	if !ok {
 		return CodeNotFound
@@ -500,7 +507,7 @@ func (m *rightsModel) updateRole(c *UpdateRole) Code {
 	if other, ok := m.roleOf(name); ok && other != c.ID {
 		return CodeAlreadyExists
 	}
-	return m.setRole(c.ID, name, c.Permissions, c.Includes)
+	return 0
 }
 
 // setRole replaces a role. What comes from an included role does not become its own.
