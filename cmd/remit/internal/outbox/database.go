@@ -17,6 +17,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -40,12 +41,18 @@ const (
 type Database struct{ pool *pgxpool.Pool }
 
 // ambiguousURL matches if a part of the password could be taken for the host or the database, which connection errors name.
-var ambiguousURL = regexp.MustCompile(`(?s)^postgres(ql)?://.*[/?#@].*@`)
+var ambiguousURL = regexp.MustCompile(`(?s)^postgres(ql)?://[^/?#]*:.*[/?#@].*@`)
+
+// isForeignURL reports a scheme such as jdbc:postgresql. pgx would read that URL as keywords, and connect to the default database.
+func isForeignURL(url string) bool {
+	scheme, _, isURL := strings.Cut(url, "://")
+	return isURL && scheme != "postgres" && scheme != "postgresql" && !strings.Contains(scheme, "=")
+}
 
 // Open does not connect yet. Its error never contains the URL, which is a secret.
 func Open(ctx context.Context, url string) (*Database, error) {
 	config, err := pgxpool.ParseConfig(url)
-	if err != nil || ambiguousURL.MatchString(url) { // pgx redacts a malformed URL only as well as it can
+	if err != nil || ambiguousURL.MatchString(url) || isForeignURL(url) { // pgx redacts a malformed URL only as well as it can
 		return nil, errors.New("invalid database URL: expected postgres://USER:PASSWORD@HOST:PORT/DATABASE, " +
 			"with special characters percent-encoded, valid options and readable certificate files")
 	}

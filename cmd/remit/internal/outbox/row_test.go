@@ -54,3 +54,17 @@ func TestOpenRejectsAmbiguousURLs(t *testing.T) {
 		}
 	}
 }
+
+func TestOpenChecksTheScheme(t *testing.T) {
+	for url, isValid := range map[string]bool{
+		"postgresql:///app?user=a@b": true, "dbname=app password=a://b": true, "jdbc:postgresql://db/app?user=a": false, "postgresql+psycopg://db/app?user=a": false,
+	} {
+		db, err := Open(t.Context(), url)
+		if (err == nil) != isValid {
+			t.Errorf("%s: %v", url, err)
+		}
+		if err == nil {
+			db.Close()
+		}
+	}
+}
