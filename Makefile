@@ -218,7 +218,7 @@ test-packages: build ## install the packages on machines with systemd, and upgra
 bin/remit-earlier:
 	tmp=$$(mktemp -d) && git archive 69e4297 | tar x -C $$tmp && $(GO) -C $$tmp build -o $(CURDIR)/$@ ./cmd/remit && rm -r $$tmp
 
-nightly: race tenants measure attack compat chart test-backstage test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim test-monitoring test-release ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software
+nightly: race tenants measure attack compat chart test-example test-backstage test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim test-monitoring test-release ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software
 	$(MAKE) lint lint-clients docs
 	$(MAKE) bench BENCHTIME=1x
 	REMIT_NIGHTLY=1 $(MAKE) test-console
