@@ -200,16 +200,11 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 	applied, err := result.Apply(cmd.Context(), session, reconcile.Origin{
 		Operation: result.Operation, Reason: cmd.Flag("reason").Value.String(), OnBehalfOf: cmd.Flag("for").Value.String(),
 	})
-	// Checks must see the revocations so far, even after a failure or an interrupt.
-	unpublished := session.Publish(context.WithoutCancel(cmd.Context()))
 	if event := r.Remit.EventAt(cmd, r.writes.token); event.GetOperation() == result.Operation {
 		result.Revision = event.Revision
 	}
-	if err == nil && unpublished == nil {
+	if err == nil {
 		return nil
-	}
-	if unpublished != nil {
-		cmd.PrintErrln("warning: the revision tokens were not updated, so a lagging node can still allow what was revoked")
 	}
 	progress := fmt.Sprintf("stopped after %d of %s", len(applied), cli.Count(len(result.Differences), "change"))
 	hint := "fix the cause, and run the command again"
@@ -217,7 +212,7 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 		progress += " (" + reconcile.Summary(applied) + ")"
 		hint += "; to undo: " + r.undoCommand(result)
 	}
-	return &cli.Failure{Message: fmt.Sprintf("%s: %v", progress, plain(cmp.Or(err, unpublished))), Hint: hint, Cause: err}
+	return &cli.Failure{Message: fmt.Sprintf("%s: %v", progress, plain(err)), Hint: hint, Cause: err}
 }
 
 func (r *reconciler) undoCommand(result *reconciliation) string {

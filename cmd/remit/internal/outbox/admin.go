@@ -84,7 +84,7 @@ func (o *Outbox) Reset(ctx context.Context) (requeued int64, diverged bool, err 
 	value := cursorValue(max(batchNumber(s.value), batchNumber(cursor.Value)) + 1)
 	_, err = o.Remit.SetCursor(ctx, &changesv1.SetCursorRequest{ProjectName: o.Project, Name: s.name, ExpectedValue: cursor.Value, Value: value})
 	if err == nil {
-		err = (&Session{outbox: o, state: state{name: s.name, value: value}}).Publish(ctx)
+		err = (&Session{outbox: o, state: state{name: s.name, value: value}}).publish(ctx)
 	}
 	if err == nil {
 		err = s.swap(ctx, `UPDATE remit_outbox_state SET cursor_value = $2, in_flight = NULL WHERE cursor_value = $1`, value)

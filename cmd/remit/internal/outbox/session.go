@@ -143,14 +143,14 @@ func (r *Rejection) Error() string { return status.Convert(r.Err).Message() }
 // Unwrap returns remit's error.
 func (r *Rejection) Unwrap() error { return r.Err }
 
-// Apply applies a transaction that is not in the outbox. Call Publish after the last one.
+// Apply applies a transaction that is not in the outbox. Its token is stored for all ordering keys.
 func (s *Session) Apply(ctx context.Context, req *changesv1.ApplyRequest) error {
 	_, err := s.send(ctx, batch{}, req)
 	return err
 }
 
-// Publish gives all ordering keys a token that includes what Apply has changed. Readers always include the empty key.
-func (s *Session) Publish(ctx context.Context) error {
+// publish stores the current token under the empty ordering key, which every token query includes.
+func (s *Session) publish(ctx context.Context) error {
 	cursor, err := s.outbox.cursor(ctx, s.name)
 	if err == nil {
 		_, err = s.outbox.exec(ctx, `
@@ -243,10 +243,12 @@ func (s *Session) complete(ctx context.Context, token string) error {
 			UPDATE remit_outbox SET batch = $3, token = $4, delivered_at = now(), parked = false, error_reason = NULL, error = NULL
 			WHERE id = ANY($5) AND EXISTS (SELECT FROM advanced) RETURNING ordering_key
 		), tokens AS (
-			INSERT INTO remit_outbox_tokens (ordering_key, batch, token) SELECT ordering_key, $3, $4 FROM delivered GROUP BY ordering_key
+			INSERT INTO remit_outbox_tokens (ordering_key, batch, token) SELECT ordering_key, $3, $4 FROM (
+				SELECT ordering_key FROM delivered UNION SELECT '' FROM advanced WHERE $8
+			) keys
 			ON CONFLICT (ordering_key) DO UPDATE SET batch = excluded.batch, token = excluded.token
 		)
-		SELECT FROM advanced`, b.Value, batchNumber(b.Value), token, b.Rows, b.Partial, b.Progress)
+		SELECT FROM advanced`, b.Value, batchNumber(b.Value), token, b.Rows, b.Partial, b.Progress, len(b.Rows) == 0 && b.Partial == 0)
 	s.value, s.inFlight = b.Value, nil
 	if err == nil && s.outbox.OnDelivered != nil {
 		s.outbox.OnDelivered(len(b.Rows))
