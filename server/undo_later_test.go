@@ -233,6 +233,13 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"undone, and granted again", "*grant a /x; undo 1; grant a /x", "", "a /x"},
 		{"shortened twice, and the grant is undone", "*grant a /x; revoke a /x 2d; *revoke a /x 1d; undo 1", "", ""},
 		{"redone, and granted again", "*grant a /x; undo 1; undo 2; revoke a /x; grant a /x", "CHANGED_SINCE", "a /x"},
+		{"later changes are undone by overlapping undos", "grant a /x 2d; *revoke a /x; grant a /x; revoke a /x 1d; undo 3; undo 3 4", "", "a /x~"},
+		{"replaced, and shortened since", "grant a /x; *revoke a /x; *grant a /x; revoke a /x 1d", "CHANGED_SINCE", "a /x~"},
+		{"replaced, and shortened less than the undo does", "grant a /x 1d; *revoke a /x; *grant a /x; revoke a /x 2d", "", "a /x~"},
+		{"replaced, and shortened to what it was", "grant a /x 2090-01-01T00:00:00Z; *revoke a /x; *grant a /x; revoke a /x 2090-01-01T00:00:00Z", "", "a /x~"},
+		{"new, replaced, and shortened since", "*grant a /x; *revoke a /x; *grant a /x; revoke a /x 1d", "", ""},
+		{"given back to a leaver, and shortened since", "grant a /x; *revoke a /x; remove a; *grant a /x; revoke a /x 1d", "REMOVED_SINCE", ""},
+		{"undone with an earlier and a later change, and redone", "grant a /x; revoke a /x; *grant a /x 1d; *grant b /y; undo 2 3 4; undo 5", "", ""},
 		{"closed again since", "*close /x; open /x; close /x", "CHANGED_SINCE", "closed /x"},
 		{"stopped again since", "*stop a; start a; stop a", "CHANGED_SINCE", "stopped a"},
 
@@ -292,6 +299,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
 		{"a move, renamed since", "provision u; grant corp/u /x; *move /x /z; rename u v", "", "corp/v /x"},
 		{"a grant before a blocked move", "grant b /x; *grant a /x; *move /x /z; close /z", "MOVED_SINCE", "b /z, closed /z"},
+		{"a grant before a move that is undone already", "*grant a /x; *move /x /z; undo 2; grant b /x", "", "b /x"},
 		{"a move again, closed since", "grant a /x/y; move /x /z; *undo 2; close /x/y", "MOVED_SINCE", "a /x/y, closed /x/y"},
 
 		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},

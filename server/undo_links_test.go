@@ -37,6 +37,8 @@ func TestUndoLinksAndNames(t *testing.T) {
 		{"unlinked, and elsewhere for a while", "link /c /a; *unlink /c /a; link /c /b; unlink /c /b", "", "/c>/a"},
 		{"the child is removed", "link /x/c /a; *unlink /x/c /a; grant u /x; remove /x", "REMOVED_SINCE", ""},
 		{"another resource has the child's path", "link /c /a; *unlink /c /a; grant u /x; move /x /c", "MOVED_SINCE", "u /c"},
+		{"an earlier path move is undone", "grant u /x; move /x /a; link /c /a; *undo 3; undo 2", "", "u /x, /c>/a"},
+		{"a later path move is redone", "grant u /a; link /c /a; *unlink /c /a; move /a /z; undo 4; undo 5", "MOVED_SINCE", "u /z"},
 		{"a removal", "link /c /b; link /b /a; name /b B; *remove /b", "", "/b>/a, /c>/b, /b=B"},
 		{"a path move to what is a parent now", "grant u /a; *move /a /b; link /c /b", "MOVED_SINCE", "u /b, /c>/b"},
 		{"a path move with names", "name /a A; name /a/x X; name /b B; *move /a /b", "", "/a=A, /a/x=X, /b=B"},

@@ -13,6 +13,7 @@ import (
 func TestUndoOfMergedItems_Long(t *testing.T) {
 	t.Parallel()
 	const swapped = "provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v"
+	const gone = "grant b /x; grant a /x 1d; *grant a /x; *revoke a /x"
 	for _, c := range []undoCase{
 		{"members of a deleted group", "provision u; add corp/u; *add corp/v; *delete-group; rename u v", "", "member corp/v"},
 		{"members of a deleted group, the other way", "provision u; add corp/v; *add corp/u; *delete-group; rename u v", "", "member corp/v"},
@@ -24,6 +25,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"half undone already", "provision u; add corp/u; *add corp/v; *delete-group; rename u v; undo 4", "", "member corp/v"},
 		{"undone and redone", swapped + "; undo 3 4; undo 6", "", "corp/v /x"},
 		{"undone, and revoked since", swapped + "; undo 3 4; revoke corp/v /x", "", ""},
+		{"one is revoked already", "provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; revoke corp/v /x; rename u v", "", "corp/v /x"},
 		{"a leaver", swapped + "; remove corp/v", "REMOVED_SINCE", ""},
 
 		{"revoked at the source", "grant b /x; grant a /x; *grant a /z; *revoke a /x; move /x /z", "", "a /z, b /z"},
@@ -38,6 +40,25 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"three grants", "grant b /x; grant a /x 1d; grant a /y; *grant a /z; *revoke a /x; *revoke a /y; move /x /y; move /y /z", "", "a /z, b /z"},
 		{"two new grants, revoked after the move", "*grant a /x; *grant a /z; move /x /z; *revoke a /z", "", ""},
 		{"a closed resource", "grant b /x; close /x; *close /z; *open /x; move /x /z", "", "b /z, closed /z"},
+
+		{"restored as one", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one, the other way", "provision u; add corp/v; *add corp/u; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one after two renames", "provision u; add corp/u; *add corp/v; delete-group; rename u w; rename w v; undo 4", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one after a move", "grant b /x; grant a /x/d; *grant a /z/d; remove a; move /x /z; undo 4", "CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and both are new", "provision u; *add corp/u; *add corp/v; delete-group; rename u v; undo 4", "", ""},
+		{"restored as one, and deleted again", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4; undo 6", "", ""},
+		{"restored beside another", "provision u; add a; *add corp/u; delete-group; rename u v; undo 4", "", "member a"},
+
+		{"not carried", gone + "; move /x /z", "", "a /z~, b /z"},
+		{"not carried, onto another grant", gone + "; grant a /z; move /x /z", "", "a /z, b /z"},
+		{"not carried, onto an older grant", "grant a /z; " + gone + "; move /x /z", "", "a /z, b /z"},
+		{"not carried, onto an expiring grant", gone + "; grant a /z 3d; move /x /z; undo 3 4; expire", "", "a /z~, b /z"},
+		{"not carried, onto a grant that is revoked too", gone + "; grant a /z; move /x /z; *revoke a /z", "", "a /z, b /z"},
+		{"not carried, and granted at the target", gone + "; move /x /z; *grant a /z", "", "a /z~, b /z"},
+		{"not carried, onto a grant that is undone", gone + "; grant a /z; move /x /z; undo 5", "", "a /z~, b /z"},
+		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
+		{"not carried, and half undone", gone + "; move /x /z; undo 4", "", "a /z~, b /z"},
+		{"not carried, onto another member", "provision u; add corp/u - 1d; *add corp/u; *drop corp/u; add corp/v; rename u v; undo 3 4; expire", "", "member corp/v"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
 	}
@@ -55,5 +76,25 @@ func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
 	s.apply(many...)
 	if _, err := s.undo(false, append(s.marked, s.store.State().Revision)...); err != nil || s.stored() != "corp/v /x" {
 		t.Errorf("it leaves %.200q: %v", s.stored(), err)
+	}
+}
+
+// One role of a step is merged and the other is not, so its inverse is two changes, and a full call overflows.
+func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	var many []*changesv1.Change
+	for i := range changes.MaxChanges - 2 {
+		many = append(many, grantOf(fmt.Sprint("user-", i), "/y", "reader"))
+	}
+	s.apply(many...)
+	first := s.store.State().Revision
+	s.tell("provision u; create-role r read; grant corp/u /r; grant-role corp/u r; *grant corp/v /r; *remove-from corp/u /r; rename u v")
+	revisions := append([]uint64{first}, s.marked...)
+	_, err := s.undo(false, revisions...)
+	wantReason(t, err, "REQUEST_TOO_LARGE", fmt.Sprint(changes.MaxChanges))
+	s.undoAll(&changesv1.UndoRequest{Revisions: revisions})
+	if roles := s.view().Project.Grant("corp/v", "/r").Roles; len(roles) != 2 || s.stored() != "corp/v /r, role r" {
+		t.Errorf("it leaves %d roles, and %.200q", len(roles), s.stored())
 	}
 }

@@ -54,7 +54,7 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 	for c := range r.changesOf(e.Changes) {
 		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
 			for it := range itemsOf(c) {
-				add(it.granted, it, func() bool { return r.isGranted(it) })
+				add(it.granted, it, func() bool { return r.stored(it).exists })
 			}
 		}
 		for _, p := range c.Added {
@@ -64,12 +64,6 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 			add(role.ID, item{}, func() bool { return slices.Contains(r.partsOf(c.ID), role.ID) })
 		}
 	}
-}
-
-func (r *Request) isGranted(it item) bool {
-	g := r.Project.WithBudget(r.Budget).Grant(it.principal, it.on)
-	return slices.ContainsFunc(g.Permissions, func(p *fsm.Permission) bool { return p.ID == it.granted }) ||
-		slices.ContainsFunc(g.Roles, func(role *fsm.Role) bool { return role.ID == it.granted })
 }
 
 // partsOf returns the permissions and roles that a role has itself, if it exists.

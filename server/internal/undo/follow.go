@@ -50,9 +50,10 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 		before, after := transition(c)
 		for it := range itemsOf(c) {
 			for _, t := range ts.of(it, e.Revision) {
-				if !r.Budget.Spend(1 + len(t.popped)) {
+				if !r.Budget.Spend(1 + len(t.popped) + len(t.ignored)) {
 					return
 				}
+				t.occupant.observe(e, before, after, lastOwn != 0 || t.isOccupantUndoneBy(e))
 				t.note(e, before, after, lastOwn)
 			}
 		}
@@ -98,11 +99,32 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 			return
 		}
 	}
-	if t.noteSelf(e, gives) || lastOwn > t.revision { // what it undoes was never pushed
+	if t.noteSelf(e, gives) || t.ignore(e, gives, lastOwn) {
 		t.resume(before)
 		return
 	}
-	t.later = append(t.later, laterChange{e.Revision, after, after.exists && !gives && !t.isName, chain{gives: gives, made: []uint64{e.Revision}}})
+	// An undo that overlaps an earlier one can give an item back only to take it again.
+	for i := top; i >= 0 && len(e.Undoes) > 0 && t.later[i].revision == e.Revision; i-- {
+		if t.later[i].from == after {
+			t.later = t.later[:i]
+			return
+		}
+	}
+	t.later = append(t.later, laterChange{e.Revision, after, before, after.exists && !gives && !t.isName, chain{gives: gives, made: []uint64{e.Revision}}})
+}
+
+// ignore reports whether a change undoes one that was never pushed, and notes that.
+func (t *tracker) ignore(e *fsm.Entry, gives bool, lastOwn uint64) bool {
+	for i := range t.ignored {
+		if c := &t.ignored[i]; c.isUndoneBy(e, gives) || c.isRedoneBy(e, gives) {
+			return true
+		}
+	}
+	ignores := lastOwn > t.revision || !gives && t.isOccupantUndoneBy(e)
+	if ignores {
+		t.ignored = append(t.ignored, chain{gives: gives, made: []uint64{e.Revision}})
+	}
+	return ignores
 }
 
 // noteSelf reports whether a change undoes or redoes the tracker's own step.
@@ -154,10 +176,12 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 		ts.note(r, e, changes, false)
 		return
 	}
+	ts.relocations.add(source, e.Revision, target)
 	candidates := ts.selected(r, source, e.Revision)
 	if len(candidates)+len(ts.selected(r, destination, e.Revision)) == 0 {
 		return
 	}
+	ts.relocations.lastTracked = e.Revision
 	changed := map[item]*fsm.Change{}
 	for c := range r.changesOf(changes) {
 		for it := range itemsOf(c) {
@@ -183,6 +207,9 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 		}
 		same := ts.detach(from, e.Revision)
 		markOrigins(same, ts.of(to, e.Revision))
+		if !left && arrival == nil {
+			ts.expectOccupant(e, same)
+		}
 		for _, t := range same {
 			if cause.More {
 				t.copiedFrom = from
@@ -214,11 +241,7 @@ func (ts *trackers) merge(e *fsm.Entry, from, to item) {
 		if t.copiedFrom == from || !t.after.exists {
 			continue
 		}
-		now := t.after
-		if n := len(t.later); n > 0 {
-			now = t.later[n-1].value
-		}
-		t.later = append(t.later, laterChange{revision: e.Revision, value: now})
+		t.later = append(t.later, laterChange{revision: e.Revision, value: t.current()})
 	}
 }
 
@@ -234,6 +257,7 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 					return
 				}
 				if !isSelected {
+					t.occupant.observe(e, before, after, true)
 					t.noteSelf(e, after.outlasts(before))
 				}
 				t.resume(before)

@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
@@ -9,6 +10,40 @@ func markOrigins(moved, there []*tracker) {
 	if len(moved) > 0 && len(there) > 0 && !moved[0].isName {
 		moved[0].isOrigin, there[0].isOrigin = true, true
 	}
+}
+
+// mergeRestored is merge for items that one entry revoked, and that its undo has restored as one after a move or a rename.
+func (ts *trackers) mergeRestored(r *Request, e *fsm.Entry, later *timeline) {
+	for _, revision := range e.Undoes {
+		if revision >= ts.relocations.lastTracked || ts.own[revision] {
+			continue
+		}
+		origins, seen := map[item]int{}, map[item]bool{}
+		for _, c := range later.itemChanges(r, revision) {
+			if !seen[c.item] && (c.action == fsm.Revoked || c.action == fsm.Opened || c.action == fsm.Started) {
+				origins[ts.relocations.follow(r, c.item, revision)]++
+			}
+			seen[c.item] = true
+		}
+		for it, count := range origins {
+			if same := ts.of(it, revision); count > 1 && r.Budget.Spend(len(same)) && count > countOrigins(same) {
+				for _, t := range same {
+					if t.after.exists && t.current().exists {
+						t.later = append(t.later, laterChange{revision: e.Revision, value: t.current()})
+					}
+				}
+			}
+		}
+	}
+}
+
+func countOrigins(same []*tracker) (count int) {
+	for _, t := range same {
+		if t.isOrigin {
+			count++
+		}
+	}
+	return count
 }
 
 // restoreMerged gives a merged item the longest-lived value that its origins had. The inverse of one origin's step cannot tell them

@@ -129,6 +129,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 			return nil, nil
 		}
 	}
+	r.disownUndos(later)
 	var conflicts []*changesv1.Conflict
 	reported := map[*move]bool{}
 	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
@@ -143,6 +144,18 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 		}
 		return false
 	}), conflicts
+}
+
+// disownUndos makes the undos of blocked moves later changes like these, so that they cancel out.
+func (r *Request) disownUndos(later *timeline) {
+	disowned := map[uint64]bool{}
+	for i := range later.entries {
+		switch e := &later.entries[i]; {
+		case !e.own && later.own[e.revision] && later.undone[e.revision],
+			e.own && slices.ContainsFunc(e.undoes, func(revision uint64) bool { return disowned[revision] }) && !r.Selects(e.stored.Header()):
+			e.own, disowned[e.revision] = false, true
+		}
+	}
 }
 
 // block marks the moves at whose paths a later entry has changed something, and those into or out of a resource that it closed or opened.

@@ -17,7 +17,11 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		if _, isChanged := after[t.item]; t.undone && !t.partly && !isChanged {
 			continue // it is undone, and the inverse of no later step brings it back
 		}
+		ts.shortenings.pop(t)
 		applies, conflict := t.resolve(r, step)
+		if applies && t.isOnlyShortened() {
+			applies = ts.shortenings.takeBack(r, t)
+		}
 		if conflict != nil && len(res.conflicts) == 0 && !t.undone { // what came after its undo does not concern it
 			res.conflicts = append(res.conflicts, conflict)
 		}
@@ -96,7 +100,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	case t.moved != 0 && !takes:
 		return false, conflict(step.Revision, MovedSince, t.moved,
 			"%s cannot be restored, because a move changed one of these paths at revision %d: link the current paths instead", describe(step.Change), t.moved)
-	case top >= 0 && (!takes || slices.ContainsFunc(t.later, func(c laterChange) bool { return !c.shortens })):
+	case top >= 0 && (!takes || !t.isOnlyShortened()):
 		later := t.later[top].revision
 		return false, conflict(step.Revision, ChangedSince, later, "%s was changed again at revision %d", describe(step.Change), later)
 	case step.Change.ResourceUri != "" && t.on != step.Change.ResourceUri && !r.MaySee(t.on):

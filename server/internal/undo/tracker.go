@@ -21,6 +21,8 @@ type tracker struct {
 	later []laterChange
 	// popped are those that are undone. To undo their undo pushes them again.
 	popped []laterChange
+	// ignored are the undos of changes that were never pushed. To undo or redo them is no later change either.
+	ignored []chain
 	// self has the undos of the step itself, and undone says that the last of them stands.
 	self   chain
 	undone bool
@@ -33,6 +35,8 @@ type tracker struct {
 	deleting bool
 	// copiedFrom is where an early part of a move found the item. A closed resource stays closed there, too, until the last part.
 	copiedFrom item
+	// occupant is set if a move or a rename did not carry the item.
+	occupant *occupant
 	// isOrigin says that the step is the earliest of an item that was merged with another tracked one.
 	isOrigin bool
 	// applies says that the inverse of the step is to be applied to the item.
@@ -42,7 +46,8 @@ type tracker struct {
 type laterChange struct {
 	revision uint64 // 0 while the tracker is suspended
 	value
-	shortens bool // it only brought the expiry forward
+	from     value // before the change
+	shortens bool  // it only brought the expiry forward
 	chain
 }
 
@@ -78,6 +83,14 @@ func undoesAny(e *fsm.Entry, revisions []uint64) bool {
 	})
 }
 
+// current returns the value that the step and the later changes leave.
+func (t *tracker) current() value {
+	if n := len(t.later); n > 0 {
+		return t.later[n-1].value
+	}
+	return t.after
+}
+
 // suspend makes the step look undone already. After a move without the item, an identical one at the target is somebody else's.
 func (t *tracker) suspend() { t.later = append(t.later, laterChange{value: t.before}) }
 
@@ -95,6 +108,8 @@ type trackers struct {
 	lastApplied       map[item]*tracker   // whose inverse comes last
 	byOn, byPrincipal *btree.BTreeG[*tracker]
 	links             linkTrackers
+	relocations       relocations
+	shortenings       shortenings
 	count             int
 	hasSuspended      bool
 	own               map[uint64]bool // as in the timeline
@@ -103,7 +118,7 @@ type trackers struct {
 func trackItems(steps []Step, later *timeline) *trackers {
 	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, lastApplied: map[item]*tracker{}, own: later.own}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
-	ts.links.later = map[string][]parentChange{}
+	ts.links.later, ts.relocations.bySource = map[string][]parentChange{}, map[selection][]relocation{}
 	for i, step := range slices.Backward(steps) {
 		c := changeOf(step.Change)
 		before, after := transition(c)

@@ -86,12 +86,15 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 			continue
 		}
 		items.follow(r, entry, later.undone[entry.Revision])
+		items.mergeRestored(r, entry, later)
 		created.findUses(r, entry, items)
 	}
+	items.shortenings = items.findShortenings()
 	after, results := map[item]bool{}, make([]result, len(steps))
 	for i, step := range steps {
 		results[i] = items.resolve(r, i, step, after)
 	}
+	items.spareOccupants(r, steps, after, results)
 	items.restoreMerged(r, steps, after, results)
 	for i, step := range steps {
 		results[i].steps = append(items.remainder(i, step), results[i].steps...)

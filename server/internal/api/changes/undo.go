@@ -62,6 +62,10 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		if len(u.roles)+len(u.conditions)+len(u.records) > 0 && c.State.HasOperations() {
 			t.unchanged = &fsm.Require{Scope: v.Scope(), Unchanged: &fsm.Since{Epoch: c.State.Epoch, Revision: c.State.Revision}}
 		}
+		// Only a part reserves room for steps that are split.
+		if n := len(u.changes); n > MaxChanges || n == MaxChanges && t.unchanged != nil {
+			return nil, problem.UndoTooLarge.With(MaxChanges)
+		}
 	}
 	if resp.Conflicts = u.conflicts; len(u.conflicts) > 0 && !req.SkipConflicts && !req.DryRun {
 		first := u.conflicts[0]

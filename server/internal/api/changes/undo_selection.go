@@ -74,6 +74,8 @@ type toBeUndone struct {
 	slow bool
 	// These are used up by the steps.
 	changes, names, roles, bytes int
+	// splits is how many changes more there can be: moves and merges can give each role or permission of a grant its own inverse.
+	splits int
 	// whole says that an inverse names all that something has. Then there is one change more: the condition that nobody changes it.
 	whole bool
 }
@@ -117,7 +119,11 @@ func (f *toBeUndone) add(s undo.Step) bool {
 		f.changes++ // some take two
 		f.roles++
 	}
-	if f.changes > f.most() || f.names > maxChangeNames || f.roles > maxUndoneRoles || f.inParts && f.bytes > partBytes {
+	if c.Type == historyv1.RecordType_GRANT {
+		f.splits += max(len(c.Permissions)+len(c.Roles)-1, 0)
+	}
+	isPartFull := f.bytes > partBytes || f.changes+f.splits > MaxChanges
+	if f.changes > f.most() || f.names > maxChangeNames || f.roles > maxUndoneRoles || f.inParts && isPartFull {
 		return false
 	}
 	f.steps = append(f.steps, s)

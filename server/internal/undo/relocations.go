@@ -1,0 +1,49 @@
+package undo
+
+import (
+	"sort"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// relocations are the later moves and renames so far. They tell where an item is that has no tracker.
+type relocations struct {
+	bySource    map[selection][]relocation // in order
+	count       int
+	lastTracked uint64 // the revision of the last one with a tracker at either end
+}
+
+type relocation struct {
+	number   int
+	revision uint64
+	target   func(item) item
+}
+
+func (l *relocations) add(source selection, revision uint64, target func(item) item) {
+	l.count++
+	l.bySource[source] = append(l.bySource[source], relocation{l.count, revision, target})
+}
+
+// follow returns where the relocations after a revision have taken an item.
+func (l *relocations) follow(r *Request, it item, revision uint64) item {
+	for done := 0; ; {
+		sources := []selection{{principal: it.principal}}
+		if !fsm.IsGroup(it.on) {
+			for path := range pathsUp(it.on) {
+				sources = append(sources, selection{on: path})
+			}
+		}
+		var next *relocation
+		for _, source := range sources {
+			all := l.bySource[source]
+			i := sort.Search(len(all), func(i int) bool { return all[i].revision > revision && all[i].number > done })
+			if i < len(all) && (next == nil || all[i].number < next.number) {
+				next = &all[i]
+			}
+		}
+		if !r.Budget.Spend(len(sources)) || next == nil {
+			return it
+		}
+		it, done = next.target(it), next.number
+	}
+}
