@@ -120,3 +120,14 @@ func (s step) follow(i Item) Item {
 	}
 	return i
 }
+
+// itemAt returns where the item of an edit is by a later place.
+func (p *Project) itemAt(edit, place int) Item {
+	item := p.steps[edit].item
+	for _, n := range p.after(edit) {
+		if n < place {
+			item = p.steps[n].follow(item)
+		}
+	}
+	return item
+}

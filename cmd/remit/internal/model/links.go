@@ -55,6 +55,9 @@ func (u *Undo) link(place int, s step, start State) {
 			continue
 		}
 		displaces := func(l Item) bool {
+			if later.inverts != nil { // the undo of a move only takes back what that had carried, which is never a link
+				return false
+			}
 			return (later.Verb == Moved || later.Verb == RemovedResource) && l.isOn(later.From) || later.Verb == Moved && l.isOn(later.To)
 		}
 		changed = changed || later.change != u.change && (later.item == item || isMove && slices.Contains(slices.Concat(removed, added), later.item))

@@ -45,3 +45,38 @@ func (u *Undo) isOrigin(p *Project, place int) bool {
 func (u *Undo) hasGiven(item Item) bool {
 	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == u.change && s.item == item && s.after[item] > s.before[item] })
 }
+
+// isRestoredAsOne reports whether a later command revoked the item of an edit and an unrelated one, and its undo has merged them.
+func (u *Undo) isRestoredAsOne(place int) bool {
+	isRelated := func(revocation int) bool {
+		for n, s := range u.steps[:revocation] {
+			if !u.isLater(s) && u.itemAt(n, revocation) == u.steps[revocation].item {
+				return true
+			}
+		}
+		return false
+	}
+	for n, inverse := range u.steps {
+		if inverse.inverts == nil || *inverse.inverts < place {
+			continue
+		}
+		other := u.steps[*inverse.inverts]
+		isRevoked := func(i Item) bool { return other.before.Has(i) && !other.after.Has(i) }
+		if u.isLater(other) && isRevoked(other.item) && isRevoked(u.itemAt(place, *inverse.inverts)) &&
+			inverse.item == u.itemAt(place, n) && !isRelated(*inverse.inverts) {
+			return true
+		}
+	}
+	return false
+}
+
+// occupant returns what a move or a rename found at its target, less what earlier undos have taken back since.
+func (u *Undo) occupant(move int, target Item) Expiry {
+	there := u.steps[move].before[target]
+	for _, n := range u.after(move) {
+		if s := u.steps[n]; s.inverts != nil && s.change != u.change && s.isEdit() && u.itemAt(*s.inverts, move) == target {
+			there = min(there, s.after[s.item])
+		}
+	}
+	return there
+}

@@ -3,6 +3,7 @@ package model
 import (
 	"fmt"
 	"slices"
+	"strings"
 )
 
 // An Outcome is a rule of undo that has applied.
@@ -80,7 +81,7 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		case s.item.Kind == Role || s.item.Kind == Group:
 			u.definition(place, s)
 		default:
-			u.edit(place, s)
+			u.edit(place, s, p.State)
 		}
 		inverted[s.change] = inverted[s.change] || len(u.steps) > steps
 		conflicting[s.change] = conflicting[s.change] || len(u.Conflicts) > conflicts
@@ -128,7 +129,7 @@ func (u *Undo) isResourceRemoval(change int) bool {
 }
 
 // edit undoes the edit of a grant, a membership, a closed mark or a stop.
-func (u *Undo) edit(place int, s step) {
+func (u *Undo) edit(place int, s step, start State) {
 	item, want := s.item, s.before[s.item].at(u.Now)
 	takes := s.before[item] < s.after[item]
 	if !takes && want == Absent {
@@ -136,7 +137,7 @@ func (u *Undo) edit(place int, s step) {
 		return
 	}
 	var met []Outcome
-	var changed bool
+	var changed, arrived, revoked bool
 	var removed Outcome
 	for _, n := range u.after(place) {
 		later := u.steps[n]
@@ -145,7 +146,7 @@ func (u *Undo) edit(place int, s step) {
 			met = append(met, map[Verb]Outcome{Moved: FollowedMove, Renamed: FollowedRename}[later.Verb])
 			if there := later.before[next]; there != Absent && later.after[next] > there {
 				changed = true // it has extended the item that was there
-			} else if there.at(u.Now) > want { // this is not ours to take
+			} else if there = u.occupant(n, next); there.at(u.Now) > want { // this is not ours to take
 				want = there
 				if takes && later.Verb == Moved {
 					u.note(LeftMerged)
@@ -177,9 +178,10 @@ func (u *Undo) edit(place int, s step) {
 		case takes && Absent < is && is < was:
 			met = append(met, RevokedShorter)
 		default:
-			changed = true
+			changed, arrived, revoked = true, !later.isEdit(), is == Absent
 		}
 	}
+	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place)
 	for _, later := range u.inPart(place) {
 		if later.removes(item) == GroupDeleted && u.isLater(later) {
 			removed = GroupDeleted
@@ -203,13 +205,21 @@ func (u *Undo) edit(place int, s step) {
 		}
 	case removed != "" && want > now:
 		u.conflict(removed, item)
+	case arrived && !takes && start[item] == want && now < want:
+		u.note(NothingToDo) // it was as wanted until this undo took back the item that was moved here
+		u.restored = append(u.restored, restoredEdit{place, item})
+	case revoked && takes && !start.Has(item):
+		u.note(NothingToDo) // what this undo has given back has another origin
 	case changed:
 		u.conflict(ChangedAgain, item)
+	case slices.Contains(met, RevokedShorter) && u.valueBeforeRun(place) > now:
+		u.note(NothingToDo) // together, the inverses would extend what was shortened since. The one that gives has the conflict
 	case !item.InScope():
 		u.conflict(LeftScope, item)
 	case slices.ContainsFunc(u.replaced, item.uses):
 		u.conflict(GroupDeleted, item)
-	case item.Kind == Member && !u.State.Defines(State{item: Never}):
+	case item.Kind == Member && !u.State.Defines(State{item: Never}),
+		item.Kind == Member && strings.HasPrefix(item.Who, "group:") && !u.State.Has(Item{Kind: Group, Who: item.Who}):
 		u.conflict(GroupDeleted, item)
 	case item.Kind == Grant && !u.State.Defines(State{item: Never}):
 		u.conflict(RoleDeleted, item)
@@ -221,6 +231,23 @@ func (u *Undo) edit(place int, s step) {
 		u.restored = append(u.restored, restoredEdit{place, item})
 		u.invert(place, step{item: item}, u.State.Set(item, want))
 	}
+}
+
+// valueBeforeRun returns what the item of an edit was before the uninterrupted run of edits to be undone that ends with it.
+func (u *Undo) valueBeforeRun(place int) Expiry {
+	last := u.steps[place]
+	for first, s := range u.steps[:place] {
+		if u.isLater(s) || u.isUndone(first) || u.itemAt(first, place) != last.item {
+			continue
+		}
+		if !slices.ContainsFunc(u.after(first), func(n int) bool {
+			other, item := u.steps[n], u.itemAt(first, n)
+			return n < place && u.isLater(other) && (other.item == item || other.removes(item) != "")
+		}) {
+			return s.before[s.item].at(u.Now)
+		}
+	}
+	return last.before[last.item].at(u.Now)
 }
 
 // isTakenBack reports whether the item that a step has shortened was made after a place, and that was undone since. An undo of the
