@@ -58,7 +58,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"not carried, onto a grant that is undone", gone + "; grant a /z; move /x /z; undo 5", "", "a /z~, b /z"},
 		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
 		{"not carried, and half undone", gone + "; move /x /z; undo 4", "", "a /z~, b /z"},
-		{"not carried, onto another member", "provision u; add corp/u - 1d; *add corp/u; *drop corp/u; add corp/v; rename u v; undo 3 4; expire", "", "member corp/v"},
+		{"not carried, onto another member", "provision u; add corp/u - 1d; add corp/u; drop corp/u; add corp/v; rename u v; undo 3 4; expire; *add a", "", "member corp/v"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
 	}
