@@ -137,12 +137,20 @@ func (s *Selection) sections(p *fsm.Project, below string, hasDefinitions bool) 
 	subtree := s.subtree(below)
 	if subtree == nil || hasDefinitions && s.needed(p, below) == nil {
 		gets := getsAccess(p, below, func() bool { return true })
-		return append(all, section{Stopped, p.Stopped, gets}, section{Deactivated, p.Deactivated, gets})
+		return append(all, s.stopped(p, p.Stopped, gets), section{Deactivated, p.Deactivated, gets})
 	}
 	gets := getsAccess(p, below, func() bool { return hasDefinitions && subtree.IsLarge(p) })
 	return append(all,
-		section{Stopped, func(after string) iter.Seq[string] { return subtree.Stopped(p, after) }, gets},
+		s.stopped(p, func(after string) iter.Seq[string] { return subtree.Stopped(p, after) }, gets),
 		section{Deactivated, func(after string) iter.Seq[string] { return subtree.Deactivated(p, after) }, gets})
+}
+
+// stopped is the section of the stopped principals among some candidates.
+func (s *Selection) stopped(p *fsm.Project, candidates func(after string) iter.Seq[string], gets func(string) bool) section {
+	if !s.FromBackup {
+		return section{Stopped, candidates, gets}
+	}
+	return section{Stopped, p.Stopped, func(principal string) bool { return p.IsProvisioned(principal) || gets(principal) }}
 }
 
 // conditional is the section of the roles with conditions, and of those that include one.

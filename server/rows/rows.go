@@ -47,6 +47,8 @@ func (e Exported) Weigh() (bytes int) {
 // A Selection says how much an export of a resource has, and keeps what its pages share. It serves one resource of one version of a
 // project. The zero value is ready.
 type Selection struct {
+	// FromBackup says that provisioned users may have joined other groups since, so all their stops matter.
+	FromBackup bool
 	// NeededOnly limits definitions and restrictions to what the resource needs. In a project that uses scopes, they always are.
 	NeededOnly bool
 	Subtree    fsm.Subtree

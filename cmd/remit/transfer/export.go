@@ -169,7 +169,7 @@ func saved(p *fsm.Project, below string, withDefinitions, linksOnly bool) pages 
 				Definitions: &changesv1.Definitions{}, Restrictions: &changesv1.Restrictions{}, UsesScopes: new(p.UsesScopes()), OmitsLinks: &omitsLinks,
 			}
 		}
-		page, selection := newPage(), &rows.Selection{LinksOnly: linksOnly}
+		page, selection := newPage(), &rows.Selection{LinksOnly: linksOnly, FromBackup: true}
 		for e := range selection.WithRestrictions(all, withDefinitions)(p, below, "") {
 			e.Restriction.AddTo(page.Restrictions)
 			e.AddTo(page.Definitions)
