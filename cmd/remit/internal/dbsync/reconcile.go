@@ -200,7 +200,7 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 	applied, err := result.Apply(cmd.Context(), session, reconcile.Origin{
 		Operation: result.Operation, Reason: cmd.Flag("reason").Value.String(), OnBehalfOf: cmd.Flag("for").Value.String(),
 	})
-	if event := r.Remit.EventAt(cmd, r.writes.token); event.GetOperation() == result.Operation {
+	if event := r.Remit.EventAt(cmd, r.writes.token); event != nil {
 		result.Revision = event.Revision
 	}
 	if err == nil {
