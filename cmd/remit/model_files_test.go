@@ -135,7 +135,7 @@ func (r *modelRun) findDrift() {
 		file := model.Policy{Owns: "/", Items: then.Only(model.Role, model.Group, model.Member, model.Grant, model.Closed, model.Link)}
 		text, err := os.ReadFile(r.export.path)
 		r.must(err)
-		file.HasLinks = strings.Contains(string(text), "\nlinks:")
+		file.HasLinks, file.OmitsScopes = strings.Contains(string(text), "\nlinks:"), !strings.Contains(string(text), "\nscopes:")
 		if r.diffAndApply(r.export.path, file, true) {
 			r.cover("diff finds drift")
 		}

@@ -61,6 +61,8 @@ func (r *modelRun) rewind() {
 		}
 		if u := r.undoChanges("rewind", []modelChange{c}, fmt.Sprint(c.revision)); len(u.Conflicts) > 0 {
 			r.failf("an undo in reverse order has conflicts: %q", u.Conflicts)
+		} else if u.Unspecified {
+			return // it was not run
 		}
 		r.compare(modelProject, c.before.At(r.project.Now))
 	}

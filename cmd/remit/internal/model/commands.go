@@ -111,9 +111,10 @@ func (s State) Defines(rows State) bool {
 
 // A Policy is a policy file.
 type Policy struct {
-	Owns     string // a resource. It also owns the roles and groups that are scoped there, and with the root the unscoped ones
-	Items    State
-	HasLinks bool // without that section, it leaves links alone
+	Owns        string // a resource. It also owns the roles and groups that are scoped there, and with the root the unscoped ones
+	Items       State
+	HasLinks    bool // without that section, it leaves links alone
+	OmitsScopes bool // likewise, for scoped roles and groups
 }
 
 // Apply is remit apply.
@@ -124,6 +125,9 @@ func (s State) Apply(file Policy, prune bool, now Expiry) State {
 			i.Kind == Grant && slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
 	}
 	owned := func(i Item) bool {
+		if file.OmitsScopes && i.Scope() != "" {
+			return false
+		}
 		return Below(i.Path, file.Owns) || Below(i.Scope(), file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
 	}
 	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) && (i.Kind != Link || file.HasLinks) }).Add(file.Items.At(now))
