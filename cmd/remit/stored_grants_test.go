@@ -199,6 +199,9 @@ func TestExportOfBackupNotesProvisionedNames(t *testing.T) {
 	if got := remit(t, "export", "--on", "/user"); got.code != cli.ExitOK || got.stderr != "" {
 		t.Errorf("from a node: %+v", got)
 	}
+	corp.push(identityv1.EntryKind_USER, &identityv1.Entry{Name: "newcomer"}) // who may join finance after the backup
+	stage(t, "stop corp/newcomer --yes", "snapshot save "+backup+" --replace")
+	says(t, cli.ExitOK, []string{"export", "--backup", backup, "--on", "/group"}, "corp/newcomer is stopped")
 }
 
 // The export of a project without closed resources says so, and diff sees one that is closed later.
