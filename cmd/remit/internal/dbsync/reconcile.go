@@ -196,7 +196,7 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 			Hint:    "--dry-run shows the changes; raise --max-deletions only if you intend to delete all of them",
 		}
 	}
-	result.Operation = "reconcile-" + rand.Text()
+	result.Operation, r.writes.token = "reconcile-"+rand.Text(), "" // earlier writes delivered outbox rows
 	applied, err := result.Apply(cmd.Context(), session, reconcile.Origin{
 		Operation: result.Operation, Reason: cmd.Flag("reason").Value.String(), OnBehalfOf: cmd.Flag("for").Value.String(),
 	})
