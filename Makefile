@@ -218,21 +218,8 @@ test-packages: build ## install the packages on machines with systemd, and upgra
 bin/remit-earlier:
 	tmp=$$(mktemp -d) && git archive 69e4297 | tar x -C $$tmp && $(GO) -C $$tmp build -o $(CURDIR)/$@ ./cmd/remit && rm -r $$tmp
 
-nightly: race tenants measure attack compat chart test-example test-backstage test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim test-monitoring test-release ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software
-	$(MAKE) lint lint-clients docs
-	$(MAKE) bench BENCHTIME=1x
-	REMIT_NIGHTLY=1 $(MAKE) test-console
-	REMIT_NIGHTLY=1 $(MAKE) test-databases
-	SECONDS_OF_CALLS=600 $(MAKE) test-openapi
-	REMIT_NIGHTLY=1 $(GO) test -count=1 -timeout 80m ./...
-	$(GO) test -race -timeout 80m ./cluster ./server ./cmd/...
-	REMIT_NIGHTLY=1 $(GO) run ./scripts/clients
-	$(MAKE) bin/remit-earlier && REMIT_TEST_EARLIER=$(CURDIR)/bin/remit-earlier $(MAKE) test-packages
-	$(MAKE) torture MINUTES=30
-	$(MAKE) torture TORTURE="-broken all"
-	$(MAKE) simulate MINUTES=20
-	$(MAKE) simulate MINUTES=5 BROKEN=all
-	FUZZTIME=2m scripts/fuzz
+nightly: ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software (STEPS="fuzz attack")
+	scripts/nightly $(STEPS)
 
 clean: ## remove build output
 	rm -rf bin dist

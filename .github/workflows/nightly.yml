@@ -9,9 +9,24 @@ permissions:
   contents: read
 
 jobs:
-  nightly:
+  list:
     runs-on: ubuntu-latest
-    timeout-minutes: 360
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - id: list
+        run: echo "names=$(scripts/nightly -list | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
+
+  # Together, the steps would exceed a job's limit of six hours.
+  nightly:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        step: ${{ fromJSON(needs.list.outputs.names) }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 200
     container:
       image: golang:1.26-bookworm
       options: --privileged
@@ -27,8 +42,10 @@ jobs:
       - run: >-
           apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
           python3-venv zsh chromium-headless-shell iproute2 e2fsprogs prometheus postgresql libsqlite3-dev rpm logrotate systemd
-          default-jdk-headless maven nginx caddy bzip2
+          default-jdk-headless maven mariadb-server-core nginx caddy bzip2
       - uses: mamba-org/setup-micromamba@v2 # for Traefik, Helm and Kubernetes
         with:
           init-shell: none
-      - run: make --keep-going nightly
+      - run: make nightly STEPS=${{ matrix.step }}
+      - if: always()
+        run: cat bin/nightly/*.log
