@@ -122,7 +122,7 @@ test('the advice names what most grants are below', async () => {
   const names = Array.from({ length: 10_000 }, (_, i) => `${type}/component/default/service-${i}`);
   const { decisions, log } = decisionsWith([`${type}/api`, ...names]);
   assert.deepEqual(await decisions.decide(read, ann), deny);
-  assert.match(log[0], /such as \/backstage\/catalog-entity\/component\/default$/);
+  assert.match(log[0], /such as \/backstage\/catalog-entity\/component\/default, /);
 });
 
 test('without an answer everything is denied, with one line in the log', async () => {
