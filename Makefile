@@ -175,8 +175,8 @@ test-proxies: build ## protect an application with real nginx, Caddy and Traefik
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-earlier ## benchmark clusters against etcd and an earlier release, in two hours at most (MEASURE="-only large,hang")
-	$(GO) run ./scripts/measure -against bin/remit-earlier $(MEASURE)
+measure: build bin/etcd bin/remit-c100ae5e ## benchmark clusters against etcd and the last release, in two hours at most (MEASURE="-only large,hang")
+	$(GO) run ./scripts/measure -against bin/remit-c100ae5e $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
 	$(GO) run ./scripts/attack $(ATTACK)
@@ -214,9 +214,9 @@ test-packages: build ## install the packages on machines with systemd, and upgra
 	REMIT_TEST_PACKAGES=1 $(GO) -C scripts/release test -count=1 -timeout 9m \
 		-exec 'unshare --net --mount --pid --fork --kill-child --mount-proc' ./package
 
-# The first program whose clusters can be upgraded.
-bin/remit-earlier:
-	tmp=$$(mktemp -d) && git archive 69e4297 | tar x -C $$tmp && $(GO) -C $$tmp build -o $(CURDIR)/$@ ./cmd/remit && rm -r $$tmp
+# An earlier release, by its commit. 69e4297 is the first whose clusters can be upgraded.
+bin/remit-%:
+	tmp=$$(mktemp -d) && git archive $* | tar x -C $$tmp && $(GO) -C $$tmp build -o $(CURDIR)/$@ ./cmd/remit && rm -r $$tmp
 
 nightly: ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software (STEPS="fuzz attack")
 	scripts/nightly $(STEPS)
