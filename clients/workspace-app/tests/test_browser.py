@@ -100,11 +100,11 @@ def test_private_folders_shortcuts_links_and_moves(window, workspace):
         submit(anna, button)
         assert ben.reload().status == status
 
-    stranger = window(None, anna.get_by_role("link", name="Anyone with the link").get_attribute("href"))
-    follow(stranger, "Minutes")
-    expect(stranger.get_by_role("article")).to_have_text("We agreed.")
+    visitor = window(None, anna.get_by_role("link", name="Anyone with the link").get_attribute("href"))
+    follow(visitor, "Minutes")
+    expect(visitor.get_by_role("article")).to_have_text("We agreed.")
     submit(anna, "Remove Anyone with the link")
-    assert stranger.reload().status == 404
+    assert visitor.reload().status == 404
 
     anna.goto(ben.url)
     submit(anna, "Move", {"Move to": "Open"})

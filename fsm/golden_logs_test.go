@@ -1,0 +1,249 @@
+package fsm
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/remit-io/remit/index"
+)
+
+// goldenLog returns the commands of a cluster. From level 2 on, it raises the level on the way and
+// uses what the levels add.
+func goldenLog(t *testing.T, level uint32) (log []*Command) {
+	bodies := []Body{
+		goldenCommands["01_init"], goldenCommands["02_put_permission"],
+		&PutPermission{goldenScope, goldenID(2), "document.write", "", nil},
+		goldenCommands["05_put_role"], goldenCommands["08_grant"], goldenCommands["03_update_permission"], goldenCommands["06_update_role"],
+		&PutGrant{goldenScope, "usr_123", "/project/456", []ID{goldenID(2)}, []ID{goldenID(0x11)}},
+		goldenCommands["09_revoke"], goldenCommands["04_delete_permission"], goldenCommands["10_sweep"], goldenCommands["07_delete_role"],
+		goldenCommands["11_create_organisation"], goldenCommands["12_update_organisation"],
+		goldenCommands["14_create_project"], goldenCommands["16_create_key"],
+		&CreateKey{Scope{goldenScope.Organisation, goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
+		goldenCommands["15_delete_project"], goldenCommands["17_invalidate_key"], goldenCommands["18_sweep_keys"], goldenCommands["13_delete_organisation"],
+		&PutPermission{goldenScope, goldenID(7), "film:rate", "Bewerten", nil},
+		&PutRole{goldenScope, goldenID(0x17), "critic", "", []ID{goldenID(7), goldenID(2)}, nil},
+		&PutGrant{goldenScope, "usr_5", "/films/*", []ID{goldenID(2)}, []ID{goldenID(0x17)}},
+		&DeletePermission{goldenScope, goldenID(2)},
+		&UpdateRole{goldenScope, goldenID(0x17), "reviewer", "writes", []ID{goldenID(7)}, nil},
+	}
+	for i, body := range bodies {
+		c := byCluster(body)
+		if c.Envelope.Time = 1_700_000_000_000 + int64(i); i%3 == 1 {
+			if c.Envelope = goldenEnvelope(); i != 7 { // of the root key, which holds nothing at "/organisation/o"
+				c.Envelope.Requires[0].Prefix = ManagementURI(goldenScope.Organisation, "permission") + "/"
+			}
+		}
+		c.Envelope.Request = goldenID(byte(i))
+		log = append(log, c)
+	}
+	if level == 1 {
+		return log
+	}
+	backup := snapshotOf(t, goldenState(t))
+	log = append(append(log, byCluster(&RaiseLevel{2})), goldenRequests()...)
+	log = append(log, byCluster(&Checkpoint{}), byCluster(&BeginRestore{goldenID(0x61), uint64(len(backup))}))
+	for i := 0; i < len(backup); i += 4096 {
+		log = append(log, byCluster(&RestoreChunk{goldenID(0x61), uint64(i), backup[i:min(i+4096, len(backup))]}))
+	}
+	log = append(log, byCluster(&CommitRestore{goldenID(0x61), sha256.Sum256(backup), goldenID(0xe2), 0}))
+	log = append(log, goldenRequests()...)
+	if level == 2 {
+		return log
+	}
+	grant := &PutGrant{goldenScope, "usr_7", "/quota", []ID{goldenID(3)}, nil}
+	for _, body := range []Body{
+		&SetQuotas{goldenScope.Organisation, Quotas{Grants: 1}}, &RaiseLevel{3}, &SetQuotas{goldenScope.Organisation, Quotas{Grants: 1}}, grant,
+		&Revoke{goldenScope, "usr_123", "/", []ID{goldenID(3)}, nil}, goldenCommands["24_set_quotas"],
+		&CreateProject{Scope{goldenSecond.Organisation, goldenID(0x1d)}, "second"},
+		&SetQuotas{goldenScope.Organisation, Quotas{Grants: 20_000}}, grant,
+	} {
+		log = append(log, byCluster(body))
+	}
+	if level == 3 {
+		return log
+	}
+	log = append(append(log, goldenFailures()[0], byCluster(&RaiseLevel{4})), goldenFailures()...)
+	log = append(log, byCluster(grant), byCluster(&Checkpoint{}))
+	if level == 4 {
+		return log
+	}
+	log = append(append(log, byCluster(&RaiseLevel{5})), goldenChanges()...)
+	// A backup with a history of its own.
+	backup = snapshotOf(t, goldenStateOfLevel5(t).Backup())
+	log = append(log, byCluster(&BeginRestore{goldenID(0x62), uint64(len(backup))}))
+	for i := 0; i < len(backup); i += 4096 {
+		log = append(log, byCluster(&RestoreChunk{goldenID(0x62), uint64(i), backup[i:min(i+4096, len(backup))]}))
+	}
+	log = append(log, byCluster(&CommitRestore{goldenID(0x62), sha256.Sum256(backup), goldenID(0xe3), 0}))
+	log = append(log, goldenChanges()...)
+	if level == 5 {
+		return log
+	}
+	log = append(append(append(log, goldenRateLimits()...), byCluster(&RaiseLevel{6})), goldenRateLimits()...)
+	if level == 6 {
+		return log
+	}
+	log = append(append(log, goldenGroups()...), byCluster(&RaiseLevel{7}))
+	for _, c := range goldenGroups() { // as requests of a key they would fail again
+		log = append(log, byCluster(c.Body))
+	}
+	for _, body := range []Body{
+		goldenCommands["06_update_role_to_include_none"], &Sweep{goldenScope, 1, false}, &Sweep{goldenScope, 1000, false},
+		&PutGroup{goldenScope, "group:all", "again"}, goldenCommands["28_delete_group"],
+	} {
+		log = append(log, byCluster(body))
+	}
+	if level == 7 {
+		return log
+	}
+	review := goldenCommands["31_sign_review"]
+	log = append(log, byCluster(review), byCluster(&RaiseLevel{8}), byCluster(review), goldenRequest(0xd0, review))
+	if level == 8 {
+		return log
+	}
+	log = append(append(log, goldenJoiners()...), byCluster(&RaiseLevel{9}))
+	for i, c := range goldenJoiners() { // as requests of a key they would fail again
+		again := byCluster(c.Body)
+		again.Envelope.Time, again.Envelope.Reason = int64(i), c.Envelope.Reason
+		log = append(log, again)
+	}
+	if level == 9 {
+		return log
+	}
+	return append(log, goldenLogOfParts(t, level)...)
+}
+
+// goldenJoiners are commands with names that level 9 allows. The last two are refused at any level.
+func goldenJoiners() (commands []*Command) {
+	for i, body := range []Body{
+		&PutRole{goldenScope, goldenID(0x1b), "نویسنده\u200cها", "", []ID{goldenID(3)}, nil},
+		&PutGrant{goldenScope, "ශ්\u200dරී", "/payroll", nil, []ID{goldenID(0x1b)}},
+		&PutGroup{goldenScope, "group:\U0001f469\u200d\U0001f4bb", ""}, &AddMembers{goldenScope, "group:\U0001f469\u200d\U0001f4bb", []string{"葛\U000e0100城", "✔\ufe0f"}},
+		&CreateKey{goldenBuiltIn, goldenID(0x4b), "క్\u200c", [32]byte{0x54}, ID{}, false, ""},
+		&PutRole{goldenScope, goldenID(0x1c), "an\u200cna", "", nil, nil}, &PutGrant{goldenScope, "✔\ufe0f\ufe0f", "/payroll", []ID{goldenID(3)}, nil},
+	} {
+		c := goldenRequest(0x90+byte(i), body)
+		c.Envelope.Reason = "Für März:\n\t✔\ufe0f"
+		commands = append(commands, c)
+	}
+	return commands
+}
+
+// goldenStateOfLevel9 adds names with joiners, and reasons with several lines.
+func goldenStateOfLevel9(t testing.TB) *State {
+	m := &machine{t: t, store: newStore(t), scope: goldenScope}
+	m.store.publish(goldenStateOfLevel7(t))
+	m.index = m.store.Revision()
+	m.must(&RaiseLevel{9})
+	refused := 0
+	for _, r := range m.play(goldenJoiners()...) {
+		if r.Err != nil {
+			refused++
+		}
+	}
+	if refused != 2 {
+		t.Fatalf("%d commands are refused", refused)
+	}
+	return m.store.State()
+}
+
+// TestGoldenLogs: an old log always leads to the same state.
+func TestGoldenLogs(t *testing.T) {
+	for level := uint32(1); level <= MaxLevel; level++ {
+		name := fmt.Sprint("log_of_level_", level)
+		store := newStore(t)
+		var outcomes []byte
+		for i, command := range goldenLogFile(t, name, goldenLog(t, level)) {
+			r := *store.Apply(LogEntry{Index: uint64(i + 1), Command: command})
+			code := byte(0)
+			if r.Err != nil {
+				code = byte(r.Err.Code)
+			}
+			outcomes = append(outcomes, code)
+		}
+		restored, err := ReadSnapshot(bytes.NewReader(snapshotOf(t, store.State())))
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := everyField(restored)
+		for i, want := range everyField(store.State()) {
+			if i >= len(got) || got[i] != want {
+				t.Fatalf("at level %d, a snapshot lacks something of %s", level, want)
+			}
+		}
+		digest := store.State().Digest()
+		outcome := append(outcomes, digest[:]...)
+		if level >= levelOfSums {
+			outcome = binary.BigEndian.AppendUint64(outcome, store.State().Sum())
+		}
+		golden(t, name+"_outcome", outcome)
+		epoch := goldenID(0xe2)
+		if level >= levelOfHistory {
+			epoch = goldenID(0xe3)
+		}
+		if level >= levelOfExpiry {
+			epoch = goldenID(0xe4)
+		}
+		if level >= levelOfKeptRestrictions {
+			epoch = goldenID(0xe6)
+			if p := must(must(restored.Organisation(goldenScope.Organisation)).projectWith(goldenScope.Project)); !p.hasStop("corp/id of Anna") ||
+				!p.providers.hasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
+				t.Errorf("at level %d, a restriction was lifted: %v", level, outcomes)
+			}
+		}
+		if level > 1 && (store.State().Epoch != epoch || !bytes.Contains(outcomes, []byte{5, 5})) {
+			t.Errorf("the log came to %v in epoch %s", outcomes, store.State().Epoch)
+		}
+	}
+}
+
+// everyField has all fields of all records, also those that snapshots may lack.
+func everyField(s *State) (all []string) {
+	add := func(format string, record any) { all = append(all, fmt.Sprintf(format, record)) }
+	for k := range s.keys.ids.from("") {
+		add("key %+v", *k)
+	}
+	for o := range s.organisations.from("") {
+		own := *o
+		own.projects, own.names, own.providers = orderedMap[*Project]{}, orderedMap[string]{}, nil
+		add("organisation %+v", own)
+		for _, p := range o.providers {
+			add("provider %#v", p.ProviderSettings)
+			for _, e := range slices.AppendSeq(slices.Collect(p.Pushed(false, 0)), p.Pushed(true, 0)) {
+				add("pushed %+v", *e)
+				add("related %q", slices.Collect(p.Related(p.Principal(e), "")))
+			}
+		}
+		for p := range o.Projects("") {
+			own := *p
+			own.keys, own.permissions, own.roles = keyList{}, catalogue[*Permission]{}, catalogue[*Role]{}
+			own.grants, own.groups, own.deletions, own.expiries, own.closed, own.stopped = index.Index{}, nil, nil, nil, nil, stops{}
+			own.providers, own.roleIndexes, own.sweep.Scoped = nil, roleIndexes{}, nil
+			own.links, own.displayNames = nil, orderedMap[string]{}
+			add("links %v", slices.Collect(p.LinksTo("/", Link{})))
+			add("display names %v", slices.Collect(p.NamedResources("/", "")))
+			add("sweep %+v", p.sweep.Scoped)
+			add("deletions %v", p.deletions.len())
+			add("project %+v", own)
+			if p.HasEnds() {
+				add("ends %v", slices.Collect(p.expiries.due(maxExpiry)))
+			}
+			for x := range p.Permissions("") {
+				add("permission %+v", *x)
+			}
+			for r := range p.Roles("") {
+				add("role %+v", *r)
+			}
+			for g := range p.Groups("") {
+				add("group %+v", *g)
+			}
+			add("closed %v", slices.Collect(p.ClosedBelow("/", "")))
+			add("stopped %v", slices.Collect(p.Stopped("")))
+		}
+	}
+	return all
+}
