@@ -50,7 +50,7 @@ func (b *batch) validateScopedName(p *projectDraft, full string, exists, optIn b
 		return err
 	}
 	name, scope := index.SplitScopedName(full)
-	if name == GroupPrefix || scope == "" && (optIn || strings.Contains(full, "@/")) {
+	if scope != "" && name == GroupPrefix || scope == "" && (optIn || strings.Contains(full, "@/")) {
 		return scopedNameWrong.with(excerpt(full)) // a typing error, or a tenant's text with a slash, must not create something for all tenants
 	}
 	if p.UsesScopes() {

@@ -62,6 +62,7 @@ func TestScopeRules(t *testing.T) {
 		{&PutRole{m.scope, ID{41}, "lead@/ws/*", "", nil, nil}, scopedNameWrong},
 		{&PutGroup{m.scope, "group:all@/", ""}, scopedNameWrong},
 		{&PutGroup{m.scope, "group:@/ws/1", ""}, scopedNameWrong},
+		{&PutRole{m.scope, ID{42}, "group:", "", nil, nil}, nil},
 		{&PutScopedGroup{m.scope, "group:plain", ""}, scopedNameWrong},
 		{&PutGroup{m.scope, "group:dev/ops@/ws/1", ""}, scopedNameWrong},
 		{&PutGroup{m.scope, "group:/eng/backend", ""}, nil},
