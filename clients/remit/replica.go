@@ -105,8 +105,8 @@ func (c *Client) ReplicaStatus() ReplicaStatus {
 }
 
 // WaitForReplica waits until the local replica is ready and has reached a revision token, which may be empty.
-// It fails if the context ends or the cluster rejects the replica. Calling it is optional: until then, checks go
-// to a node.
+// It fails if the context ends, or if the cluster rejected the replica's last attempt, which can be 10 seconds old.
+// Calling it is optional: until then, checks go to a node.
 func (c *Client) WaitForReplica(ctx context.Context, atLeast string) error {
 	wanted := token.Parse(atLeast)
 	switch {

@@ -153,6 +153,9 @@ func streamError(failure error) *Error {
 	case codes.Canceled, codes.DeadlineExceeded:
 		return &Error{Message: "the node has stopped responding"}
 	default:
+		if err.Reason == "PERMISSION_MISSING" {
+			err.Message += "; a local replica needs a key with the admin role viewer"
+		}
 		return err
 	}
 }

@@ -196,6 +196,11 @@ func TestReplicaIsRejected(t *testing.T) {
 			}
 			c.expect(app, "anna", tc.check)
 		}
+		c.setViewer(appKey, false)
+		err := c.client(appKey, remit.Config{LocalReplica: true}).WaitForReplica(c.Context(), "")
+		if !strings.Contains(fmt.Sprint(err), "needs a key with the admin role viewer") {
+			c.Errorf("without the role: %v", err)
+		}
 	})
 }
 
