@@ -481,3 +481,19 @@ func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
 		t.Errorf("the history grew from %d to %d bytes", before, after)
 	}
 }
+
+// One entry revokes a grant and makes it again. Repeating its partial undo must not repeat only the inverse that revokes.
+func TestRepeatedPartialUndoKeepsAccess(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("grant a /x; grant a /z; grant b /y")
+	revoke := func(principal, uri string) *changesv1.Change {
+		return changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: principal, ResourceUri: uri, Roles: []string{"reader"}})
+	}
+	s.apply(revoke("a", "/x"), grantOf("a", "/x", "reader"), revoke("b", "/y"))
+	s.revisions = append(s.revisions, s.store.State().Revision)
+	s.tell("remove b; undo 4 skip; remove a; remove /z; undo 7 skip; undo 4 skip")
+	if got := s.stored(); got != "a /x" {
+		t.Errorf("the project has %q, want a /x", got)
+	}
+}

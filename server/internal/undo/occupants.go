@@ -58,6 +58,13 @@ func (ts *trackers) occupantOf(r *Request, t *tracker) value {
 	return r.stored(t.item)
 }
 
+// occupantSuffices reports whether an unchanged occupant already grants all that the inverse of a step would give back.
+func (ts *trackers) occupantSuffices(r *Request, t *tracker) bool {
+	wanted := t.wanted(r)
+	return t.occupant != nil && t.occupant.seen == 0 && wanted.outlasts(t.after) && !ts.byItem[t.item][0].isOrigin &&
+		(fsm.IsGroup(t.on) || r.MaySee(t.on)) && !wanted.outlasts(ts.occupantOf(r, t))
+}
+
 // spareOccupants limits the inverses that would revoke or shorten an occupant. Tracked occupants are left to restoreMerged.
 func (ts *trackers) spareOccupants(r *Request, steps []Step, after map[item]bool, results []result) {
 	for i, ofStep := range ts.ofStep {

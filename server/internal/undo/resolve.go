@@ -14,7 +14,7 @@ import (
 // resolve decides which items of a step are still to be undone, and returns its conflicts. It notes in after whether they exist then.
 func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (res result) {
 	for _, t := range ts.ofStep[i] {
-		if _, isChanged := after[t.item]; t.undone && !t.partly && !isChanged {
+		if _, isChanged := after[t.item]; t.undone && !isChanged && (!t.partly || ts.isUndoneWithPrevious(t)) {
 			continue // it is undone, and the inverse of no later step brings it back
 		}
 		ts.shortenings.pop(t)
@@ -22,7 +22,7 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)
 		}
-		if conflict != nil && len(res.conflicts) == 0 && !t.undone { // what came after its undo does not concern it
+		if conflict != nil && len(res.conflicts) == 0 && !t.undone && !ts.occupantSuffices(r, t) { // what came after its undo does not concern it
 			res.conflicts = append(res.conflicts, conflict)
 		}
 		if t.applies = applies; applies {
@@ -30,6 +30,18 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		}
 	}
 	return res
+}
+
+// isUndoneWithPrevious reports whether the partial undo of a step also reverted the item's previous, opposite step. It cannot have
+// skipped this one then, and repeating it would take away what the other's inverse gave back.
+func (ts *trackers) isUndoneWithPrevious(t *tracker) bool {
+	same := ts.byItem[t.item]
+	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
+	if i == 0 {
+		return false
+	}
+	previous := same[i-1]
+	return previous.undone && previous.self.gives != t.self.gives && slices.Contains(previous.self.undone, t.self.undone[len(t.self.undone)-1])
 }
 
 // remainder returns what remains of a resolved step.

@@ -178,7 +178,9 @@ func (u *Undo) edit(place int, s step, start State) {
 		case takes && Absent < is && is < was:
 			met = append(met, RevokedShorter)
 		default:
-			changed, arrived, revoked = true, !later.isEdit(), is == Absent
+			if changed, arrived, revoked = true, !later.isEdit(), is == Absent; revoked {
+				want = s.before[s.item].at(u.Now) // what was at the target of a move is gone too
+			}
 		}
 	}
 	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place)
