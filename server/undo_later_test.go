@@ -486,13 +486,13 @@ func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
 func TestRepeatedPartialUndoKeepsAccess(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, fsm.MaxLevel)
-	s.tell("grant a /x; grant a /z; grant b /y")
+	s.tell("grant a /x; grant a /z; grant b /y; grant c /z")
 	revoke := func(principal, uri string) *changesv1.Change {
 		return changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: principal, ResourceUri: uri, Roles: []string{"reader"}})
 	}
 	s.apply(revoke("a", "/x"), grantOf("a", "/x", "reader"), revoke("b", "/y"))
 	s.revisions = append(s.revisions, s.store.State().Revision)
-	s.tell("remove b; undo 4 skip; remove a; remove /z; undo 7 skip; undo 4 skip")
+	s.tell("remove b; undo 5 skip; remove a; remove /z; undo 8 skip; undo 5 skip")
 	if got := s.stored(); got != "a /x" {
 		t.Errorf("the project has %q, want a /x", got)
 	}
