@@ -6,9 +6,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
+
+// healthyOrMixed matches a row of remit members that has no problem but that of a cluster with mixed versions.
+var healthyOrMixed = regexp.MustCompile(`(?m)  (healthy|((runs version|supports level) [^;\n]*(; )?)+)$`)
 
 // testUpgradeOfCluster replaces the package on three nodes, one after the other, while clients call them.
 func testUpgradeOfCluster(t *testing.T, remit, after string) {
@@ -62,8 +66,15 @@ func testUpgradeOfCluster(t *testing.T, remit, after string) {
 		if m.run("systemctl show remit --property MainPID") == process {
 			t.Errorf("%s: the upgrade left the old program running", m.name)
 		}
-		await(t, "all nodes are healthy again", healthy)
+		await(t, "all nodes are healthy, apart from their versions", func() (string, error) {
+			members, err := healthy()
+			if len(healthyOrMixed.FindAllString(members, -1)) == len(nodes) {
+				err = nil
+			}
+			return members, err
+		})
 	}
+	await(t, "all nodes are healthy again", healthy)
 	l.await(50)
 	l.stop()
 	t.Logf("%d calls while three nodes were upgraded", l.calls.Load())
