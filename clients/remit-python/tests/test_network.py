@@ -256,8 +256,9 @@ def test_a_stale_connection_is_replaced_without_a_failed_attempt(one_attempt, co
     assert len(set(server.callers)) == 2
 
 
-def test_large_messages_and_a_response_that_ends_with_its_connection(one_attempt, connect):
+def test_large_messages_and_a_response_that_ends_with_its_connection(one_attempt, connect, monkeypatch):
     server, settings = one_attempt
+    monkeypatch.setattr("remit_client._async_sender.READ_BYTES", 100)  # so that EOF arrives before all is read
 
     def answer():
         yield b"HTTP/1.0 200 OK\r\n\r\n" + b" " * (1 << 20) + YES.content

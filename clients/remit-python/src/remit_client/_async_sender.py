@@ -61,17 +61,16 @@ class AsyncSender:
         if tls:
             tls.set_alpn_protocols(["http/1.1"])
         _, connection = await asyncio.get_running_loop().create_connection(
-            _Connection, origin.address, origin.port, ssl=tls, server_hostname=name
+            _Connection if tls else _BufferedConnection, origin.address, origin.port, ssl=tls, server_hostname=name
         )
         return connection
 
 
-class _Connection(asyncio.BufferedProtocol):
+class _Connection(asyncio.Protocol):
     def __init__(self) -> None:
         self.is_reusable = False
         self._loop = asyncio.get_running_loop()
         self._reader = ResponseReader()
-        self._buffer = memoryview(bytearray(READ_BYTES))
         self._outcome: asyncio.Future[Reply | NoReply] | None = None
         self._is_closed = False
 
@@ -100,22 +99,19 @@ class _Connection(asyncio.BufferedProtocol):
         self._transport = cast(asyncio.Transport, transport)
         self._descriptor: int = transport.get_extra_info("socket").fileno()
 
-    def get_buffer(self, sizehint: int) -> memoryview:
-        return self._buffer
-
-    def buffer_updated(self, nbytes: int) -> None:
+    def data_received(self, data: bytes | memoryview) -> None:
         if self._outcome is None or self._outcome.done():
             self.close()
             return
         try:
-            if reply := self._reader.feed(self._buffer[:nbytes]):
+            if reply := self._reader.feed(data):
                 self.is_reusable = self._reader.keep_alive and not self._transport.get_write_buffer_size()
                 self._outcome.set_result(reply)
         except ConnectionError as error:
             self._fail(error)
 
     def eof_received(self) -> None:
-        self.buffer_updated(0)
+        self.data_received(b"")
 
     def connection_lost(self, exc: Exception | None) -> None:
         self._is_closed = True
@@ -125,6 +121,20 @@ class _Connection(asyncio.BufferedProtocol):
         self.is_reusable = False
         if self._outcome and not self._outcome.done():
             self._outcome.set_result(NoReply.of(error))
+
+
+class _BufferedConnection(_Connection, asyncio.BufferedProtocol):
+    """Saves an allocation per read. Not for TLS, where asyncio fills the buffer once at EOF and drops the rest."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._buffer = memoryview(bytearray(READ_BYTES))
+
+    def get_buffer(self, sizehint: int) -> memoryview:
+        return self._buffer
+
+    def buffer_updated(self, nbytes: int) -> None:
+        self.data_received(self._buffer[:nbytes])
 
 
 async def _send_with(transport: httpx.AsyncBaseTransport, request: httpx.Request) -> Reply:
