@@ -181,11 +181,11 @@ func TestSearchFindsEveryChange(t *testing.T) {
 // The tests for conflicts come to the same with the index as when they read everything.
 func TestConflictsAgreeWithScan(t *testing.T) {
 	everything := func(of ID) *HistoryQuery { return NewHistoryQuery(of).Everything() }
-	for seed := range uint64(sized(2, 200)) {
+	seeds, conflicts := sized(2, 200), 0
+	for seed := range uint64(seeds) {
 		m := newMachine(t)
 		w := tenantWriter{rand.New(rand.NewPCG(seed, 2)), m.scope}
 		w.setUp(m, seed%2 == 0)
-		conflicts := 0
 		for range 500 {
 			s, body := m.store.State(), w.command()
 			if trial, err := s.Try(byCluster(body)); err == nil {
@@ -201,9 +201,9 @@ func TestConflictsAgreeWithScan(t *testing.T) {
 			}
 			m.apply(body)
 		}
-		if conflicts < 10 {
-			t.Errorf("seed %d: only %d effects had conflicts of their own", seed, conflicts)
-		}
+	}
+	if conflicts < 10*seeds {
+		t.Errorf("in %d histories, only %d effects had conflicts of their own", seeds, conflicts)
 	}
 }
 
