@@ -124,7 +124,7 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 			continue
 		}
 		if entry, ok := r.read(e.stored); ok {
-			r.block(entry, byPath, crossing)
+			r.block(entry, later.revertedBy(r, entry), byPath, crossing)
 		} else {
 			return nil, nil
 		}
@@ -159,21 +159,22 @@ func (r *Request) disownUndos(later *timeline) {
 }
 
 // block marks the moves at whose paths a later entry has changed something, and those into or out of a resource that it closed or opened.
-func (r *Request) block(e *fsm.Entry, byPath, crossing map[string][]*move) {
+func (r *Request) block(e *fsm.Entry, reverted reversals, byPath, crossing map[string][]*move) {
 	if e.Call == fsm.KindEndAccess || slices.ContainsFunc(e.Causes, func(c fsm.Cause) bool { return c.Kind == fsm.PrincipalRenamed }) {
 		return // the steps follow these
 	}
+	var reverts uint64 // the revision that the current change reverts, if that is known
 	block := func(moves []*move) {
 		for _, m := range moves {
 			// An undo of changes that came after the move leaves things as the move did.
-			cancels := len(e.Undoes) > 0 && e.Undoes[0] > m.revision
+			cancels := len(e.Undoes) > 0 && max(e.Undoes[0], reverts) > m.revision
 			if r.Budget.Spend(1) && m.blocked == 0 && m.revision < e.Revision && !cancels {
 				m.blocked = e.Revision
 			}
 		}
 	}
 	for c := range r.changesOf(e.Changes) {
-		switch c.Type {
+		switch reverts = reverted.take(c); c.Type {
 		case fsm.TypeResource:
 			block(crossing[c.Grant.URI])
 		case fsm.TypeLink:
@@ -188,6 +189,7 @@ func (r *Request) block(e *fsm.Entry, byPath, crossing map[string][]*move) {
 			block(byPath[path])
 		}
 	}
+	reverts = 0
 	// A move or removal above the emptied source changes nothing there, but the grants have no place to go back to.
 	for _, cause := range e.Causes {
 		if cause.Kind != fsm.ResourceMoved && cause.Kind != fsm.ResourceRemoved || !r.concerns(&cause) {

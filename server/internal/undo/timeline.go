@@ -99,14 +99,19 @@ type itemChange struct {
 	action fsm.Action
 }
 
-// itemChanges returns what the entry at a revision did, if the timeline has it.
-func (t *timeline) itemChanges(r *Request, revision uint64) (all []itemChange) {
+// changesAt returns the changes of the entry at a revision, if the timeline has it.
+func (t *timeline) changesAt(r *Request, revision uint64) []fsm.Change {
 	i, found := slices.BinarySearchFunc(t.entries, revision, func(e timelineEntry, revision uint64) int { return cmp.Compare(e.revision, revision) })
 	if !found || r.Budget.Err() != nil {
 		return nil
 	}
 	entry, _ := r.read(t.entries[i].stored.Whole())
-	for c := range r.changesOf(entry.Changes) {
+	return entry.Changes
+}
+
+// itemChanges returns what the entry at a revision did, if the timeline has it.
+func (t *timeline) itemChanges(r *Request, revision uint64) (all []itemChange) {
+	for c := range r.changesOf(t.changesAt(r, revision)) {
 		for it := range itemsOf(c) {
 			all = append(all, itemChange{it, c.Action})
 		}
