@@ -70,11 +70,12 @@ func (u *Undo) isRestoredAsOne(place int) bool {
 	return false
 }
 
-// occupant returns what a move or a rename found at its target, less what earlier undos have taken back since.
-func (u *Undo) occupant(move int, target Item) Expiry {
+// occupant returns what a move or a rename found at its target, less what earlier undos have taken back since. An inverse that gives
+// must not bring back what this undo has taken, either.
+func (u *Undo) occupant(move int, target Item, gives bool) Expiry {
 	there := u.steps[move].before[target]
 	for _, n := range u.after(move) {
-		if s := u.steps[n]; s.inverts != nil && s.change != u.change && s.isEdit() && u.itemAt(*s.inverts, move) == target {
+		if s := u.steps[n]; s.inverts != nil && (gives || s.change != u.change) && s.isEdit() && u.itemAt(*s.inverts, move) == target {
 			there = min(there, s.after[s.item])
 		}
 	}

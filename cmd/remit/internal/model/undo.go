@@ -146,7 +146,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			met = append(met, map[Verb]Outcome{Moved: FollowedMove, Renamed: FollowedRename}[later.Verb])
 			if there := later.before[next]; there != Absent && later.after[next] > there {
 				changed = true // it has extended the item that was there
-			} else if there = u.occupant(n, next); there.at(u.Now) > want { // this is not ours to take
+			} else if there = u.occupant(n, next, !takes); there.at(u.Now) > want { // this is not ours to take
 				want = there
 				if takes && later.Verb == Moved {
 					u.note(LeftMerged)
