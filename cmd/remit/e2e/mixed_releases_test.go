@@ -159,7 +159,12 @@ func TestMixedReleases(t *testing.T) {
 							items, next := l.page(nodes[page%len(nodes)].process, 3, cursor)
 							got, cursor = append(got, items...), next
 						}
-						if want, _ := l.page(nodes[0].process, 100, ""); !slices.Equal(got, want) {
+						want, cursor := l.page(nodes[0].process, 100, "")
+						for cursor != "" { // each level adds an event
+							items, next := l.page(nodes[0].process, 100, cursor)
+							want, cursor = append(want, items...), next
+						}
+						if !slices.Equal(got, want) {
 							t.Errorf("%s: the pages of %s?%s are %q, want %q", when, l.path, l.query, got, want)
 						}
 					}
