@@ -181,12 +181,12 @@ func TestSearchFindsEveryChange(t *testing.T) {
 // The tests for conflicts come to the same with the index as when they read everything.
 func TestConflictsAgreeWithScan(t *testing.T) {
 	everything := func(of ID) *HistoryQuery { return NewHistoryQuery(of).Everything() }
-	seeds, conflicts := sized(2, 200), 0
-	for seed := range uint64(seeds) {
+	for seed := range uint64(sized(2, 200)) {
 		m := newMachine(t)
 		w := tenantWriter{rand.New(rand.NewPCG(seed, 2)), m.scope}
 		w.setUp(m, seed%2 == 0)
-		for range 500 {
+		conflicts := 0
+		for range sized(500, 1000) {
 			s, body := m.store.State(), w.command()
 			if trial, err := s.Try(byCluster(body)); err == nil {
 				since := Since{s.Epoch, s.Revision - uint64(w.IntN(20))}
@@ -201,9 +201,9 @@ func TestConflictsAgreeWithScan(t *testing.T) {
 			}
 			m.apply(body)
 		}
-	}
-	if conflicts < 10*seeds {
-		t.Errorf("in %d histories, only %d effects had conflicts of their own", seeds, conflicts)
+		if conflicts < 10 {
+			t.Errorf("seed %d: only %d effects had conflicts of their own", seed, conflicts)
+		}
 	}
 }
 
