@@ -17,7 +17,9 @@ type creation struct {
 	revision uint64
 	uses     []use
 	seen     map[item]bool // of the uses
-	kept     bool          // because it is in use
+	// granted has the later grants of a restored role or permission, as opposed to those that came back with it. It is nil for a new one.
+	granted map[item]bool
+	kept    bool // because it is in use
 }
 
 // A use is a later grant of a created role or permission. The zero item stands for a role that has it.
@@ -27,11 +29,14 @@ type use struct {
 	exists   bool // now; if not, the undo may give it back
 }
 
-func trackCreations(steps []Step) creations {
+func trackCreations(steps []Step, later *timeline) creations {
 	all := creations{}
 	for i, s := range steps {
 		if c := s.Change; c.Action == historyv1.Action_CREATED && (c.Type == historyv1.RecordType_ROLE || c.Type == historyv1.RecordType_PERMISSION) {
 			all[idOf(c.Id)] = &creation{step: i, revision: s.Revision, seen: map[item]bool{}}
+			if e := later.at(s.Revision); e != nil && len(e.undoes) > 0 {
+				all[idOf(c.Id)].granted = map[item]bool{}
+			}
 		}
 	}
 	return all
@@ -51,10 +56,18 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 			c.uses, c.seen[it] = append(c.uses, use{it, e.Revision, now}), true
 		}
 	}
+	causes := map[*fsm.Change]*fsm.Cause{}
+	for i, cause := range e.Causes {
+		for n := range cause.Count {
+			causes[&e.Changes[cause.First+n]] = &e.Causes[i]
+		}
+	}
 	for c := range r.changesOf(e.Changes) {
 		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
 			for it := range itemsOf(c) {
-				add(it.granted, it, func() bool { return r.stored(it).exists })
+				if all[it.granted].noteGrant(it, causes[c]) || len(items.byItem[it]) > 0 {
+					add(it.granted, it, func() bool { return r.stored(it).exists })
+				}
 			}
 		}
 		for _, p := range c.Added {
@@ -64,6 +77,25 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 			add(role.ID, item{}, func() bool { return slices.Contains(r.partsOf(c.ID), role.ID) })
 		}
 	}
+}
+
+// noteGrant reports whether a later grant is a use. Moving or renaming a grant that was restored with its role is not.
+func (c *creation) noteGrant(it item, cause *fsm.Cause) bool {
+	if c == nil || c.granted == nil {
+		return true
+	}
+	source := it
+	switch {
+	case cause == nil || cause.From == "":
+	case cause.Kind == fsm.PrincipalRenamed:
+		source.principal = cause.From
+	case cause.Kind == fsm.ResourceMoved:
+		source.on = cause.From + strings.TrimPrefix(it.on, cause.To)
+	}
+	if source == it || c.granted[source] {
+		c.granted[it] = true
+	}
+	return c.granted[it]
 }
 
 // partsOf returns the permissions and roles that a role has itself, if it exists.

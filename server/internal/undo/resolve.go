@@ -104,7 +104,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	wanted := t.wanted(r)
 	takes, top := t.after.outlasts(wanted) && !t.isName, len(t.later)-1
 	switch {
-	case wanted == t.after, top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
+	case wanted == t.after, takes && t.isSuspended(), top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
 		return false, nil
 	case t.removed != 0 && !takes && t.isRemovable():
 		return false, conflict(step.Revision, RemovedSince, t.removed,

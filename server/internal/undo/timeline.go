@@ -99,13 +99,22 @@ type itemChange struct {
 	action fsm.Action
 }
 
-// changesAt returns the changes of the entry at a revision, if the timeline has it.
-func (t *timeline) changesAt(r *Request, revision uint64) []fsm.Change {
+// at returns the entry at a revision, or nil.
+func (t *timeline) at(revision uint64) *timelineEntry {
 	i, found := slices.BinarySearchFunc(t.entries, revision, func(e timelineEntry, revision uint64) int { return cmp.Compare(e.revision, revision) })
-	if !found || r.Budget.Err() != nil {
+	if !found {
 		return nil
 	}
-	entry, _ := r.read(t.entries[i].stored.Whole())
+	return &t.entries[i]
+}
+
+// changesAt returns the changes of the entry at a revision, if the timeline has it.
+func (t *timeline) changesAt(r *Request, revision uint64) []fsm.Change {
+	e := t.at(revision)
+	if e == nil || r.Budget.Err() != nil {
+		return nil
+	}
+	entry, _ := r.read(e.stored.Whole())
 	return entry.Changes
 }
 

@@ -94,6 +94,16 @@ func (t *tracker) current() value {
 // suspend makes the step look undone already. After a move without the item, an identical one at the target is somebody else's.
 func (t *tracker) suspend() { t.later = append(t.later, laterChange{value: t.before}) }
 
+// isSuspended reports whether the item is somebody else's, and has at most been shortened since.
+func (t *tracker) isSuspended() bool {
+	for _, c := range slices.Backward(t.later) {
+		if !c.shortens {
+			return c.revision == 0
+		}
+	}
+	return false
+}
+
 // resume ends a suspension if an undo of the tracked changes has given the item back, from a value.
 func (t *tracker) resume(from value) {
 	if !from.exists && len(t.later) == 1 && t.later[0].revision == 0 {

@@ -67,7 +67,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	later := r.readTimeline(steps)
 	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
 	plan.Moves = later.inverseMoves(steps)
-	items, created := trackItems(steps, later), trackCreations(steps)
+	items, created := trackItems(steps, later), trackCreations(steps, later)
 	ofSteps := map[uint64]bool{} // their entries, and those that undid or redid them
 	for _, step := range steps {
 		ofSteps[step.Revision] = true

@@ -82,7 +82,22 @@ func (p *Project) Reset(s State) { p.State, p.steps = s, nil }
 // isUndone reports whether a step was undone, and that was not undone in turn.
 func (p *Project) isUndone(place int) bool {
 	for n := place + 1; n < len(p.steps); n++ {
-		if inverts := p.steps[n].inverts; inverts != nil && *inverts == place && !p.isUndone(n) {
+		if inverts := p.steps[n].inverts; inverts != nil && *inverts == place && !p.isUndone(n) && !p.isPartlyRedone(n) {
+			return true
+		}
+	}
+	return false
+}
+
+// isPartlyRedone reports whether a step is the inverse of a removal, some of which was removed again by undoing that undo.
+func (p *Project) isPartlyRedone(place int) bool {
+	inverse := p.steps[place]
+	removal := p.steps[*inverse.inverts]
+	if removal.isEdit() || removal.Verb == Moved {
+		return false
+	}
+	for n, s := range p.steps[:place] {
+		if s.change == inverse.change && p.steps[*s.inverts].change == removal.change && s.item.Kind != Role && p.isUndone(n) {
 			return true
 		}
 	}
