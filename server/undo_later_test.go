@@ -304,6 +304,9 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a grant before a move that is undone already", "*grant a /x; *move /x /z; undo 2; grant b /x", "", "b /x"},
 		{"a move again, closed since", "grant a /x/y; move /x /z; *undo 2; close /x/y", "MOVED_SINCE", "a /x/y, closed /x/y"},
 
+		{"a group whose successor is in use", "add a; *delete-group; *create-group; add b", "CHANGED_SINCE CHANGED_SINCE", "member b"},
+		{"shortened, and undone already", "add a; *drop a; *add a; drop a - 1d; undo 3", "", "member a"},
+		{"replaced by a grant that is undone too", "*grant a /z; revoke a /z; *grant a /x; move /x /z", "", ""},
 		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},
 		{"a permission in a role", "*create-permission p; create-role r p", "IN_USE", "role r, permission p"},
 		{"a role whose grant was extended", "*create-role r read; *grant-role a r 1d; grant-role a r", "CHANGED_SINCE IN_USE", "a /r, role r"},

@@ -22,7 +22,7 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)
 		}
-		if conflict != nil && len(res.conflicts) == 0 && !t.undone && !ts.occupantSuffices(r, t) { // what came after its undo does not concern it
+		if conflict != nil && len(res.conflicts) == 0 && !ts.isMoot(r, t, after) {
 			res.conflicts = append(res.conflicts, conflict)
 		}
 		if t.applies = applies; applies {
@@ -30,6 +30,20 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		}
 	}
 	return res
+}
+
+// isMoot reports whether a conflict does not matter, because the item ends up as the undo should leave it anyway.
+func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
+	exists, isChanged := after[t.item]
+	first := ts.byItem[t.item][len(ts.of(t.item, t.revision))] // an entry can change an item several times
+	switch {
+	case t.undone: // what came after its undo does not concern it
+	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
+	case first != t && !t.isOrigin && len(t.later) > 0 && t.current() == first.before:
+	default:
+		return ts.occupantSuffices(r, t)
+	}
+	return true
 }
 
 // isUndoneWithPrevious reports whether the partial undo of a step also reverted the item's previous, opposite step. It cannot have

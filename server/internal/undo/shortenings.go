@@ -50,6 +50,10 @@ func (s shortenings) takeBack(r *Request, t *tracker) bool {
 // pop drops the shortenings that the inverse of a later step overrides.
 func (s shortenings) pop(t *tracker) {
 	if revision, ok := s.takenBack[t.item]; ok {
-		t.later = slices.DeleteFunc(t.later, func(c laterChange) bool { return c.shortens && c.revision > revision })
+		t.dropShortenings(revision)
 	}
+}
+
+func (t *tracker) dropShortenings(after uint64) {
+	t.later = slices.DeleteFunc(t.later, func(c laterChange) bool { return c.shortens && c.revision > after })
 }

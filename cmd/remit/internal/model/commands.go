@@ -104,7 +104,8 @@ func (s State) Restore(backup State, now Expiry) State {
 // Defines reports whether all roles exist that the rows of an import name, and all groups that they add members to or nest.
 func (s State) Defines(rows State) bool {
 	return !slices.ContainsFunc(rows.Items(), func(i Item) bool {
-		return i.Kind == Member && (!s.Has(Item{Kind: Group, Who: i.What}) || ScopeOf(i.Who) != "" && !s.Has(Item{Kind: Group, Who: i.Who})) ||
+		nests := strings.HasPrefix(i.Who, "group:")
+		return i.Kind == Member && (!s.Has(Item{Kind: Group, Who: i.What}) || nests && !s.Has(Item{Kind: Group, Who: i.Who})) ||
 			i.Kind == Grant && !slices.Contains(Permissions, i.What) && !s.Has(Item{Kind: Role, What: i.What})
 	})
 }

@@ -146,3 +146,28 @@ func (p *Project) itemAt(edit, place int) Item {
 	}
 	return item
 }
+
+// cancelsOut reports whether a later step is one of several in an undo that together leave their item as it was.
+func (p *Project) cancelsOut(place, later int) bool {
+	s := p.steps[later]
+	if s.inverts == nil || s.item == (Item{}) {
+		return false
+	}
+	same := slices.DeleteFunc(p.after(place), func(n int) bool { return p.steps[n].change != s.change || p.steps[n].item != s.item })
+	return len(same) > 1 && p.steps[same[0]].before[s.item] == p.steps[same[len(same)-1]].after[s.item]
+}
+
+// valueBeforeCommand returns what the item of an edit was before its command.
+func (p *Project) valueBeforeCommand(place int) Expiry {
+	edit := p.steps[place]
+	return p.steps[slices.IndexFunc(p.steps, func(s step) bool { return s.change == edit.change })].before[edit.item]
+}
+
+// goesWithRole reports whether a step is that of a grant that remit role delete took along, or an undo of that. The history omits these.
+func (p *Project) goesWithRole(s step) bool {
+	for s.inverts != nil {
+		s = p.steps[*s.inverts]
+	}
+	return s.item.Kind == Grant && !s.after.Defines(State{s.item: Never}) &&
+		!slices.ContainsFunc(p.steps, func(other step) bool { return other.change == s.change && other.item.What != s.item.What })
+}

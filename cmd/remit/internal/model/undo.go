@@ -3,7 +3,6 @@ package model
 import (
 	"fmt"
 	"slices"
-	"strings"
 )
 
 // An Outcome is a rule of undo that has applied.
@@ -50,13 +49,13 @@ type Undo struct {
 	// Unspecified says that no rule decides it:
 	//   - An item was carried by the undo of an earlier move, which may count as a move or as an edit.
 	//   - A group that others added members to would come back only to be deleted.
-	//   - A scoped group was created again, and that is to be undone too, but cannot be.
 	//   - A role was restored or deleted again after the step was undone.
 	//   - Something has happened to a grant that was deleted with its role.
 	//   - Links would form a cycle, several commands changed the parents of one resource, or a move between parents is only partly in effect.
 	Unspecified bool
 	change      int
 	undone      []int
+	blocked     []int // the commands of the moves that stay
 	restored    []restoredEdit
 	replaced    []Item // the groups that cannot come back, since others have their names
 }
@@ -73,7 +72,9 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		case u.isUndone(place):
 			u.Unspecified = u.Unspecified || s.item.Kind == Role && s.before[s.item] != u.State[s.item]
 		case s.Verb == Moved:
-			u.move(place, s)
+			if u.move(place, s); len(u.Conflicts) > conflicts {
+				u.blocked = append(u.blocked, s.change)
+			}
 		case s.item == Item{}: // a removal, or its inverse. It stands unless the edits of its command are undone
 			removals = append(removals, place)
 		case s.item.Kind == Link:
@@ -119,9 +120,9 @@ func (u *Undo) invert(place int, inverse step, next State) {
 	u.State, u.steps = next, append(u.steps, inverse)
 }
 
-// isLater reports whether a step can conflict: what is a part of this undo cannot.
+// isLater reports whether a step can conflict: what is a part of this undo cannot, unless it is a move that stays.
 func (u *Undo) isLater(s step) bool {
-	return s.change != u.change && !slices.Contains(u.undone, s.change)
+	return s.change != u.change && !slices.Contains(u.undone, s.change) || slices.Contains(u.blocked, s.change)
 }
 
 func (u *Undo) isResourceRemoval(change int) bool {
@@ -166,7 +167,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			u.note(NothingToDo) // an earlier edit of the item is to be undone too, and is already
 			return
 		}
-		if !u.isLater(later) {
+		if !u.isLater(later) || u.cancelsOut(place, n) {
 			continue
 		}
 		if why := later.removes(item); why != "" {
@@ -189,7 +190,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			removed = GroupDeleted
 		}
 	}
-	if item.Kind == Grant && !takes && !s.after.Defines(State{item: Never}) && !u.isResourceRemoval(s.change) {
+	if item.Kind == Grant && !takes && (u.goesWithRole(s) || !s.after.Defines(State{item: Never}) && !u.isResourceRemoval(s.change)) {
 		// It comes back with the role, if it is still stored.
 		u.Unspecified = u.Unspecified || changed || item != s.item ||
 			slices.ContainsFunc(u.steps[place+1:], func(later step) bool { return later.removes(item) != "" })
@@ -205,6 +206,8 @@ func (u *Undo) edit(place int, s step, start State) {
 		if !takes && !changed && u.hasGiven(item) { // it came back with one that it was merged with
 			u.invert(place, step{item: item}, u.State)
 		}
+	case changed && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
+		u.note(NothingToDo) // its command changed the item several times, and it is as before the first
 	case removed != "" && want > now:
 		u.conflict(removed, item)
 	case arrived && !takes && start[item] == want && now < want:
@@ -220,8 +223,7 @@ func (u *Undo) edit(place int, s step, start State) {
 		u.conflict(LeftScope, item)
 	case slices.ContainsFunc(u.replaced, item.uses):
 		u.conflict(GroupDeleted, item)
-	case item.Kind == Member && !u.State.Defines(State{item: Never}),
-		item.Kind == Member && strings.HasPrefix(item.Who, "group:") && !u.State.Has(Item{Kind: Group, Who: item.Who}):
+	case item.Kind == Member && !u.State.Defines(State{item: Never}):
 		u.conflict(GroupDeleted, item)
 	case item.Kind == Grant && !u.State.Defines(State{item: Never}):
 		u.conflict(RoleDeleted, item)
@@ -288,50 +290,6 @@ func (s step) removes(i Item) Outcome {
 	return ""
 }
 
-// move undoes a move, as a whole or not at all.
-func (u *Undo) move(place int, s step) {
-	for _, later := range u.inPart(place) {
-		if later.blocks(s) {
-			u.conflict(MoveOverlapped, s.Action)
-			return
-		}
-	}
-	before, after := s.before, s.after
-	for _, n := range u.after(place) {
-		later := u.steps[n]
-		if later.blocks(s) {
-			u.conflict(MoveOverlapped, s.Action)
-			return
-		}
-		if later.Verb == Renamed {
-			before, after = before.relocate(later.follow), after.relocate(later.follow)
-		}
-	}
-	next := u.State
-	for _, i := range before.Differing(after) {
-		next = next.Set(i, before[i].at(u.Now))
-	}
-	u.note(MovedBack)
-	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)
-}
-
-// blocks reports whether a step has touched either end of a move, or has closed or opened a resource that it entered or left.
-func (s step) blocks(move step) bool {
-	crossed := s.item.Kind == Closed && Below(move.From, s.item.Path) != Below(move.To, s.item.Path)
-	return crossed || s.touches(move.From) || s.touches(move.To)
-}
-
-// touches reports whether a step has changed anything on a path or below it, or has moved or removed a path that overlaps it.
-func (s step) touches(path string) bool {
-	switch s.Verb {
-	case Moved:
-		return Overlap(s.From, path) || Overlap(s.To, path)
-	case RemovedResource:
-		return Overlap(s.From, path)
-	}
-	return Below(s.item.Path, path) || s.item.Kind == Link && s.item.isOn(path)
-}
-
 // definition undoes the creation or deletion of a role or group. Grants to the name of a group need no group, and stay.
 func (u *Undo) definition(place int, s step) {
 	want := s.before[s.item]
@@ -340,9 +298,6 @@ func (u *Undo) definition(place int, s step) {
 	case s.item.Kind == Group && want != Absent && u.State.Has(s.item):
 		u.conflict(ChangedAgain, s.item) // this is another group
 		u.replaced = append(u.replaced, s.item)
-		u.Unspecified = u.Unspecified || s.item.Scope() != "" && slices.ContainsFunc(u.steps[place+1:], func(other step) bool {
-			return other.item == s.item && slices.Contains(u.undone, other.change)
-		})
 	case u.State[s.item] == want:
 		u.note(NothingToDo)
 	case want == Absent && slices.ContainsFunc(u.State.Items(), isUse):
@@ -351,5 +306,17 @@ func (u *Undo) definition(place int, s step) {
 		u.conflict(StillUsed, s.item)
 	default:
 		u.invert(place, step{item: s.item}, u.State.Set(s.item, want))
+		if s.item.Kind == Group && want == Absent {
+			u.forget(s.item)
+		}
+	}
+}
+
+// forget drops the steps that brought a group and its memberships back, only to delete them again. They leave no trace in the history.
+func (u *Undo) forget(group Item) {
+	back := slices.IndexFunc(u.steps, func(s step) bool { return s.change == u.change && s.item == group && s.after.Has(group) })
+	if back >= 0 {
+		rest := slices.DeleteFunc(u.steps[back:], func(s step) bool { return s.item == group || s.item.Kind == Member && s.item.uses(group) })
+		u.steps = u.steps[:back+len(rest)]
 	}
 }

@@ -3,6 +3,7 @@ package changes
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -41,23 +42,14 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		resp.Conflicts = plan.Conflicts
 		return resp, nil
 	}
-	u := undoing{
-		now: v, time: c.Now, roles: map[string]*permissionsv1.UpdateRoleRequest{}, conditions: map[string][]string{}, records: map[string]*historyv1.Record{},
-		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, taken: map[string]uint64{}, conflicts: plan.Conflicts,
-		merged: map[int][]uint64{},
+	u, t, err := s.dryRunInverses(ctx, req.ProjectName, plan, nil)
+	if err == nil && len(u.stuck) > 0 {
+		u, t, err = s.dryRunInverses(ctx, req.ProjectName, plan, u.stuck)
 	}
-	for _, step := range plan.Steps {
-		u.add(step.Revision, step.Change)
+	if err != nil {
+		return nil, err
 	}
-	for _, l := range plan.Relinks {
-		u.addRelink(l)
-	}
-	var t *transaction
-	if len(u.changes) > 0 {
-		changes := &changesv1.ApplyRequest{ProjectName: req.ProjectName, Changes: u.changes}
-		if t, err = s.dryRunAll(ctx, c, changes, &u); err != nil {
-			return nil, err
-		}
+	if t != nil {
 		// An inverse that names all that a role has would undo what others change meanwhile.
 		if len(u.roles)+len(u.conditions)+len(u.records) > 0 && c.State.HasOperations() {
 			t.unchanged = &fsm.Require{Scope: v.Scope(), Unchanged: &fsm.Since{Epoch: c.State.Epoch, Revision: c.State.Revision}}
@@ -102,6 +94,28 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		})
 	}
 	return resp, nil
+}
+
+// dryRunInverses turns a plan into changes, and makes a dry run if there are any. stuck are the groups that an earlier one failed to delete.
+func (s *Service) dryRunInverses(ctx context.Context, project string, plan undo.Plan, stuck map[string]bool) (*undoing, *transaction, error) {
+	c, v := rpc.InProject(ctx)
+	u := &undoing{
+		now: v, time: c.Now, roles: map[string]*permissionsv1.UpdateRoleRequest{}, conditions: map[string][]string{}, records: map[string]*historyv1.Record{},
+		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, taken: map[string]uint64{}, conflicts: slices.Clone(plan.Conflicts),
+		merged: map[int][]uint64{}, stuck: map[string]bool{},
+	}
+	maps.Copy(u.stuck, stuck)
+	for _, step := range plan.Steps {
+		u.add(step.Revision, step.Change)
+	}
+	for _, l := range plan.Relinks {
+		u.addRelink(l)
+	}
+	if len(u.changes) == 0 {
+		return u, nil, nil
+	}
+	t, err := s.dryRunAll(ctx, c, &changesv1.ApplyRequest{ProjectName: project, Changes: u.changes}, u)
+	return u, t, err
 }
 
 // rebase returns the steps as they are to be undone after all that has happened since, and the conflicts.

@@ -35,6 +35,8 @@ type undoing struct {
 	back       map[string]bool                             // the ids of what is not deleted any more
 	groups     map[*changesv1.Change]bool                  // those of the changes that bring a deleted group back
 	taken      map[string]uint64                           // the revisions of deleted groups that cannot come back, since other groups have their names
+	// stuck are the groups that could not be deleted to make room for an earlier one of that name, whose members they must not get.
+	stuck map[string]bool
 }
 
 func (u *undoing) conflict(revision uint64, reason, message string) {
@@ -49,6 +51,9 @@ func (u *undoing) skip(place int, err error) bool {
 	}
 	for _, revision := range append([]uint64{u.of[place]}, u.merged[place]...) {
 		u.conflict(revision, undo.ChangedSince, rpc.MessageOf(rpc.StatusOf(err)))
+	}
+	if name := u.changes[place].GetDeleteGroup().GetName(); u.records[name] != nil {
+		u.stuck[name] = true
 	}
 	u.of[place] = 0
 	return true
@@ -227,7 +232,7 @@ func (u *undoing) inverse(change *historyv1.Change) (inverse *changesv1.Change, 
 // recreateGroup brings a deleted group back. What it had comes next.
 func (u *undoing) recreateGroup(group *historyv1.Record) (inverse *changesv1.Change, conflict string) {
 	isDeleted := slices.ContainsFunc(u.changes, func(c *changesv1.Change) bool { return c.GetDeleteGroup().GetName() == group.Name })
-	if _, exists := u.now.Project.Group(group.Name); exists && !isDeleted {
+	if _, exists := u.now.Project.Group(group.Name); exists && (!isDeleted || u.stuck[group.Name]) {
 		return nil, group.Name + " was created again"
 	}
 	u.records[group.Name] = group

@@ -1,0 +1,62 @@
+package model
+
+import "slices"
+
+// move undoes a move, as a whole or not at all.
+func (u *Undo) move(place int, s step) {
+	for _, later := range u.inPart(place) {
+		if later.blocks(s) {
+			u.conflict(MoveOverlapped, s.Action)
+			return
+		}
+	}
+	before, after := s.before, s.after
+	for _, n := range u.after(place) {
+		later := u.steps[n]
+		switch {
+		case !later.blocks(s):
+		case u.goesWithRole(later):
+			u.Unspecified = u.Unspecified || before[later.item] != after[later.item]
+		case later.isEdit() && u.isEarlierAttempt(later.change): // what it has undone stays so, at the old path
+			if carried := u.itemAt(*later.inverts, place); before[carried] != after[carried] {
+				before = before.Set(carried, u.steps[*later.inverts].before[u.steps[*later.inverts].item])
+			}
+		default:
+			u.conflict(MoveOverlapped, s.Action)
+			return
+		}
+		if later.Verb == Renamed {
+			before, after = before.relocate(later.follow), after.relocate(later.follow)
+		}
+	}
+	next := u.State
+	for _, i := range before.Differing(after) {
+		next = next.Set(i, before[i].at(u.Now))
+	}
+	u.note(MovedBack)
+	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)
+}
+
+// isEarlierAttempt reports whether a command has undone only what is to be undone now.
+func (u *Undo) isEarlierAttempt(change int) bool {
+	return !slices.ContainsFunc(u.steps, func(s step) bool {
+		return s.change == change && (s.inverts == nil || !slices.Contains(u.undone, u.steps[*s.inverts].change))
+	})
+}
+
+// blocks reports whether a step has touched either end of a move, or has closed or opened a resource that it entered or left.
+func (s step) blocks(move step) bool {
+	crossed := s.item.Kind == Closed && Below(move.From, s.item.Path) != Below(move.To, s.item.Path)
+	return crossed || s.touches(move.From) || s.touches(move.To)
+}
+
+// touches reports whether a step has changed anything on a path or below it, or has moved or removed a path that overlaps it.
+func (s step) touches(path string) bool {
+	switch s.Verb {
+	case Moved:
+		return Overlap(s.From, path) || Overlap(s.To, path)
+	case RemovedResource:
+		return Overlap(s.From, path)
+	}
+	return Below(s.item.Path, path) || s.item.Kind == Link && s.item.isOn(path)
+}
