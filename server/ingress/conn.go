@@ -29,8 +29,10 @@ const (
 	strangerStart = 4 << 10
 	strangerBurst = 16 << 10
 	strangerRate  = 16 << 10
-	strangerPart  = 4 << 10 // is read at a time
+	strangerPart  = 1 << 10 // is read at a time
 	few           = 32
+	// callBytes is what a rejected or abandoned call counts for in addition: with header compression, a few bytes can start one.
+	callBytes = 96
 	// maxDropped and droppedWhile are how much is taken of a client that the node has hung up on, and for how long.
 	// A thousand long names fit.
 	maxDropped   = 1 << 20
@@ -74,6 +76,7 @@ func (c Caller) Receive(late <-chan time.Time) (done func(), ok bool) {
 // waits for answers keeps his place longer than others without a key.
 func (c Caller) Answered() {
 	if !c.conn.known.Load() {
+		c.conn.unpaid.Add(-1)
 		c.conn.toKeyless()
 	}
 }
@@ -102,7 +105,8 @@ type conn struct {
 	// settled is closed when it is known, or has ended: then nobody waits to read.
 	settled chan struct{}
 	settle  func()
-	due     time.Time // when a stranger is read on
+	due     time.Time    // when a stranger is read on
+	unpaid  atomic.Int64 // calls that the next Read has to count, less those that were answered
 	spoke   bool
 	hungUp  atomic.Bool
 	// A connection has one advance at most.
@@ -190,8 +194,10 @@ func (c *conn) isIdle() bool {
 
 // begin makes the connection one of those without a key, unless it has shown one.
 func (c *conn) begin() (end func(), ok bool) {
-	if !c.known.Load() && !c.called.Swap(true) {
-		c.toKeyless()
+	if !c.known.Load() {
+		if c.unpaid.Add(1); !c.called.Swap(true) {
+			c.toKeyless()
+		}
 	}
 	most, settled := c.listener.places.KeylessCalls, c.isSettled()
 	if !c.calls.begin(most) && (settled || !c.awaitKey() || !c.calls.begin(most)) {
@@ -223,6 +229,12 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.known.Load() {
 		return c.Conn.Read(p)
 	}
+	if calls := c.unpaid.Load(); calls > 0 {
+		c.unpaid.Add(-calls)
+		owed := int(calls) * callBytes
+		c.charge(max(owed-c.advance, 0))
+		c.advance = max(c.advance-owed, 0)
+	}
 	wait := time.Until(c.due)
 	if wait > 0 && !c.borrowed.Load() && c.listener.advances.take() {
 		c.borrowed.Store(true)
@@ -248,9 +260,16 @@ func (c *conn) Read(p []byte) (int, error) {
 		if earliest := time.Now().Add(-timeFor(strangerBurst)); c.due.Before(earliest) {
 			c.due = earliest
 		}
-		c.due = c.due.Add(timeFor(n * (1 + int(c.listener.waiting.Load())/few)))
+		c.charge(n)
 	}
 	return n, err
+}
+
+// charge delays the next read by the time that some bytes take. Only a connection that exceeds its rate shares it with others that do.
+func (c *conn) charge(bytes int) {
+	if c.due = c.due.Add(timeFor(bytes)); time.Until(c.due) > 0 {
+		c.due = c.due.Add(timeFor(bytes * (int(c.listener.waiting.Load()) / few)))
+	}
 }
 
 // await waits for so long, or until a stranger is none any more.

@@ -291,6 +291,44 @@ func TestStrangersAreReadSlowly(t *testing.T) {
 	}
 }
 
+func TestTinyFailedCallsAreThrottled(t *testing.T) {
+	const calls, size = 2000, 16
+	for _, answered := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			v, start := newHouse(t).visit(), time.Now()
+			go func() { _, _ = v.Write(make([]byte, calls*size)) }()
+			for range calls {
+				if _, err := io.ReadFull(v.accepted, make([]byte, size)); err != nil {
+					t.Fatal(err)
+				}
+				end, _ := v.caller().Begin()
+				if answered {
+					v.caller().Answered()
+				}
+				end()
+			}
+			if rate := calls / time.Since(start).Seconds(); answered && rate < 1000 || !answered && (rate < 100 || rate > 200) {
+				t.Errorf("answered %t: %.0f calls per second", answered, rate)
+			}
+		})
+	}
+}
+
+func TestFloodDoesNotSlowAConnectionWithinItsRate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v, part := newHouse(t).visit(), make([]byte, 100)
+		v.caller().conn.listener.waiting.Store(10 * few)
+		go func() { _, _ = v.Write(make([]byte, 1000*len(part))) }()
+		for range 1000 {
+			time.Sleep(2 * timeFor(len(part)))
+			start := time.Now()
+			if _, err := io.ReadFull(v.accepted, part); err != nil || time.Since(start) > 0 {
+				t.Fatalf("a read took %v: %v", time.Since(start), err)
+			}
+		}
+	})
+}
+
 // New connections send their first call at once, however large its headers are. Strangers can do that only so often.
 func TestAdvances(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

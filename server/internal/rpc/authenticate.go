@@ -235,7 +235,7 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		message, err := handle(service, context.WithValue(ctx, admittedKey{}, c), func(request any) error {
 			err := codec.Receive(decode, request, MaxRequestBytes)
 			exchange.began = time.Now() // a client that sends slowly does not make the call slow
-			share.shrink(sizeOf(request) + callOverhead)
+			share.shrink(decodedSize(request) + callOverhead)
 			return err
 		}, interceptor)
 		if err != nil {

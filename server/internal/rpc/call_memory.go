@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
@@ -24,6 +25,8 @@ const (
 	memoryTimeout = 2 * time.Second
 	// callOverhead is what a call takes beside its message: its headers and goroutine.
 	callOverhead = 16 << 10
+	// changeOverhead is what one change of a transaction takes beside its text, once it is decoded.
+	changeOverhead = 320
 	// maxBudgets is how many budgets there may be before all are dropped.
 	maxBudgets = 10_000
 	// smallResponse is a response that a connection takes whether or not it is read.
@@ -55,6 +58,7 @@ type BudgetOf struct {
 	ID        fsm.ID // of a key or an organisation
 	Responses bool
 	Imports   bool
+	Bulk      bool // counts writes instead of bytes
 }
 
 // A budget is memory that calls share.
@@ -188,6 +192,12 @@ func (m *callMemory) hold(c *Call, bytes int64) (release func(), err error) {
 		return nil, problem.ResponsesBusy.With()
 	}
 	return sync.OnceFunc(func() { responses.Release(bytes) }), nil
+}
+
+// decodedSize estimates the memory of a request. A transaction takes several times its encoded size.
+func decodedSize(request any) int64 {
+	transaction, _ := request.(*changesv1.ApplyRequest)
+	return sizeOf(request) + int64(len(transaction.GetChanges()))*changeOverhead
 }
 
 func sizeOf(message any) int64 {
