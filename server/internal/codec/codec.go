@@ -67,12 +67,21 @@ func (s sent) Put(*[]byte) { s() }
 type Received struct {
 	Message any
 	most    int // bytes that it may have once it is decompressed
+	turn    Turn
 	err     error
 }
 
+// A Turn waits until a large message may be decoded, and returns what to call afterwards.
+type Turn func() (done func())
+
 // Receive reads a message by a function of gRPC's.
 func Receive(decode func(any) error, message any, most int) error {
-	r := &Received{Message: message, most: most}
+	return ReceiveInTurn(decode, message, most, nil)
+}
+
+// ReceiveInTurn is Receive with an optional turn. It is taken once the whole message has arrived, so a slow sender cannot hold it.
+func ReceiveInTurn(decode func(any) error, message any, most int, turn Turn) error {
+	r := &Received{Message: message, most: most, turn: turn}
 	if err := decode(r); err != nil {
 		return err
 	}
@@ -85,6 +94,10 @@ func Receive(decode func(any) error, message any, most int) error {
 // Unmarshal reads a message.
 func (c messages) Unmarshal(data mem.BufferSlice, message any) error {
 	if r, ok := message.(*Received); ok {
+		if r.turn != nil && data.Len() > FewBytes {
+			done := r.turn()
+			defer done()
+		}
 		r.err = c.read(data, r.Message, r.most)
 		return nil
 	}

@@ -233,7 +233,7 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		}
 		defer share.release()
 		message, err := handle(service, context.WithValue(ctx, admittedKey{}, c), func(request any) error {
-			err := codec.Receive(decode, request, MaxRequestBytes)
+			err := codec.ReceiveInTurn(decode, request, MaxRequestBytes, a.pipeline.decodingTurn(ctx, c, request))
 			exchange.began = time.Now() // a client that sends slowly does not make the call slow
 			share.shrink(decodedSize(request) + callOverhead)
 			return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/problem"
 )
 
@@ -50,12 +51,27 @@ func (p *Pipeline) admitBulk(ctx context.Context, c *Call) (done func(), err err
 	if r, _ := c.Request.(*changesv1.ApplyRequest); len(r.GetChanges()) < bulkChanges || r.GetDryRun() {
 		return func() {}, nil
 	}
+	return p.takeBulkSlot(ctx, c)
+}
+
+// decodingTurn keeps a large transaction from being decoded during its organisation's bulk write, which would take a second core.
+func (p *Pipeline) decodingTurn(ctx context.Context, c *Call, request any) codec.Turn {
+	if _, ok := request.(*changesv1.ApplyRequest); !ok {
+		return nil
+	}
+	return func() func() {
+		done, _ := p.takeBulkSlot(ctx, c) // a cancelled call fails at its next step
+		return done
+	}
+}
+
+func (p *Pipeline) takeBulkSlot(ctx context.Context, c *Call) (done func(), err error) {
 	slot := p.Calls.Of(BudgetOf{ID: c.Caller.Organisation.ID, Bulk: true}, 1)
 	if err = slot.Acquire(ctx, 1); errors.Is(err, context.DeadlineExceeded) {
 		err = problem.CallTimedOut.With()
 	}
 	if err != nil {
-		return nil, &AttemptError{NotApplied: true, Cause: err}
+		return func() {}, &AttemptError{NotApplied: true, Cause: err}
 	}
 	return func() { slot.Release(1) }, nil
 }
