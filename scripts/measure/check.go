@@ -27,14 +27,8 @@ type checking struct {
 	p50 []float64 // by round
 }
 
-// measureChecks compares checks in every mode on every kind of node, in one
-// cluster.
-func measureChecks(ctx context.Context, s settings) error {
-	c, err := formCluster(ctx, s, fleet{voters: 3, replicas: 1})
-	if err != nil {
-		return err
-	}
-	defer c.end()
+// prepareChecks fills a cluster with grants, and returns every mode on every kind of node.
+func (c *cluster) prepareChecks(ctx context.Context) (all []*checking, err error) {
 	grant := func(ctx context.Context, caller, i int) (token string, err error) {
 		principal, uri := granted(caller, i)
 		return c.leader.Assign(ctx, principal, uri, []string{permission}, nil)
@@ -42,34 +36,53 @@ func measureChecks(ctx context.Context, s settings) error {
 	token := ""
 	for i := range checkedGrants {
 		if token, err = grant(ctx, 0, i); err != nil {
-			return err
+			return nil, err
 		}
 	}
 	// From here on every node has them all.
 	for _, n := range c.nodes {
 		if err := n.check(ctx, 0, 0, permissionsv1.Consistency_AT_LEAST_AS_FRESH, token); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	bare, err := startEcho(ctx, c.leader.Key, nil)
-	if err != nil {
-		return err
-	}
-	defer bare.Kill()
 	written := 0
 	fresh := func(ctx context.Context) (string, error) {
 		written++
 		return grant(ctx, 1, written)
 	}
-	all := []*checking{{place: "a bare gRPC echo", node: bare}}
 	for _, place := range []struct {
 		name string
 		*node
 	}{{"leader", c.leader}, {"follower", c.follower()}, {"replica", c.nodes[3]}} {
+		place.name = c.leader.Binary + ", " + place.name
 		all = append(all,
 			&checking{place: place.name, mode: "minimize_latency", node: place.node, consistency: permissionsv1.Consistency_MINIMIZE_LATENCY},
 			&checking{place: place.name, mode: "at_least_as_fresh", node: place.node, consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, token: fresh},
 			&checking{place: place.name, mode: "fully_consistent", node: place.node, consistency: permissionsv1.Consistency_FULLY_CONSISTENT})
+	}
+	return all, nil
+}
+
+// measureChecks compares the latency of checks, in one cluster per program.
+func measureChecks(ctx context.Context, s settings) error {
+	bare, err := startEcho(ctx, harness.NewKey(), nil)
+	if err != nil {
+		return err
+	}
+	defer bare.Kill()
+	all := []*checking{{place: "a bare gRPC echo", node: bare}}
+	var clusters []*cluster
+	for _, program := range s.programs() {
+		c, err := formCluster(ctx, program, fleet{voters: 3, replicas: 1})
+		if err != nil {
+			return err
+		}
+		defer c.end()
+		modes, err := c.prepareChecks(ctx)
+		if err != nil {
+			return err
+		}
+		all, clusters = append(all, modes...), append(clusters, c)
 	}
 	order := slices.Clone(all)
 	for round := range s.rounds + 1 {
@@ -88,7 +101,7 @@ func measureChecks(ctx context.Context, s settings) error {
 		slices.Reverse(order)
 	}
 	reportChecks(s, all)
-	return shareRounds(ctx, s, c.leader, c.follower())
+	return shareRounds(ctx, s, clusters[0].leader, clusters[0].follower())
 }
 
 // drive makes checks for a while, one after the other. What writes a token takes is

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -13,7 +14,10 @@ import (
 
 // measureIdle compares how much of a processor three nodes use that nobody calls.
 func measureIdle(ctx context.Context, s settings) error {
-	all := []*contender{{name: "remit", open: openRemit(s, false)}, {name: "etcd", open: openEtcd}}
+	all := []*contender{{name: "etcd", open: openEtcd}}
+	for _, program := range s.programs() {
+		all = append(all, &contender{name: program.remit, open: openRemit(program, false)})
+	}
 	used := map[string][]float64{}
 	for round := range max(s.rounds/3, 1) {
 		for _, one := range all {
@@ -35,9 +39,9 @@ func measureIdle(ctx context.Context, s settings) error {
 		}
 		slices.Reverse(all)
 	}
-	fmt.Printf("The processor time of three nodes that nobody calls, in percent of one processor; medians of %d, and the least and the most.\n\n", len(used["remit"]))
+	fmt.Printf("The processor time of three nodes that nobody calls, in percent of one processor; medians of %d, and the least and the most.\n\n", len(used[s.remit]))
 	var rows [][]string
-	for _, name := range []string{"remit", "etcd"} {
+	for _, name := range slices.Sorted(maps.Keys(used)) {
 		rows = append(rows, []string{name, fmt.Sprintf("%.1f %%", median(used[name])), fmt.Sprintf("%.1f to %.1f %%", slices.Min(used[name]), slices.Max(used[name]))})
 	}
 	table([]string{"", "of one processor", "range"}, rows)

@@ -28,6 +28,7 @@ const (
 // An importing is a table that goes into a new cluster, out of it, and is undone there.
 type importing struct {
 	fleet
+	remit string
 	table string
 	each  int // rows of a principal
 	line  func(principal, resource string, i int) string
@@ -53,7 +54,7 @@ func measureImports(ctx context.Context, s settings) error {
 		return principal + "," + role + ",," + resource + ",," + first.Add(time.Duration(i)*time.Second).Format(time.RFC3339) + "\n"
 	}
 	one := fleet{voters: 1}
-	all := []*importing{
+	tables := []importing{
 		{fleet: one, table: "10 rows for each principal", each: 10, line: ofRole},
 		{fleet: fleet{voters: 3}, table: "the same", each: 10, line: ofRole},
 		{fleet: one, table: "the same in random order", each: 10, line: ofRole, mixed: true},
@@ -61,13 +62,22 @@ func measureImports(ctx context.Context, s settings) error {
 		{fleet: one, table: "permissions instead of roles", each: 10, line: ofPermission},
 		{fleet: one, table: "an end of its own in each row", each: 10, line: withEnd},
 	}
+	var all []*importing
+	programs := s.programs()
+	for _, t := range tables {
+		for _, program := range programs {
+			t := t
+			t.remit = program.remit
+			all = append(all, &t)
+		}
+	}
 	var single []float64 // seconds
 	order := slices.Clone(all)
 	for round := range max(s.rounds/3, 1) {
 		for _, t := range order {
-			progress("imports, round %d: %s, %s", round+1, t.fleet, t.table)
+			progress("imports, round %d: %s, %s, %s", round+1, t.remit, t.fleet, t.table)
 			if err := t.measure(ctx, s); err != nil {
-				return fmt.Errorf("%s, %s: %w", t.fleet, t.table, err)
+				return fmt.Errorf("%s, %s, %s: %w", t.remit, t.fleet, t.table, err)
 			}
 		}
 		write, end, err := openRemit(s, false)(ctx, s, "", 1)
@@ -85,7 +95,7 @@ func measureImports(ctx context.Context, s settings) error {
 	reportImports(s, all, median(single))
 	return errors.Join(
 		s.promise("an import into one node", middle(all[0].imports).elapsed, 15*time.Second),
-		s.promise("an import into three nodes", middle(all[1].imports).elapsed, 30*time.Second),
+		s.promise("an import into three nodes", middle(all[len(programs)].imports).elapsed, 30*time.Second),
 		s.promise("an export", middle(all[0].exports).elapsed, 10*time.Second),
 	)
 }
@@ -108,6 +118,7 @@ func (t *importing) content(rows int) (file, exported []byte) {
 }
 
 func (t *importing) measure(ctx context.Context, s settings) error {
+	s.remit = t.remit
 	c, err := formCluster(ctx, s, t.fleet)
 	if err != nil {
 		return err
@@ -202,8 +213,10 @@ func reportImports(s settings, all []*importing, single float64) {
 		s.rows, len(all[0].imports))
 	var rows [][]string
 	for _, t := range all {
-		rows = append(rows, []string{t.fleet.String(), t.table, middle(t.imports).String(), middle(t.exports).String(), middle(t.undos).String(), mib(t.history)})
+		rows = append(rows, []string{
+			t.remit, t.fleet.String(), t.table, middle(t.imports).String(), middle(t.exports).String(), middle(t.undos).String(), mib(t.history),
+		})
 	}
-	table([]string{"into", "table", "import", "export", "undo", "history"}, rows)
+	table([]string{"program", "into", "table", "import", "export", "undo", "history"}, rows)
 	fmt.Printf("\n64 clients that make single grants would take %.0f s for as many, on a single node.\n", single)
 }

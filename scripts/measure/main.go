@@ -69,6 +69,18 @@ func (s settings) programs() []settings {
 	return []settings{s, other}
 }
 
+// forEachProgram runs a section once per program. It suits figures that depend on timers rather than on the machine's speed.
+func forEachProgram(run func(context.Context, settings) error) func(context.Context, settings) error {
+	return func(ctx context.Context, s settings) (err error) {
+		for i, program := range s.programs() {
+			fmt.Printf("\n### %s\n\n", program.remit)
+			program.promises = s.promises && i == 0
+			err = errors.Join(err, run(ctx, program))
+		}
+		return err
+	}
+}
+
 // headings are those of a table with a column for each program.
 func (s settings) headings(first string) []string {
 	all := []string{first}
@@ -86,7 +98,7 @@ type section struct {
 
 var sections = []section{
 	{"form", "Forming", measureForming},
-	{"recovery", "Recovery", measureRecovery},
+	{"recovery", "Recovery", forEachProgram(measureRecovery)},
 	{"hang", "A disk that hangs", measureHangs},
 	{"beside", "Writes beside etcd", measureBeside},
 	{"writes", "Write targets", measureWrites},
@@ -120,7 +132,7 @@ func main() {
 		{voters: 3, replicas: 2, aside: true}, {voters: 3, replicas: 4, aside: true},
 	}, tenantSettings: tenantSettings{checkRounds: 41, checks: 500, baseline: 10 * time.Second, quiet: 4 * time.Second, managing: 20_000}}
 	flag.StringVar(&s.remit, "remit", "bin/remit", "the remit to measure")
-	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections hang, beside, writes, large, rest and throughput")
+	flag.StringVar(&s.against, "against", "", "an earlier remit, to measure beside it in the sections recovery, hang, beside, writes, idle, check, rest, imports, large and throughput")
 	flag.StringVar(&s.etcd, "etcd", "bin/etcd", "the etcd to measure beside it")
 	flag.IntVar(&s.forms, "forms", 10, "clusters to form")
 	flag.IntVar(&s.kills, "kills", 20, "leaders to kill")
@@ -194,6 +206,7 @@ func (s settings) run(ctx context.Context, chosen []section) error {
 	}
 	defer os.RemoveAll(dir)
 	fmt.Printf("%s/%s, %d CPUs, data in %s, %s\n", runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), filepath.Dir(dir), time.Now().UTC().Format(time.RFC3339))
+	var failures []error // a failed section does not stop the others
 	for _, one := range chosen {
 		s := s
 		if s.smoke {
@@ -207,7 +220,10 @@ func (s settings) run(ctx context.Context, chosen []section) error {
 		fmt.Printf("\n## %s\n\n", one.title)
 		machine, own, started := busy(), ownCPU(), time.Now()
 		if err := one.run(ctx, s); err != nil {
-			return fmt.Errorf("%s: %w", one.name, err)
+			progress("section %s failed: %v", one.name, err)
+			if failures = append(failures, fmt.Errorf("%s: %w", one.name, err)); ctx.Err() != nil {
+				break
+			}
 		}
 		elapsed := time.Since(started)
 		fmt.Printf("\nMeasured for %s; other processes took %s of the machine's CPUs.\n",
@@ -216,7 +232,7 @@ func (s settings) run(ctx context.Context, chosen []section) error {
 			return err
 		}
 	}
-	return nil
+	return errors.Join(failures...)
 }
 
 // progress tells whoever waits what is going on; the result is on stdout.
