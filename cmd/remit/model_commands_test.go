@@ -202,7 +202,7 @@ func (r *modelRun) close() {
 	}
 	who := r.someOf(slices.Concat(modelPeople, r.groups()))
 	kept, found := s.Keep(who, path)
-	if !found {
+	if !found || !kept.InScope() { // a link can bring in a scoped grant, which cannot be copied
 		r.rejected("resource close %s --keep %s --yes", path, who)
 		return
 	}

@@ -65,7 +65,7 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 	for c := range r.changesOf(e.Changes) {
 		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
 			for it := range itemsOf(c) {
-				if all[it.granted].noteGrant(it, causes[c]) || len(items.byItem[it]) > 0 {
+				if all[it.granted].noteGrant(it, c, causes[c]) || len(items.byItem[it]) > 0 {
 					add(it.granted, it, func() bool { return r.stored(it).exists })
 				}
 			}
@@ -79,8 +79,8 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 	}
 }
 
-// noteGrant reports whether a later grant is a use. Moving or renaming a grant that was restored with its role is not.
-func (c *creation) noteGrant(it item, cause *fsm.Cause) bool {
+// noteGrant reports whether a later grant is a use. Moving, renaming or shortening a grant that was restored with its role is not.
+func (c *creation) noteGrant(it item, change *fsm.Change, cause *fsm.Cause) bool {
 	if c == nil || c.granted == nil {
 		return true
 	}
@@ -92,7 +92,7 @@ func (c *creation) noteGrant(it item, cause *fsm.Cause) bool {
 	case cause.Kind == fsm.ResourceMoved:
 		source.on = cause.From + strings.TrimPrefix(it.on, cause.To)
 	}
-	if source == it || c.granted[source] {
+	if before, after := transition(change); source == it && after.outlasts(before) || c.granted[source] {
 		c.granted[it] = true
 	}
 	return c.granted[it]

@@ -258,8 +258,8 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 				}
 				if !isSelected {
 					t.occupant.observe(e, before, after, true)
-					t.noteSelf(e, after.outlasts(before))
-					if first := e.Undoes[0]; !after.exists && t.revision < first { // it also took back what was shortened since
+					isSelf := t.noteSelf(e, after.outlasts(before))
+					if first := e.Undoes[0]; !isSelf && !after.exists && t.revision < first { // it also took back what was shortened since
 						t.dropShortenings(first)
 					}
 				}

@@ -108,7 +108,9 @@ func (r *Request) addFollowing(q *fsm.HistoryQuery, e *fsm.Entry) bool {
 			case end == "" && (cause.Kind == fsm.ResourceMoved || cause.Kind == fsm.PrincipalRenamed):
 				return false
 			case cause.Kind == fsm.ResourceMoved:
-				q.Near(end).CausesNear(end)
+				if q.Near(end).CausesNear(end); r.Selects(e) {
+					q.Unscoped(fsm.TypeGroup) // the index lacks the paths of a deleted group's grants
+				}
 			case cause.Kind == fsm.PrincipalRenamed:
 				r.addName(q.Principal(end).CausesOf(end), end)
 			}

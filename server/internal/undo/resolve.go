@@ -40,6 +40,7 @@ func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
 	case first != t && !t.isOrigin && len(t.later) > 0 && t.current() == first.before:
+	case !isChanged && t.principal != "" && t.on != "" && (fsm.IsGroup(t.on) || r.MaySee(t.on)) && t.before.exists && r.stored(t.item) == t.before:
 	default:
 		return ts.occupantSuffices(r, t)
 	}

@@ -96,12 +96,7 @@ func (t *tracker) suspend() { t.later = append(t.later, laterChange{value: t.bef
 
 // isSuspended reports whether the item is somebody else's, and has at most been shortened since.
 func (t *tracker) isSuspended() bool {
-	for _, c := range slices.Backward(t.later) {
-		if !c.shortens {
-			return c.revision == 0
-		}
-	}
-	return false
+	return !t.isOnlyShortened() && len(t.later) > 0 && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 && !c.shortens })
 }
 
 // resume ends a suspension if an undo of the tracked changes has given the item back, from a value.

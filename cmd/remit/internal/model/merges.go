@@ -81,3 +81,16 @@ func (u *Undo) occupant(move int, target Item, gives bool) Expiry {
 	}
 	return there
 }
+
+// isRestoredOnto reports whether an undo has followed a move or a rename, and restored an unrelated item in the place of an edit's.
+func (u *Undo) isRestoredOnto(place int) bool {
+	for n, s := range u.steps {
+		if s.inverts == nil || *s.inverts <= place || s.after[s.item] <= s.before[s.item] || !u.isLater(s) || u.isUndone(n) {
+			continue
+		}
+		if other := u.steps[*s.inverts]; u.isLater(other) && s.item == u.itemAt(place, n) && other.item != u.itemAt(place, *s.inverts) {
+			return true
+		}
+	}
+	return false
+}

@@ -2,7 +2,7 @@ package model
 
 import "slices"
 
-// move undoes a move, as a whole or not at all.
+// move undoes a move, as a whole or not at all, except that it gives nothing back to a removed principal.
 func (u *Undo) move(place int, s step) {
 	for _, later := range u.inPart(place) {
 		if later.blocks(s) {
@@ -14,7 +14,7 @@ func (u *Undo) move(place int, s step) {
 	for _, n := range u.after(place) {
 		later := u.steps[n]
 		switch {
-		case !later.blocks(s):
+		case !later.blocks(s), !u.isLater(later):
 		case u.goesWithRole(later):
 			u.Unspecified = u.Unspecified || before[later.item] != after[later.item]
 		case later.isEdit() && u.isEarlierAttempt(later.change): // what it has undone stays so, at the old path
@@ -32,6 +32,12 @@ func (u *Undo) move(place int, s step) {
 	next := u.State
 	for _, i := range before.Differing(after) {
 		next = next.Set(i, before[i].at(u.Now))
+		for _, n := range u.after(place) {
+			if why := u.steps[n].removes(i); why != "" && u.isLater(u.steps[n]) && next[i] > u.State[i] {
+				u.conflict(why, i)
+				next = next.Set(i, u.State[i])
+			}
+		}
 	}
 	u.note(MovedBack)
 	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)

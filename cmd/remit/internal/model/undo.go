@@ -72,7 +72,7 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		case u.isUndone(place):
 			u.Unspecified = u.Unspecified || s.item.Kind == Role && s.before[s.item] != u.State[s.item]
 		case s.Verb == Moved:
-			if u.move(place, s); len(u.Conflicts) > conflicts {
+			if u.move(place, s); len(u.steps) == steps {
 				u.blocked = append(u.blocked, s.change)
 			}
 		case s.item == Item{}: // a removal, or its inverse. It stands unless the edits of its command are undone
@@ -144,6 +144,10 @@ func (u *Undo) edit(place int, s step, start State) {
 		later := u.steps[n]
 		if next := later.follow(item); next != item {
 			u.Unspecified = u.Unspecified || later.inverts != nil
+			if !takes && !changed && !later.before.Has(item) && u.valueBeforeRun(place) == Absent {
+				u.note(NothingToDo) // it came and went before, and both are to be undone
+				return
+			}
 			met = append(met, map[Verb]Outcome{Moved: FollowedMove, Renamed: FollowedRename}[later.Verb])
 			if there := later.before[next]; there != Absent && later.after[next] > there {
 				changed = true // it has extended the item that was there
@@ -175,6 +179,9 @@ func (u *Undo) edit(place int, s step, start State) {
 		}
 		switch was, is := later.before[item], later.after[item]; {
 		case was == is || later.isEdit() && later.item != item || !later.isEdit() && later.follow(item) == item && was > is:
+		case is == Absent && was == want && !u.State.Defines(State{item: Never}) && u.goesWithRole(later):
+			u.note(NothingToDo) // it is stored as wanted, for the role's return
+			return
 		case Absent < is && is < was && u.isTakenBack(place, n):
 		case takes && Absent < is && is < was:
 			met = append(met, RevokedShorter)
@@ -184,7 +191,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			}
 		}
 	}
-	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place)
+	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place) || !takes && u.State[item] < want && u.isRestoredOnto(place)
 	for _, later := range u.inPart(place) {
 		if later.removes(item) == GroupDeleted && u.isLater(later) {
 			removed = GroupDeleted
@@ -304,6 +311,7 @@ func (u *Undo) definition(place int, s step) {
 		cameBack := slices.ContainsFunc(u.steps, func(other step) bool { return other.change == u.change && other.item == s.item })
 		u.Unspecified = u.Unspecified || cameBack && s.item.Kind == Group
 		u.conflict(StillUsed, s.item)
+		u.keepGrantsOf(s.item)
 	default:
 		u.invert(place, step{item: s.item}, u.State.Set(s.item, want))
 		if s.item.Kind == Group && want == Absent {
@@ -318,5 +326,14 @@ func (u *Undo) forget(group Item) {
 	if back >= 0 {
 		rest := slices.DeleteFunc(u.steps[back:], func(s step) bool { return s.item == group || s.item.Kind == Member && s.item.uses(group) })
 		u.steps = u.steps[:back+len(rest)]
+	}
+}
+
+// keepGrantsOf drops the steps of the grants that were to go with a role, which stays.
+func (u *Undo) keepGrantsOf(role Item) {
+	for n := len(u.steps) - 1; role.Kind == Role && u.steps[n].change == u.change; n-- {
+		if s := u.steps[n]; s.item.uses(role) && !s.after.Has(s.item) && u.goesWithRole(s) {
+			u.State, u.steps = u.State.Set(s.item, s.before[s.item]), slices.Delete(u.steps, n, n+1)
+		}
 	}
 }
