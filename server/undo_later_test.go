@@ -310,6 +310,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"replaced by a grant that is undone too", "*grant a /z; revoke a /z; *grant a /x; move /x /z", "", ""},
 		{"a restored role whose grant was shortened", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r 1d", "", ""},
 		{"restored by an overlapping undo", "grant a /x; revoke a /x; grant a /x; *revoke a /x 1d; *stop b; undo 3; undo 2 5", "", "a /x"},
+		{"shortened and undone before a removal", "*grant a /x; *revoke a /x 1d; undo 1; remove a", "", ""},
 		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},
 		{"a permission in a role", "*create-permission p; create-role r p", "IN_USE", "role r, permission p"},
 		{"a role whose grant was extended", "*create-role r read; *grant-role a r 1d; grant-role a r", "CHANGED_SINCE IN_USE", "a /r, role r"},

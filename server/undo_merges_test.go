@@ -60,6 +60,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
 		{"changed again, onto another grant", "grant b /x; grant a /x; *revoke a /x; grant a /x 1d; *revoke a /x; grant a /z; move /x /z", "", "a /z, b /z"},
 		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "CHANGED_SINCE", "closed /z"},
+		{"not carried, and redone onto a shorter grant", "grant b /x; grant a /z 1d; *grant a /x; undo 3; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"not carried, and half undone", gone + "; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"not carried, onto another member", "provision u; add corp/u - 1d; add corp/u; drop corp/u; add corp/v; rename u v; undo 3 4; expire; *add a", "", "member corp/v"},
 	} {

@@ -100,7 +100,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 		}
 	}
 	if t.noteSelf(e, gives) || t.ignore(e, gives, lastOwn) {
-		t.resume(before)
+		t.resume(before, after)
 		return
 	}
 	// An undo that overlaps an earlier one can give an item back only to take it again.
@@ -263,7 +263,7 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 						t.dropShortenings(first)
 					}
 				}
-				t.resume(before)
+				t.resume(before, after)
 			}
 		}
 	}

@@ -20,7 +20,11 @@ type occupant struct {
 // expectOccupant notes that an entry has relocated the trackers of an item without carrying the item.
 func (ts *trackers) expectOccupant(e *fsm.Entry, same []*tracker) {
 	last := same[len(same)-1]
-	if now := last.current(); last.principal == "" || last.on == "" || now.exists && (now.until == 0 || now.until > e.Time) {
+	now := last.current()
+	if last.undone && len(last.later) == 0 {
+		now = last.before
+	}
+	if last.principal == "" || last.on == "" || now.exists && (now.until == 0 || now.until > e.Time) {
 		return // the history also omits the moved grants of a deleted role
 	}
 	ts.hasSuspended = true

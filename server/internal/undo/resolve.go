@@ -14,7 +14,7 @@ import (
 // resolve decides which items of a step are still to be undone, and returns its conflicts. It notes in after whether they exist then.
 func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (res result) {
 	for _, t := range ts.ofStep[i] {
-		if _, isChanged := after[t.item]; t.undone && !isChanged && (!t.partly || ts.isUndoneWithPrevious(t)) {
+		if _, isChanged := after[t.item]; !isChanged && ts.isUndone(t) {
 			continue // it is undone, and the inverse of no later step brings it back
 		}
 		ts.shortenings.pop(t)
@@ -39,24 +39,37 @@ func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	switch {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
-	case first != t && !t.isOrigin && len(t.later) > 0 && t.current() == first.before:
-	case !isChanged && t.principal != "" && t.on != "" && (fsm.IsGroup(t.on) || r.MaySee(t.on)) && t.before.exists && r.stored(t.item) == t.before:
+	case first != t && !t.isOrigin && t.current() == first.before:
+	case !isChanged && ts.isStoredAsWanted(r, t):
 	default:
 		return ts.occupantSuffices(r, t)
 	}
 	return true
 }
 
-// isUndoneWithPrevious reports whether the partial undo of a step also reverted the item's previous, opposite step. It cannot have
-// skipped this one then, and repeating it would take away what the other's inverse gave back.
-func (ts *trackers) isUndoneWithPrevious(t *tracker) bool {
-	same := ts.byItem[t.item]
-	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
-	if i == 0 {
+// isStoredAsWanted reports whether a grant or membership that the caller may see has its earlier value, or that of its occupant.
+func (ts *trackers) isStoredAsWanted(r *Request, t *tracker) bool {
+	if t.principal == "" || t.on == "" || !fsm.IsGroup(t.on) && !r.MaySee(t.on) {
 		return false
 	}
-	previous := same[i-1]
-	return previous.undone && previous.self.gives != t.self.gives && slices.Contains(previous.self.undone, t.self.undone[len(t.self.undone)-1])
+	now := r.stored(t.item)
+	return now.exists && (now == t.before || t.occupant != nil && t.occupant.seen != 0 && now.outlasts(t.before) && now == ts.occupantOf(r, t))
+}
+
+// isUndone reports whether an earlier undo has reverted a step.
+func (ts *trackers) isUndone(t *tracker) bool {
+	same := ts.byItem[t.item]
+	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
+	if i == 0 || t.undone && !t.partly || !same[i-1].undone || same[i-1].self.gives == t.self.gives {
+		return t.undone && !t.partly
+	}
+	undos := same[i-1].self.undone // of the item's previous, opposite step
+	if t.undone {
+		// A partial undo that reverted that step cannot have skipped this one, and repeating it would take what that gave back.
+		return slices.Contains(undos, t.self.undone[len(t.self.undone)-1])
+	}
+	// A shortening goes with the grant.
+	return !t.self.gives && t.after.exists && !t.isName && !t.isOrigin && undos[len(undos)-1] > t.revision
 }
 
 // remainder returns what remains of a resolved step.

@@ -99,9 +99,9 @@ func (t *tracker) isSuspended() bool {
 	return !t.isOnlyShortened() && len(t.later) > 0 && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 && !c.shortens })
 }
 
-// resume ends a suspension if an undo of the tracked changes has given the item back, from a value.
-func (t *tracker) resume(from value) {
-	if !from.exists && len(t.later) == 1 && t.later[0].revision == 0 {
+// resume ends a suspension if an undo of the tracked changes has given the item back, or has extended its occupant.
+func (t *tracker) resume(from, to value) {
+	if (!from.exists || t.occupant != nil && to.outlasts(from)) && len(t.later) == 1 && t.later[0].revision == 0 {
 		t.later = nil
 	}
 }

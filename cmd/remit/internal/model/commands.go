@@ -131,5 +131,6 @@ func (s State) Apply(file Policy, prune bool, now Expiry) State {
 		}
 		return Below(i.Path, file.Owns) || Below(i.Scope(), file.Owns) || file.Owns == "/" && slices.Contains([]Kind{Role, Group, Member}, i.Kind)
 	}
-	return s.Without(func(i Item) bool { return named(i) || prune && owned(i) && (i.Kind != Link || file.HasLinks) }).Add(file.Items.At(now))
+	next := s.Without(func(i Item) bool { return named(i) || prune && owned(i) && (i.Kind != Link || file.HasLinks) }).Add(file.Items.At(now))
+	return next.Without(func(i Item) bool { return i.Kind == Member && !next.Defines(State{i: Never}) }) // a deleted group leaves all others
 }

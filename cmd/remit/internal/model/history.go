@@ -1,6 +1,9 @@
 package model
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // A Project is a state, and the steps that have led to it since the last restore.
 type Project struct {
@@ -104,6 +107,17 @@ func (p *Project) isPartlyRedone(place int) bool {
 	return false
 }
 
+// isWhollyUndone reports whether an undo has reverted a command without conflicts, and nothing of that was redone.
+func (p *Project) isWhollyUndone(change int) bool {
+	incomplete := map[int]bool{} // by undo
+	for n, s := range p.steps {
+		if s.inverts != nil && p.steps[*s.inverts].change == change {
+			incomplete[s.change] = incomplete[s.change] || s.partial || p.isUndone(n)
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(incomplete)), false)
+}
+
 // after returns the places of the steps after one that still stand. A step and its inverse cancel out.
 func (p *Project) after(place int) (places []int) {
 	for n := place + 1; n < len(p.steps); n++ {
@@ -114,8 +128,8 @@ func (p *Project) after(place int) (places []int) {
 	return places
 }
 
-// inPart returns the steps after one that are undone, while others of their command are not. Such a command still deletes its groups,
-// and still blocks the undo of a move.
+// inPart returns the steps after one that are undone, while others of their command are not. Such a command still
+// blocks the undo of a move.
 func (p *Project) inPart(place int) (steps []step) {
 	for n, s := range p.steps {
 		if s.partial && *s.inverts > place && !p.isUndone(n) {

@@ -174,7 +174,7 @@ func (u *Undo) edit(place int, s step, start State) {
 		if !u.isLater(later) || u.cancelsOut(place, n) {
 			continue
 		}
-		if why := later.removes(item); why != "" {
+		if why := later.removes(item); why != "" && why != GroupDeleted {
 			removed = why
 		}
 		switch was, is := later.before[item], later.after[item]; {
@@ -192,8 +192,8 @@ func (u *Undo) edit(place int, s step, start State) {
 		}
 	}
 	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place) || !takes && u.State[item] < want && u.isRestoredOnto(place)
-	for _, later := range u.inPart(place) {
-		if later.removes(item) == GroupDeleted && u.isLater(later) {
+	for _, later := range u.steps[place+1:] {
+		if later.removes(item) == GroupDeleted && u.isLater(later) && !u.isWhollyUndone(later.change) {
 			removed = GroupDeleted
 		}
 	}
@@ -213,7 +213,7 @@ func (u *Undo) edit(place int, s step, start State) {
 		if !takes && !changed && u.hasGiven(item) { // it came back with one that it was merged with
 			u.invert(place, step{item: item}, u.State)
 		}
-	case changed && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
+	case (changed || removed != "") && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
 		u.note(NothingToDo) // its command changed the item several times, and it is as before the first
 	case removed != "" && want > now:
 		u.conflict(removed, item)
