@@ -67,7 +67,7 @@ func (s *story) make(words []string) {
 	case "drop":
 		request = &accessv1.RemoveGroupMembersRequest{Name: "group:g", Members: []string{a}}
 	case "delete-group":
-		request = &accessv1.DeleteGroupRequest{Name: "group:g"}
+		request = &accessv1.DeleteGroupRequest{Name: "group:g" + a}
 	case "create-group":
 		request = &accessv1.CreateGroupRequest{Name: "group:g"}
 	case "create-permission":
@@ -300,6 +300,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move, with a grant redone since", "grant b /x; *grant a /x; undo 2; *move /x /z; undo 3", "MOVED_SINCE", "b /z"},
 		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
 		{"a move, and a group deleted there", "grant a /x; grant group:g /z; *move /x /z; delete-group", "MOVED_SINCE", "a /z"},
+		{"a move, and a scoped group deleted there", "add-in b /t; grant a /t/x; grant group:g@/t /t/z; *move /t/x /t/z; delete-group @/t", "MOVED_SINCE", "a /t/z"},
 		{"a move, renamed since", "provision u; grant corp/u /x; *move /x /z; rename u v", "", "corp/v /x"},
 		{"a grant before a blocked move", "grant b /x; *grant a /x; *move /x /z; close /z", "MOVED_SINCE", "b /z, closed /z"},
 		{"a grant before a move that is undone already", "*grant a /x; *move /x /z; undo 2; grant b /x", "", "b /x"},
@@ -311,6 +312,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a restored role whose grant was shortened", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r 1d", "", ""},
 		{"restored by an overlapping undo", "grant a /x; revoke a /x; grant a /x; *revoke a /x 1d; *stop b; undo 3; undo 2 5", "", "a /x"},
 		{"shortened and undone before a removal", "*grant a /x; *revoke a /x 1d; undo 1; remove a", "", ""},
+		{"shortened before a grant that is undone", "grant a /x; *revoke a /x 2d; *stop b; revoke a /x 1d; *revoke a /x; *grant a /x; undo 3 6", "CHANGED_SINCE", "a /x~"},
 		{"a role in use", "*create-permission p; *create-role r p; grant-role a r", "IN_USE IN_USE", "a /r, role r, permission p"},
 		{"a permission in a role", "*create-permission p; create-role r p", "IN_USE", "role r, permission p"},
 		{"a role whose grant was extended", "*create-role r read; *grant-role a r 1d; grant-role a r", "CHANGED_SINCE IN_USE", "a /r, role r"},

@@ -61,6 +61,8 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"changed again, onto another grant", "grant b /x; grant a /x; *revoke a /x; grant a /x 1d; *revoke a /x; grant a /z; move /x /z", "", "a /z, b /z"},
 		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "CHANGED_SINCE", "closed /z"},
 		{"not carried, and redone onto a shorter grant", "grant b /x; grant a /z 1d; *grant a /x; undo 3; move /x /z; undo 4", "", "a /z~, b /z"},
+		{"redone after two moves", "grant b /x; grant a /y 1d; grant a /z 2d; *grant a /x; undo 4; move /x /y; move /y /z; undo 5", "", "a /z~, b /z"},
+		{"redone, and then merged", "grant b /x; *grant a /x; undo 2; move /x /y; undo 3; grant a /z; move /y /z; *revoke a /z 1d; undo 8", "", "a /z, b /z"},
 		{"not carried, and half undone", gone + "; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"not carried, onto another member", "provision u; add corp/u - 1d; add corp/u; drop corp/u; add corp/v; rename u v; undo 3 4; expire; *add a", "", "member corp/v"},
 	} {

@@ -56,16 +56,14 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 			c.uses, c.seen[it] = append(c.uses, use{it, e.Revision, now}), true
 		}
 	}
-	causes := map[*fsm.Change]*fsm.Cause{}
-	for i, cause := range e.Causes {
-		for n := range cause.Count {
-			causes[&e.Changes[cause.First+n]] = &e.Causes[i]
+	for i := range e.Changes {
+		c := &e.Changes[i]
+		if c.Project != r.Project.ID {
+			continue
 		}
-	}
-	for c := range r.changesOf(e.Changes) {
 		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
 			for it := range itemsOf(c) {
-				if all[it.granted].noteGrant(it, c, causes[c]) || len(items.byItem[it]) > 0 {
+				if all[it.granted].noteGrant(it, c, e.CauseOf(i)) || len(items.byItem[it]) > 0 {
 					add(it.granted, it, func() bool { return r.stored(it).exists })
 				}
 			}

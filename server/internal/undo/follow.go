@@ -100,7 +100,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 		}
 	}
 	if t.noteSelf(e, gives) || t.ignore(e, gives, lastOwn) {
-		t.resume(before, after)
+		t.resume(e, before, after)
 		return
 	}
 	// An undo that overlaps an earlier one can give an item back only to take it again.
@@ -252,18 +252,20 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 	for c := range r.changesOf(e.Changes) {
 		before, after := transition(c)
 		for it := range itemsOf(c) {
-			for _, t := range ts.of(it, e.Revision) {
+			var revoked uint64 // the revision of a later step whose grant this change takes back, with what was shortened since
+			for _, t := range slices.Backward(ts.of(it, e.Revision)) {
 				if !r.Budget.Spend(1) {
 					return
 				}
 				if !isSelected {
 					t.occupant.observe(e, before, after, true)
-					isSelf := t.noteSelf(e, after.outlasts(before))
-					if first := e.Undoes[0]; !isSelf && !after.exists && t.revision < first { // it also took back what was shortened since
-						t.dropShortenings(first)
+					if isSelf := t.noteSelf(e, after.outlasts(before)); isSelf && t.undone && !after.exists {
+						revoked = max(revoked, t.revision)
+					} else if !isSelf && revoked != 0 {
+						t.dropShortenings(revoked)
 					}
 				}
-				t.resume(before, after)
+				t.resume(e, before, after)
 			}
 		}
 	}

@@ -100,8 +100,9 @@ func (t *tracker) isSuspended() bool {
 }
 
 // resume ends a suspension if an undo of the tracked changes has given the item back, or has extended its occupant.
-func (t *tracker) resume(from, to value) {
-	if (!from.exists || t.occupant != nil && to.outlasts(from)) && len(t.later) == 1 && t.later[0].revision == 0 {
+func (t *tracker) resume(e *fsm.Entry, from, to value) {
+	extends := t.occupant != nil && t.occupant.seen == e.Revision && to.outlasts(from)
+	if (!from.exists || extends) && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 }) {
 		t.later = nil
 	}
 }
