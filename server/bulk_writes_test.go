@@ -10,15 +10,16 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/rpc"
 )
 
-// While a bulk write is in the log, the organisation's next one waits, and small writes overtake it.
+// While a bulk write is in the log, the organisation's next ones wait, and small calls overtake them.
 func TestBulkWritesRunOneAtATime(t *testing.T) {
 	t.Parallel()
 	s := newStory(t, fsm.MaxLevel)
 	var many []*changesv1.Change
-	for i := range 1000 {
-		many = append(many, grantOf(fmt.Sprint("user-", i), "/y", "reader"))
+	for i := range 1500 {
+		many = append(many, grantOf(fmt.Sprintf("user-%0100d", i), "/y", "reader"))
 	}
 	var logged atomic.Int64
 	proceed := make(chan struct{})
@@ -43,9 +44,11 @@ func TestBulkWritesRunOneAtATime(t *testing.T) {
 		t.Errorf("the second did not wait: %d are in the log, and it returned %v", logged.Load(), err)
 	}
 	s.tell("grant a /x")
+	if err := apply(s.ctx); err != nil {
+		t.Errorf("behind a stalled write: %v", err)
+	}
 	close(proceed)
 	first.Wait()
-	if err := apply(s.ctx); err != nil {
-		t.Errorf("after the first: %v", err)
-	}
+	slot := s.server.pipeline.Calls.Of(rpc.BudgetOf{ID: s.scope().Organisation, Bulk: true}, 1)
+	await(t, "the slot is released", func() bool { return slot.TryAcquire(1) })
 }

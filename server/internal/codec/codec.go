@@ -65,25 +65,29 @@ func (s sent) Put(*[]byte) { s() }
 // A Received message keeps what is wrong with it: gRPC would answer that by itself, without a
 // reason.
 type Received struct {
-	Message any
-	most    int // bytes that it may have once it is decompressed
-	turn    Turn
-	err     error
+	Message  any
+	most     int // bytes that it may have once it is decompressed
+	admit    Admit
+	err      error
+	rejected error // by admit
 }
 
-// A Turn waits until a large message may be decoded, and returns what to call afterwards.
-type Turn func() (done func())
+// Admit waits until a large message of some size may be decoded. The whole message has arrived by then.
+type Admit func(bytes int) error
 
 // Receive reads a message by a function of gRPC's.
 func Receive(decode func(any) error, message any, most int) error {
-	return ReceiveInTurn(decode, message, most, nil)
+	return ReceiveAdmitted(decode, message, most, nil)
 }
 
-// ReceiveInTurn is Receive with an optional turn. It is taken once the whole message has arrived, so a slow sender cannot hold it.
-func ReceiveInTurn(decode func(any) error, message any, most int, turn Turn) error {
-	r := &Received{Message: message, most: most, turn: turn}
+// ReceiveAdmitted is Receive with an optional Admit.
+func ReceiveAdmitted(decode func(any) error, message any, most int, admit Admit) error {
+	r := &Received{Message: message, most: most, admit: admit}
 	if err := decode(r); err != nil {
 		return err
+	}
+	if r.rejected != nil {
+		return r.rejected
 	}
 	if r.err != nil {
 		return problem.RequestWrong.With(r.err)
@@ -94,20 +98,17 @@ func ReceiveInTurn(decode func(any) error, message any, most int, turn Turn) err
 // Unmarshal reads a message.
 func (c messages) Unmarshal(data mem.BufferSlice, message any) error {
 	if r, ok := message.(*Received); ok {
-		if r.turn != nil && data.Len() > FewBytes {
-			done := r.turn()
-			defer done()
-		}
-		r.err = c.read(data, r.Message, r.most)
+		r.err = c.read(data, r)
 		return nil
 	}
-	return c.read(data, message, FewBytes)
+	return c.read(data, &Received{Message: message, most: FewBytes})
 }
 
-// read reads a message, if it does not have too many values. Decompressed, it may have so many bytes.
-func (c messages) read(data mem.BufferSlice, message any, most int) error {
+// read reads a message, if it does not have too many values.
+func (c messages) read(data mem.BufferSlice, r *Received) error {
+	message := r.Message
 	if isGzip(data) {
-		text, err := c.decompress(data[0].ReadOnlyData(), most)
+		text, err := c.decompress(data[0].ReadOnlyData(), r.most)
 		if err != nil {
 			return err
 		}
@@ -115,6 +116,11 @@ func (c messages) read(data mem.BufferSlice, message any, most int) error {
 	}
 	if data.Len() <= FewBytes {
 		return c.decode(data, message)
+	}
+	if r.admit != nil {
+		if r.rejected = r.admit(data.Len()); r.rejected != nil {
+			return r.rejected
+		}
 	}
 	c.large <- struct{}{}
 	defer func() { <-c.large }()

@@ -233,9 +233,9 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		}
 		defer share.release()
 		message, err := handle(service, context.WithValue(ctx, admittedKey{}, c), func(request any) error {
-			err := codec.ReceiveInTurn(decode, request, MaxRequestBytes, a.pipeline.decodingTurn(ctx, c, request))
+			err := codec.ReceiveAdmitted(decode, request, MaxRequestBytes, a.pipeline.Calls.admitBulk(ctx, c, request, &share))
 			exchange.began = time.Now() // a client that sends slowly does not make the call slow
-			share.shrink(decodedSize(request) + callOverhead)
+			share.shrink(sizeOf(request) + callOverhead)
 			return err
 		}, interceptor)
 		if err != nil {

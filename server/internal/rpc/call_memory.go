@@ -11,6 +11,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
@@ -25,8 +26,8 @@ const (
 	memoryTimeout = 2 * time.Second
 	// callOverhead is what a call takes beside its message: its headers and goroutine.
 	callOverhead = 16 << 10
-	// changeOverhead is what one change of a transaction takes beside its text, once it is decoded.
-	changeOverhead = 320
+	// bulkBytes is the size of a bulk write: about a thousand changes with UUID names.
+	bulkBytes = 128 << 10
 	// maxBudgets is how many budgets there may be before all are dropped.
 	maxBudgets = 10_000
 	// smallResponse is a response that a connection takes whether or not it is read.
@@ -91,13 +92,14 @@ func (m *callMemory) Of(whose BudgetOf, most int64) *budget {
 type memoryShare struct {
 	key, organisation *budget
 	bytes             int64
+	bulk              *budget // if it holds that slot
 }
 
 // take takes what a call's request may need, until release.
 func (m *callMemory) take(ctx context.Context, c *Call, bytes int64) (memoryShare, error) {
 	s := memoryShare{
-		m.Of(BudgetOf{ID: c.Caller.ID()}, m.Most/2), m.Of(BudgetOf{ID: c.Caller.Organisation.ID}, m.Most),
-		min(bytes, MaxRequestBytes-callOverhead) + callOverhead,
+		key: m.Of(BudgetOf{ID: c.Caller.ID()}, m.Most/2), organisation: m.Of(BudgetOf{ID: c.Caller.Organisation.ID}, m.Most),
+		bytes: min(bytes, MaxRequestBytes-callOverhead) + callOverhead,
 	}
 	if err := acquire(ctx, s.key, s.bytes); err != nil {
 		return memoryShare{}, err
@@ -107,6 +109,24 @@ func (m *callMemory) take(ctx context.Context, c *Call, bytes int64) (memoryShar
 		return memoryShare{}, err
 	}
 	return s, nil
+}
+
+// admitBulk runs an organisation's bulk writes one at a time. They queue undecoded, which takes a fraction of the memory, and before their
+// timeout starts. If the queue stalls, as it does without a quorum, they proceed anyway.
+func (m *callMemory) admitBulk(ctx context.Context, c *Call, request any, share *memoryShare) codec.Admit {
+	if _, ok := request.(*changesv1.ApplyRequest); !ok {
+		return nil
+	}
+	return func(bytes int) error {
+		if bytes < bulkBytes {
+			return nil
+		}
+		share.shrink(int64(bytes) + callOverhead) // or a few waiting writes would block the key's checks
+		if slot := m.Of(BudgetOf{ID: c.Caller.Organisation.ID, Bulk: true}, 1); acquire(ctx, slot, 1) == nil {
+			share.bulk = slot
+		}
+		return ctx.Err()
+	}
 }
 
 // importing takes what an import needs, for as long as it lasts. That has a budget of its own: a client that sends for an hour must not
@@ -164,6 +184,10 @@ func (s *memoryShare) release() {
 		s.organisation.Release(s.bytes)
 		s.key = nil
 	}
+	if s.bulk != nil {
+		s.bulk.Release(1)
+		s.bulk = nil
+	}
 }
 
 // reserve takes what the response to a write of a role may take, which has all of its
@@ -192,12 +216,6 @@ func (m *callMemory) hold(c *Call, bytes int64) (release func(), err error) {
 		return nil, problem.ResponsesBusy.With()
 	}
 	return sync.OnceFunc(func() { responses.Release(bytes) }), nil
-}
-
-// decodedSize estimates the memory of a request. A transaction takes several times its encoded size.
-func decodedSize(request any) int64 {
-	transaction, _ := request.(*changesv1.ApplyRequest)
-	return sizeOf(request) + int64(len(transaction.GetChanges()))*changeOverhead
 }
 
 func sizeOf(message any) int64 {

@@ -237,11 +237,6 @@ func (p *Pipeline) attempt(ctx context.Context, c *Call, handler grpc.UnaryHandl
 // commands no sooner than others. So the call is run again at a state that is the newest,
 // unless the first one was.
 func (p *Pipeline) decide(ctx context.Context, c *Call, handler grpc.UnaryHandler) (response, error) {
-	done, err := p.admitBulk(ctx, c)
-	if err != nil {
-		return response{call: c}, err
-	}
-	defer done()
 	state := p.States.Store.State()
 	a, err := p.decideAt(ctx, c, state, handler)
 	open := (*AttemptError)(nil)

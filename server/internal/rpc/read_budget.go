@@ -107,3 +107,56 @@ func (r *Reader) translating(c *Call) func(ctx context.Context) (done func(), er
 		return r.Turns.Give, r.Turns.Wait(ctx, organisation, false)
 	}
 }
+
+// authorizeSteps is what it takes to authorize one permission or role that a write names,
+// twice, for a key with many admin permissions.
+const authorizeSteps = 64
+
+// largeWrites is how many writes that name much may be under way for each turn. More would
+// keep the cores busy in bursts, and are hardly faster.
+const largeWrites = 4
+
+// admitWrite lets a write that names much wait for its place, and for the turns in which
+// it is authorized. Those end with ReleaseTurn, before the write goes into the log; the place
+// is kept until done.
+func (p *Pipeline) admitWrite(ctx context.Context, c *Call) (done func(), err error) {
+	names := c.Op.Weight(c.Request).Names
+	if names*authorizeSteps <= freeSteps {
+		return func() {}, nil
+	}
+	if err := p.LargeWrites.Take(ctx, c.Caller.Organisation.ID, false); err != nil {
+		return nil, &AttemptError{NotApplied: true, exhausted: ctx.Err() == nil, Cause: err}
+	}
+	w := p.Reader.Work(ctx, c)
+	done = func() {
+		w.Done()
+		p.LargeWrites.Give()
+	}
+	if !w.Spend(min(names, 2*fsm.MaxCallRights) * authorizeSteps) {
+		done()
+		return nil, &AttemptError{NotApplied: true, exhausted: ctx.Err() == nil, Cause: w.Err()}
+	}
+	c.turn = w
+	return done, nil
+}
+
+// namesIn counts what has to be authorized for a write.
+func namesIn(request any) (names int) {
+	if r, ok := request.(interface{ GetPermissions() []string }); ok {
+		names += len(r.GetPermissions())
+	}
+	if r, ok := request.(interface{ GetRoles() []string }); ok {
+		names += len(r.GetRoles())
+	}
+	if r, ok := request.(interface{ GetMembers() []string }); ok {
+		names += len(r.GetMembers())
+	}
+	return names
+}
+
+// ReleaseTurn gives back the turn in which a write was authorized, if it took one.
+func (c *Call) ReleaseTurn() {
+	if c.turn != nil {
+		c.turn.Done()
+	}
+}
