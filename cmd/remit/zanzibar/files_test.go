@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
+	"slices"
 	"strings"
 	"testing"
 
@@ -280,6 +282,9 @@ const until = "condition until(current_time: timestamp, end: timestamp) {\n  cur
 // Input that no store has is rejected with little memory. The test is not parallel, since it measures allocations.
 func TestHostileInput(t *testing.T) {
 	const size = 4 << 20
+	// The race detector makes sync.Pool drop items, so regexp allocates buffers that it otherwise reuses.
+	build, _ := debug.ReadBuildInfo()
+	race := slices.Contains(build.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
 	bomb := "tuples: []\na0: &a0 [x, x]\n"
 	for i := range 60 {
 		bomb += fmt.Sprintf("a%d: &a%[1]d [*a%d, *a%[2]d]\n", i+1, i)
@@ -304,7 +309,7 @@ func TestHostileInput(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		got := outcome(File{"store", test.text}, model)
 		runtime.ReadMemStats(&after)
-		if used := after.TotalAlloc - before.TotalAlloc; !strings.Contains(got, test.want) || len(got) > 500 || used > 4*size {
+		if used := after.TotalAlloc - before.TotalAlloc; !strings.Contains(got, test.want) || len(got) > 500 || used > 4*size && !race {
 			t.Errorf("%s: %d MiB: %.600s", name, used>>20, got)
 		}
 	}
