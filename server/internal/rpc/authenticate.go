@@ -220,6 +220,7 @@ func (a admitting) RegisterService(desc *grpc.ServiceDesc, service any) {
 
 // keyed reads a message once the caller is known and his organisation has memory for it.
 func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHandler {
+	op := a.pipeline.Operations.Of(method)
 	return func(service any, ctx context.Context, decode func(any) error, interceptor grpc.UnaryServerInterceptor) (resp any, err error) {
 		ctx, exchange := a.pipeline.Boundary.begin(ctx, method)
 		defer exchange.end(&err)
@@ -233,7 +234,7 @@ func (a admitting) keyed(method string, handle grpc.MethodHandler) grpc.MethodHa
 		}
 		defer share.release()
 		message, err := handle(service, context.WithValue(ctx, admittedKey{}, c), func(request any) error {
-			err := codec.ReceiveAdmitted(decode, request, MaxRequestBytes, a.pipeline.Calls.admitBulk(ctx, c, request, &share))
+			err := codec.ReceiveAdmitted(decode, request, MaxRequestBytes, a.pipeline.Calls.admitBulk(ctx, c, op, &share))
 			exchange.began = time.Now() // a client that sends slowly does not make the call slow
 			share.shrink(sizeOf(request) + callOverhead)
 			return err

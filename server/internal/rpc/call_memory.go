@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
@@ -113,8 +112,8 @@ func (m *callMemory) take(ctx context.Context, c *Call, bytes int64) (memoryShar
 
 // admitBulk runs an organisation's bulk writes one at a time. They queue undecoded, which takes a fraction of the memory, and before their
 // timeout starts. If the queue stalls, as it does without a quorum, they proceed anyway.
-func (m *callMemory) admitBulk(ctx context.Context, c *Call, request any, share *memoryShare) codec.Admit {
-	if _, ok := request.(*changesv1.ApplyRequest); !ok {
+func (m *callMemory) admitBulk(ctx context.Context, c *Call, op *Operation, share *memoryShare) codec.Admit {
+	if !op.Bulk {
 		return nil
 	}
 	return func(bytes int) error {

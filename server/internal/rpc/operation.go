@@ -37,6 +37,8 @@ type Operation struct {
 	Share func(request any) float64
 	// Weigh estimates a write, if namesIn does not say all.
 	Weigh func(request any) Weight
+	// Bulk says that an organisation's large requests run one at a time.
+	Bulk bool
 	// Finish runs on the node that was asked, after the write has succeeded. It replaces the wait for all nodes that a request can ask for.
 	Finish func(ctx context.Context, c *Call, response any) error
 

@@ -41,7 +41,7 @@ func (s *Service) Operations() rpc.Operations {
 		"GetCursor": {Needs: rpc.Project},
 
 		"Apply": {
-			Runs: rpc.AsWrite, Replay: rpc.ReplayWith(s.replayApply), Prepare: prepareApply, Class: classOfApply, Weigh: s.weighApply,
+			Runs: rpc.AsWrite, Replay: rpc.ReplayWith(s.replayApply), Prepare: prepareApply, Class: classOfApply, Weigh: s.weighApply, Bulk: true,
 			Patterns: rpc.PatternsOf(patternsOfApply), Share: s.shareOfApply,
 		},
 		"RemovePrincipal": {
