@@ -121,9 +121,10 @@ func checkEffect(h *projectHistory, was, model *rightsModel, before, after *Proj
 			return 0, fmt.Errorf("the effect has %s, and the checks there are the same before and after", d)
 		}
 	}
+	permissions := was.clone().merged(model)
 	for range 20 {
 		who, uri, _ := h.question(model)
-		for id := range was.clone().merged(model) {
+		for id := range permissions {
 			who := Subject{Principal: who.Principal, Values: who.Values}
 			had, has := was.allows(who, uri, id), model.allows(who, uri, id)
 			if had != has && !covers(all, who, uri, id, has) {
