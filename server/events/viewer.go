@@ -28,12 +28,16 @@ func (v *Viewer) Event(e *fsm.Entry, f *Filter) *historyv1.Event {
 		return nil
 	}
 	event, audits, seesCaller := eventOf(e), true, v.Operator || cmp.Or(e.KeyOrganisation, e.Organisation) == v.Organisation.ID
+	var previous *fsm.Change
+	inProject := false
 	for i := range e.Changes {
 		c := &e.Changes[i]
 		if !f.matches(e, c) {
 			continue
 		}
-		inProject := v.audits(c)
+		if previous == nil || c.Scope != previous.Scope || c.ProjectName != previous.ProjectName || c.Type != previous.Type {
+			inProject, previous = v.audits(c), c
+		}
 		all := inProject || v.auditsWithin(e, c)
 		if all && seesCaller || (all || v.mayRead(c)) && !f.tellsCaller(c) {
 			if audits = audits && all; f.MaxChanges > 0 && len(event.Changes) == f.MaxChanges {

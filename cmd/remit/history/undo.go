@@ -279,7 +279,7 @@ func nothingToUndo(request *changesv1.UndoRequest, did *trail) string {
 // undoneLines say what was undone, what could not be, and who gains or loses what.
 func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, before string) (lines []string) {
 	for _, event := range answer.Undone {
-		for _, line := range beginning(eventLines(event, c.Project)) {
+		for _, line := range firstEventLines(event, c.Project) {
 			lines = append(lines, before+line)
 		}
 	}

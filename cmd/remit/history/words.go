@@ -17,8 +17,19 @@ import (
 
 // eventLines has a line for each change of an event, and one for a move. It names the project if that is not the expected one.
 func eventLines(e *historyv1.Event, project string) []string {
-	var lines []string
-	for _, c := range withMoves(e.GetChanges()) {
+	return changeLines(e, withMoves(e.GetChanges()), project)
+}
+
+// firstEventLines is the beginning of eventLines. It does not format the rest, which may be 10,000 changes.
+func firstEventLines(e *historyv1.Event, project string) []string {
+	changes := withMoves(e.GetChanges())
+	first := changes[:min(len(changes), mostLines+1)]
+	lines, _ := shortened(changeLines(e, first, project), len(changes)-len(first), mostLines, "-o json")
+	return lines
+}
+
+func changeLines(e *historyv1.Event, changes []*historyv1.Change, project string) (lines []string) {
+	for _, c := range changes {
 		mark := " "
 		if c.GetEscalation() {
 			mark = "!"

@@ -30,6 +30,14 @@ type value struct {
 	name   string // of a display name
 }
 
+// at returns the value at a time, by which it may have expired.
+func (v value) at(now int64) value {
+	if v.until != 0 && v.until <= now {
+		return value{}
+	}
+	return v
+}
+
 // outlasts reports whether v holds for longer than another value. Display names are ordered as text, which gives a rename and its undo
 // opposite directions.
 func (v value) outlasts(other value) bool {
@@ -82,10 +90,20 @@ func itemsOf(c *fsm.Change) iter.Seq[item] {
 	}
 }
 
-// changeOf reads from a step as much as itemsOf and transition need. The API names actions, and the types that have items, as fsm does.
+// The API names actions, and the types that have items, as fsm does.
+var recordTypes, actions = lowerNames[fsm.RecordType](historyv1.RecordType_name), lowerNames[fsm.Action](historyv1.Action_name)
+
+func lowerNames[T ~string](enum map[int32]string) map[int32]T {
+	names := map[int32]T{}
+	for number, name := range enum {
+		names[number] = T(strings.ReplaceAll(strings.ToLower(name), "_", " "))
+	}
+	return names
+}
+
+// changeOf reads from a step as much as itemsOf and transition need.
 func changeOf(m *historyv1.Change) *fsm.Change {
-	kind := strings.ReplaceAll(strings.ToLower(m.Type.String()), "_", " ")
-	c := &fsm.Change{Type: fsm.RecordType(kind), Action: fsm.Action(strings.ToLower(m.Action.String()))}
+	c := &fsm.Change{Type: recordTypes[int32(m.Type)], Action: actions[int32(m.Action)]}
 	c.Grant.Principal, c.Grant.URI = m.PrincipalId, m.ResourceUri
 	if m.Everyone {
 		c.Grant.Principal = fsm.Everyone

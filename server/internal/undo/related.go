@@ -57,6 +57,9 @@ func (r *Request) addSteps(q *fsm.HistoryQuery, steps []Step) {
 	who, where := q.New().Unscoped(fsm.TypeResource), q.New().Unscoped(fsm.TypePrincipal, fsm.TypePushedUser)
 	q.Both(who, where).Unscoped(fsm.TypeProvider)
 	for _, step := range steps {
+		if q.FindsEverything() {
+			return
+		}
 		c := changeOf(step.Change)
 		q.Undos(step.Revision)
 		if name := c.Grant.Principal; name != "" {

@@ -26,6 +26,10 @@ type timelineEntry struct {
 	undoes []uint64
 }
 
+func (e *timelineEntry) undoesAny(revisions map[uint64]bool) bool {
+	return slices.ContainsFunc(e.undoes, func(revision uint64) bool { return revisions[revision] })
+}
+
 func (r *Request) readTimeline(steps []Step) *timeline {
 	t := &timeline{own: map[uint64]bool{}, undone: map[uint64]bool{}, deleting: map[uint64]bool{}}
 	builtIn, _ := r.Organisation.Project(fsm.BuiltInProject) // which has what providers do

@@ -67,13 +67,17 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	later := r.readTimeline(steps)
 	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
 	plan.Moves = later.inverseMoves(steps)
-	items, created := trackItems(steps, later), trackCreations(steps, later)
-	ofSteps := map[uint64]bool{} // their entries, and those that undid or redid them
+	ofSteps, onlyGrants := map[uint64]bool{}, true // their entries, and those that undid or redid them
 	for _, step := range steps {
-		ofSteps[step.Revision] = true
+		ofSteps[step.Revision], onlyGrants = true, onlyGrants && step.Change.Action == historyv1.Action_GRANTED
 	}
+	if onlyGrants && !slices.ContainsFunc(later.entries, func(e timelineEntry) bool { return !e.own || e.undoesAny(ofSteps) }) {
+		plan.Steps = steps // there is nothing to follow, and tracking would take a third of the time to undo an import
+		return plan
+	}
+	items, created := trackItems(steps, later), trackCreations(steps, later)
 	for _, e := range later.entries {
-		undoesSteps := slices.ContainsFunc(e.undoes, func(revision uint64) bool { return ofSteps[revision] })
+		undoesSteps := e.undoesAny(ofSteps)
 		if ofSteps[e.revision] = ofSteps[e.revision] || undoesSteps; e.own && !undoesSteps && (len(e.undoes) == 0 || !items.hasSuspended) {
 			continue
 		}

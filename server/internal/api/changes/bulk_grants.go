@@ -86,7 +86,7 @@ func bulkGrantsOf(c *rpc.Call, req *changesv1.ApplyRequest) *bulkGrants {
 		return nil
 	}
 	many := &bulkGrants{ChangeGrants: &fsm.ChangeGrants{Scope: v.Scope()}, project: v.Project, places: make([]int, len(req.Changes))}
-	known, grants := map[string]*sharedRights{}, make([]fsm.GrantChange, len(req.Changes))
+	known, grants := map[rightsKey]*sharedRights{}, make([]fsm.GrantChange, len(req.Changes))
 	for i, change := range req.Changes {
 		_, request := ChangeOf(change)
 		g, ok := request.(grantOrRevoke)
@@ -132,15 +132,22 @@ func bulkGrantsOf(c *rpc.Call, req *changesv1.ApplyRequest) *bulkGrants {
 }
 
 // sharedKey is the same for changes that grant or revoke the same, whenever it expires.
-func sharedKey(change *changesv1.Change, g grantOrRevoke) string {
-	permissions, roles, revoked := g.GetPermissions(), g.GetRoles(), change.GetRevoke() != nil
-	if !revoked && len(permissions) == 0 && len(roles) == 1 && !g.GetEveryone() {
-		return "role " + roles[0] // as most
+func sharedKey(change *changesv1.Change, g grantOrRevoke) rightsKey {
+	key, permissions, roles := rightsKey{revoked: change.GetRevoke() != nil, everyone: g.GetEveryone()}, g.GetPermissions(), g.GetRoles()
+	switch {
+	case len(permissions) == 0 && len(roles) == 1:
+		key.role = roles[0]
+	case len(permissions) == 1 && len(roles) == 0:
+		key.permission = permissions[0]
+	default:
+		key.several = fmt.Sprintf("%q %q", permissions, roles)
 	}
-	if !revoked && len(permissions) == 1 && len(roles) == 0 && !g.GetEveryone() {
-		return "permission " + permissions[0]
-	}
-	return fmt.Sprintf("%t %t %q %q", revoked, g.GetEveryone(), permissions, roles)
+	return key
+}
+
+type rightsKey struct {
+	role, permission, several string
+	revoked, everyone         bool
 }
 
 // sharedRightsOf returns what a change grants or revokes, and which admin permissions it takes to do that on any resource. Who has them only on some
