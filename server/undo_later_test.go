@@ -298,6 +298,8 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move within an undo that follows it", "grant a /x; grant b /x; *move /x /z; grant c /z; undo 2 4", "MOVED_SINCE", "a /z"},
 		{"a move, removed above the source", "grant a /x/y; grant b /x; *move /x/y /z; remove /x", "MOVED_SINCE", "a /z"},
 		{"a move, with a grant redone since", "grant b /x; *grant a /x; undo 2; *move /x /z; undo 3", "MOVED_SINCE", "b /z"},
+		{"a move, with a revocation undone since", "grant a /x; grant b /x; *revoke a /x; *move /x /z; undo 3", "MOVED_SINCE", "a /z, b /z"},
+		{"a move, with a revocation at its target undone", "grant a /z; grant b /x; *revoke a /z; *move /x /z; undo 3", "", "a /z, b /x"},
 		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
 		{"a move, and a group deleted there", "grant a /x; grant group:g /z; *move /x /z; delete-group", "MOVED_SINCE", "a /z"},
 		{"a move, and a scoped group deleted there", "add-in b /t; grant a /t/x; grant group:g@/t /t/z; *move /t/x /t/z; delete-group @/t", "MOVED_SINCE", "a /t/z"},
@@ -307,6 +309,8 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move again, closed since", "grant a /x/y; move /x /z; *undo 2; close /x/y", "MOVED_SINCE", "a /x/y, closed /x/y"},
 
 		{"a group whose successor is in use", "add a; *delete-group; *create-group; add b", "CHANGED_SINCE CHANGED_SINCE", "member b"},
+		{"two deleted groups of one name", "add a; *delete-group; create-group; add b; *delete-group", "CHANGED_SINCE", "member b"},
+		{"a restored role whose grant came back", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r; undo 5", "", ""},
 		{"shortened, and undone already", "add a; *drop a; *add a; drop a - 1d; undo 3", "", "member a"},
 		{"replaced by a grant that is undone too", "*grant a /z; revoke a /z; *grant a /x; move /x /z", "", ""},
 		{"a restored role whose grant was shortened", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r 1d", "", ""},

@@ -19,7 +19,8 @@ type creation struct {
 	seen     map[item]bool // of the uses
 	// granted has the later grants of a restored role or permission, as opposed to those that came back with it. It is nil for a new one.
 	granted map[item]bool
-	kept    bool // because it is in use
+	revoked map[item][]uint64 // the revisions that have revoked or shortened its grants since
+	kept    bool              // because it is in use
 }
 
 // A use is a later grant of a created role or permission. The zero item stands for a role that has it.
@@ -35,7 +36,7 @@ func trackCreations(steps []Step, later *timeline) creations {
 		if c := s.Change; c.Action == historyv1.Action_CREATED && (c.Type == historyv1.RecordType_ROLE || c.Type == historyv1.RecordType_PERMISSION) {
 			all[idOf(c.Id)] = &creation{step: i, revision: s.Revision, seen: map[item]bool{}}
 			if e := later.at(s.Revision); e != nil && len(e.undoes) > 0 {
-				all[idOf(c.Id)].granted = map[item]bool{}
+				all[idOf(c.Id)].granted, all[idOf(c.Id)].revoked = map[item]bool{}, map[item][]uint64{}
 			}
 		}
 	}
@@ -61,9 +62,9 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 		if c.Project != r.Project.ID {
 			continue
 		}
-		if c.Type == fsm.TypeGrant && c.Action != fsm.Revoked {
+		if c.Type == fsm.TypeGrant {
 			for it := range itemsOf(c) {
-				if all[it.granted].noteGrant(it, c, e.CauseOf(i)) || len(items.byItem[it]) > 0 {
+				if isUse := all[it.granted].noteGrant(it, e, i); c.Action != fsm.Revoked && (isUse || len(items.byItem[it]) > 0) {
 					add(it.granted, it, func() bool { return r.stored(it).exists })
 				}
 			}
@@ -77,12 +78,20 @@ func (all creations) findUses(r *Request, e *fsm.Entry, items *trackers) {
 	}
 }
 
-// noteGrant reports whether a later grant is a use. Moving, renaming or shortening a grant that was restored with its role is not.
-func (c *creation) noteGrant(it item, change *fsm.Change, cause *fsm.Cause) bool {
+// noteGrant reports whether a later grant is a use. Moving, renaming or shortening a grant that was restored with its role is not,
+// and neither is undoing its revocation.
+func (c *creation) noteGrant(it item, e *fsm.Entry, i int) bool {
 	if c == nil || c.granted == nil {
 		return true
 	}
-	source := it
+	before, after := transition(&e.Changes[i])
+	if before.outlasts(after) && e.Revision > c.revision {
+		c.revoked[it] = append(c.revoked[it], e.Revision)
+	}
+	if before.outlasts(after) || len(e.Undoes) > 0 && undoesAny(e, c.revoked[it]) {
+		return c.granted[it]
+	}
+	source, cause := it, e.CauseOf(i)
 	switch {
 	case cause == nil || cause.From == "":
 	case cause.Kind == fsm.PrincipalRenamed:
@@ -90,7 +99,7 @@ func (c *creation) noteGrant(it item, change *fsm.Change, cause *fsm.Cause) bool
 	case cause.Kind == fsm.ResourceMoved:
 		source.on = cause.From + strings.TrimPrefix(it.on, cause.To)
 	}
-	if before, after := transition(change); source == it && after.outlasts(before) || c.granted[source] {
+	if source == it || c.granted[source] {
 		c.granted[it] = true
 	}
 	return c.granted[it]

@@ -120,7 +120,11 @@ func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*ch
 	for i := range slices.Backward(later.entries) {
 		e := &later.entries[i]
 		e.own = e.own && !slices.ContainsFunc(byRevision[e.revision], func(m *move) bool { return m.blocked != 0 })
-		if e.own && !e.redoes || later.undone[e.revision] {
+		if later.undone[e.revision] {
+			continue
+		}
+		if e.own && !e.redoes {
+			r.blockByRestored(later, e)
 			continue
 		}
 		if entry, ok := r.read(e.stored); ok {
@@ -152,7 +156,7 @@ func (r *Request) disownUndos(later *timeline) {
 	for i := range later.entries {
 		switch e := &later.entries[i]; {
 		case !e.own && later.own[e.revision] && later.undone[e.revision],
-			e.own && slices.ContainsFunc(e.undoes, func(revision uint64) bool { return disowned[revision] }) && !r.Selects(e.stored.Header()):
+			e.own && e.undoesAny(disowned) && !r.Selects(e.stored.Header()):
 			e.own, disowned[e.revision] = false, true
 		}
 	}
@@ -201,6 +205,45 @@ func (r *Request) block(e *fsm.Entry, reverted reversals, byPath, crossing map[s
 					block(moves)
 				}
 			}
+		}
+	}
+}
+
+// blockByRestored marks the moves that an earlier undo of the same entries has followed, to restore an item that they did not carry.
+// Their inverses would leave it behind.
+func (r *Request) blockByRestored(later *timeline, e *timelineEntry) {
+	if len(e.undoes) == 0 || !r.Budget.Spend(len(later.moves)) || r.Selects(e.stored.Header()) {
+		return
+	}
+	byTarget, revisions := map[string][]*move{}, slices.Clone(e.undoes)
+	for _, m := range later.moves {
+		if m.blocked == 0 && e.undoes[0] < m.revision && m.revision < e.revision && !later.undone[m.revision] {
+			byTarget[m.To], revisions = append(byTarget[m.To], m), append(revisions, m.revision)
+		}
+	}
+	if len(byTarget) == 0 {
+		return
+	}
+	slices.Sort(revisions)
+	inPlace := map[item]bool{}
+	for _, revision := range slices.Compact(revisions) {
+		for _, c := range later.itemChanges(r, revision) {
+			inPlace[c.item] = true
+		}
+	}
+	for _, c := range slices.Backward(later.itemChanges(r, e.revision)) {
+		if inPlace[c.item] || c.action == fsm.Updated || fsm.IsGroup(c.on) {
+			continue
+		}
+		inPlace[c.item] = true // only its last change counts
+		if _, after := transition(&fsm.Change{Action: c.action}); !after.exists {
+			continue
+		}
+		for path := range pathsUp(c.on) {
+			for _, m := range byTarget[path] {
+				m.blocked = e.revision
+			}
+			delete(byTarget, path)
 		}
 	}
 }

@@ -113,12 +113,7 @@ func (s Step) at(place item, granted ...fsm.ID) Step {
 }
 
 // wanted returns the value from before the step, unless that would have expired by now.
-func (t *tracker) wanted(r *Request) value {
-	if t.before.until != 0 && t.before.until <= r.Now {
-		return value{}
-	}
-	return t.before
-}
+func (t *tracker) wanted(r *Request) value { return t.before.at(r.Now) }
 
 func (t *tracker) hasMoved(c *historyv1.Change) bool {
 	return c.ResourceUri != "" && t.on != c.ResourceUri || !c.Everyone && t.principal != c.PrincipalId
@@ -132,7 +127,7 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 	wanted := t.wanted(r)
 	takes, top := t.after.outlasts(wanted) && !t.isName, len(t.later)-1
 	switch {
-	case wanted == t.after, takes && t.isSuspended(), top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].exists):
+	case wanted == t.after, takes && t.isSuspended(), top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].at(r.Now).exists):
 		return false, nil
 	case t.removed != 0 && !takes && t.isRemovable():
 		return false, conflict(step.Revision, RemovedSince, t.removed,

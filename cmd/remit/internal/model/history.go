@@ -84,6 +84,14 @@ func (p *Project) Reset(s State) { p.State, p.steps = s, nil }
 
 // isUndone reports whether a step was undone, and that was not undone in turn.
 func (p *Project) isUndone(place int) bool {
+	if s := p.steps[place]; s.inverts != nil && s.item != (Item{}) && s.before[s.item] == s.after[s.item] {
+		// It came back with an item that it was merged with, and goes with that one.
+		for n := place - 1; p.steps[n].change == s.change; n-- {
+			if p.steps[n].item == s.item {
+				return p.isUndone(n)
+			}
+		}
+	}
 	for n := place + 1; n < len(p.steps); n++ {
 		if inverts := p.steps[n].inverts; inverts != nil && *inverts == place && !p.isUndone(n) && !p.isPartlyRedone(n) {
 			return true

@@ -17,7 +17,7 @@ func (u *Undo) move(place int, s step) {
 		case !later.blocks(s), !u.isLater(later):
 		case u.goesWithRole(later):
 			u.Unspecified = u.Unspecified || before[later.item] != after[later.item]
-		case later.isEdit() && u.isEarlierAttempt(later.change): // what it has undone stays so, at the old path
+		case later.isEdit() && u.isEarlierAttempt(later.change) && !u.isLeftBehind(place, later): // what it has undone stays so, at the old path
 			if carried := u.itemAt(*later.inverts, place); before[carried] != after[carried] {
 				before = before.Set(carried, u.steps[*later.inverts].before[u.steps[*later.inverts].item])
 			}
@@ -48,6 +48,13 @@ func (u *Undo) isEarlierAttempt(change int) bool {
 	return !slices.ContainsFunc(u.steps, func(s step) bool {
 		return s.change == change && (s.inverts == nil || !slices.Contains(u.undone, u.steps[*s.inverts].change))
 	})
+}
+
+// isLeftBehind reports whether an inverse has followed the move at a place, and restored an item that the move did not carry.
+func (u *Undo) isLeftBehind(place int, inverse step) bool {
+	move, item := u.steps[place], inverse.item
+	return *inverse.inverts < place && item != u.steps[*inverse.inverts].item && Below(item.Path, move.To) &&
+		!inverse.before.Has(item) && u.State.Has(item) && move.before[item] == move.after[item]
 }
 
 // blocks reports whether a step has touched either end of a move, or has closed or opened a resource that it entered or left.

@@ -150,7 +150,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			}
 			met = append(met, map[Verb]Outcome{Moved: FollowedMove, Renamed: FollowedRename}[later.Verb])
 			if there := later.before[next]; there != Absent && later.after[next] > there {
-				changed = true // it has extended the item that was there
+				changed, want = true, s.before[s.item].at(u.Now) // it has extended the item that was there
 			} else if there = u.occupant(n, next, !takes); there.at(u.Now) > want { // this is not ours to take
 				want = there
 				if takes && later.Verb == Moved {
@@ -191,7 +191,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			}
 		}
 	}
-	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place) || !takes && u.State[item] < want && u.isRestoredOnto(place)
+	changed = changed || s.after.Has(s.item) && u.isRestoredAsOne(place) || (item == s.item || !takes && u.State[item] < want) && u.isRestoredOnto(place)
 	for _, later := range u.steps[place+1:] {
 		if later.removes(item) == GroupDeleted && u.isLater(later) && !u.isWhollyUndone(later.change) {
 			removed = GroupDeleted
@@ -266,8 +266,10 @@ func (u *Undo) valueBeforeRun(place int) Expiry {
 func (u *Undo) isTakenBack(place, shortening int) bool {
 	for n := shortening + 1; n < len(u.steps); n++ {
 		if s := u.steps[n]; s.item == u.steps[shortening].item && s.inverts != nil && place < *s.inverts && *s.inverts < shortening && !u.isUndone(n) {
-			undoes := u.steps[*s.inverts].inverts
-			return undoes == nil || *undoes != place
+			for s.inverts != nil && *s.inverts != place {
+				s = u.steps[*s.inverts]
+			}
+			return s.inverts == nil
 		}
 	}
 	return false

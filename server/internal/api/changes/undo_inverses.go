@@ -231,8 +231,13 @@ func (u *undoing) inverse(change *historyv1.Change) (inverse *changesv1.Change, 
 
 // recreateGroup brings a deleted group back. What it had comes next.
 func (u *undoing) recreateGroup(group *historyv1.Record) (inverse *changesv1.Change, conflict string) {
-	isDeleted := slices.ContainsFunc(u.changes, func(c *changesv1.Change) bool { return c.GetDeleteGroup().GetName() == group.Name })
-	if _, exists := u.now.Project.Group(group.Name); exists && (!isDeleted || u.stuck[group.Name]) {
+	_, exists := u.now.Project.Group(group.Name)
+	for _, c := range u.changes {
+		if c.GetDeleteGroup().GetName() == group.Name && !u.stuck[group.Name] || c.GetCreateGroup().GetName() == group.Name {
+			exists = c.GetCreateGroup() != nil
+		}
+	}
+	if exists {
 		return nil, group.Name + " was created again"
 	}
 	u.records[group.Name] = group
