@@ -126,7 +126,12 @@ func (r *reader) values(row table.Row, f field, split func(cell string) (items [
 			all = append(all, row.Lists[place]...)
 		} else if text != "" {
 			items, cause := split(text)
-			if all = append(all, items...); cause != "" {
+			if all == nil {
+				all = slices.Clip(items)
+			} else {
+				all = append(all, items...)
+			}
+			if cause != "" {
 				causes = append(causes, cause)
 			}
 		}

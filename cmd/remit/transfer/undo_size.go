@@ -74,8 +74,12 @@ func historyLimit(ctx context.Context, client clients) (bytes int64, isKnown boo
 // historyBytes estimates how much history the entries take if each of them changes something. It encodes them as a node does, call by call.
 func historyBytes(project string, entries []entry) (bytes int64) {
 	var changes []fsm.Change
+	var call []*entry // pointers, which sort faster
 	for len(entries) > 0 {
-		call := slices.Clone(entries[:alike(entries[:min(len(entries), maxChanges)])])
+		call = call[:0]
+		for i := range alike(entries[:min(len(entries), maxChanges)]) {
+			call = append(call, &entries[i])
+		}
 		entries, changes = entries[len(call):], changes[:0]
 		sortAsRecorded(call)
 		for _, e := range call {
@@ -87,20 +91,22 @@ func historyBytes(project string, entries []entry) (bytes int64) {
 }
 
 // sortAsRecorded puts the entries of one call in the order in which the history has them.
-func sortAsRecorded(call []entry) {
+func sortAsRecorded(call []*entry) {
 	if call[0].group != "" {
-		slices.SortStableFunc(call, func(a, b entry) int { return cmp.Or(cmp.Compare(a.group, b.group), a.until.Compare(b.until)) })
+		slices.SortStableFunc(call, func(a, b *entry) int { return cmp.Or(cmp.Compare(a.group, b.group), a.until.Compare(b.until)) })
 		return
 	}
 	if call[len(call)-1].principal == "" { // links keep their order
 		return
 	}
 	rights := map[entry]bool{}
-	for _, e := range call {
-		rights[entry{role: e.role, permission: e.permission, revoked: e.revoked}] = true
+	for i, e := range call {
+		if i == 0 || e.role != call[i-1].role || e.permission != call[i-1].permission || e.revoked != call[i-1].revoked {
+			rights[entry{role: e.role, permission: e.permission, revoked: e.revoked}] = true
+		}
 	}
 	if len(rights) <= maxSortedRights {
-		slices.SortFunc(call, func(a, b entry) int {
+		slices.SortFunc(call, func(a, b *entry) int {
 			return cmp.Or(cmp.Compare(a.principal, b.principal), cmp.Compare(a.resource, b.resource))
 		})
 	}
