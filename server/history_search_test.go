@@ -203,6 +203,7 @@ func TestIndexedUndoAgreesWithScan_Long(t *testing.T) {
 			request := &undo.Request{
 				State: state, Organisation: organisation, Project: w.view().Project, Oldest: event.Revision,
 				Selects: func(e *fsm.Entry) bool { return e.Revision == event.Revision }, MaySee: func(string) bool { return true },
+				IsEarlierPart: func(*fsm.Entry) bool { return false },
 			}
 			want := request.Rebase(steps)
 			request.Selection = func() *fsm.HistoryQuery { return fsm.NewHistoryQuery(organisation.ID).Revision(event.Revision) }

@@ -311,6 +311,8 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a group whose successor is in use", "add a; *delete-group; *create-group; add b", "CHANGED_SINCE CHANGED_SINCE", "member b"},
 		{"two deleted groups of one name", "add a; *delete-group; create-group; add b; *delete-group", "CHANGED_SINCE", "member b"},
 		{"a restored role whose grant came back", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r; undo 5", "", ""},
+		{"a restored role whose grant came back for longer",
+			"create-role r read; grant-role a r; revoke-role a r 1d; delete-role r; *undo 4; revoke-role a r; undo 3 6", "IN_USE", "a /r, role r"},
 		{"shortened, and undone already", "add a; *drop a; *add a; drop a - 1d; undo 3", "", "member a"},
 		{"replaced by a grant that is undone too", "*grant a /z; revoke a /z; *grant a /x; move /x /z", "", ""},
 		{"a restored role whose grant was shortened", "create-role r read; grant-role a r; delete-role r; *undo 3; revoke-role a r 1d", "", ""},

@@ -19,8 +19,8 @@ type creation struct {
 	seen     map[item]bool // of the uses
 	// granted has the later grants of a restored role or permission, as opposed to those that came back with it. It is nil for a new one.
 	granted map[item]bool
-	revoked map[item][]uint64 // the revisions that have revoked or shortened its grants since
-	kept    bool              // because it is in use
+	revoked map[item]value // the restored grants that were revoked or shortened since, as they were
+	kept    bool           // because it is in use
 }
 
 // A use is a later grant of a created role or permission. The zero item stands for a role that has it.
@@ -36,7 +36,7 @@ func trackCreations(steps []Step, later *timeline) creations {
 		if c := s.Change; c.Action == historyv1.Action_CREATED && (c.Type == historyv1.RecordType_ROLE || c.Type == historyv1.RecordType_PERMISSION) {
 			all[idOf(c.Id)] = &creation{step: i, revision: s.Revision, seen: map[item]bool{}}
 			if e := later.at(s.Revision); e != nil && len(e.undoes) > 0 {
-				all[idOf(c.Id)].granted, all[idOf(c.Id)].revoked = map[item]bool{}, map[item][]uint64{}
+				all[idOf(c.Id)].granted, all[idOf(c.Id)].revoked = map[item]bool{}, map[item]value{}
 			}
 		}
 	}
@@ -85,10 +85,10 @@ func (c *creation) noteGrant(it item, e *fsm.Entry, i int) bool {
 		return true
 	}
 	before, after := transition(&e.Changes[i])
-	if before.outlasts(after) && e.Revision > c.revision {
-		c.revoked[it] = append(c.revoked[it], e.Revision)
+	if before.outlasts(after) && e.Revision > c.revision && !c.revoked[it].exists {
+		c.revoked[it] = before
 	}
-	if before.outlasts(after) || len(e.Undoes) > 0 && undoesAny(e, c.revoked[it]) {
+	if before.outlasts(after) || len(e.Undoes) > 0 && !after.outlasts(c.revoked[it]) {
 		return c.granted[it]
 	}
 	source, cause := it, e.CauseOf(i)

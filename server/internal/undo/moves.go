@@ -212,7 +212,7 @@ func (r *Request) block(e *fsm.Entry, reverted reversals, byPath, crossing map[s
 // blockByRestored marks the moves that an earlier undo of the same entries has followed, to restore an item that they did not carry.
 // Their inverses would leave it behind.
 func (r *Request) blockByRestored(later *timeline, e *timelineEntry) {
-	if len(e.undoes) == 0 || !r.Budget.Spend(len(later.moves)) || r.Selects(e.stored.Header()) {
+	if len(e.undoes) == 0 || !r.Budget.Spend(len(later.moves)) {
 		return
 	}
 	byTarget, revisions := map[string][]*move{}, slices.Clone(e.undoes)
@@ -221,31 +221,47 @@ func (r *Request) blockByRestored(later *timeline, e *timelineEntry) {
 			byTarget[m.To], revisions = append(byTarget[m.To], m), append(revisions, m.revision)
 		}
 	}
-	if len(byTarget) == 0 {
+	if header := e.stored.Header(); len(byTarget) == 0 || r.Selects(header) || r.IsEarlierPart(header) {
 		return
 	}
+	restored := r.restoredBelow(later.changesAt(r, e.revision), byTarget)
 	slices.Sort(revisions)
-	inPlace := map[item]bool{}
 	for _, revision := range slices.Compact(revisions) {
+		if len(restored) == 0 {
+			return
+		}
 		for _, c := range later.itemChanges(r, revision) {
-			inPlace[c.item] = true
+			delete(restored, c.item) // it was restored in place, or carried
 		}
 	}
-	for _, c := range slices.Backward(later.itemChanges(r, e.revision)) {
-		if inPlace[c.item] || c.action == fsm.Updated || fsm.IsGroup(c.on) {
-			continue
-		}
-		inPlace[c.item] = true // only its last change counts
-		if _, after := transition(&fsm.Change{Action: c.action}); !after.exists {
-			continue
-		}
-		for path := range pathsUp(c.on) {
+	for it := range restored {
+		for path := range pathsUp(it.on) {
 			for _, m := range byTarget[path] {
 				m.blocked = e.revision
 			}
 			delete(byTarget, path)
 		}
 	}
+}
+
+// restoredBelow returns the items that some changes bring into existence at the targets of moves.
+func (r *Request) restoredBelow(changes []fsm.Change, byTarget map[string][]*move) map[item]bool {
+	restored := map[item]bool{}
+	for c := range r.changesOf(changes) {
+		isAtTarget := false
+		for path := range pathsUp(c.Grant.URI) {
+			isAtTarget = isAtTarget || byTarget[path] != nil
+		}
+		before, after := transition(c)
+		for it := range itemsOf(c) {
+			if !after.exists {
+				delete(restored, it)
+			} else if isAtTarget && !before.exists {
+				restored[it] = true
+			}
+		}
+	}
+	return restored
 }
 
 // pathsUp yields a path and those above it, without the root.

@@ -39,6 +39,8 @@ type Request struct {
 	Project      *fsm.Project
 	// Selects reports whether an entry belongs to the undo, in any part. It gets only the header.
 	Selects func(*fsm.Entry) bool
+	// IsEarlierPart reports whether an earlier call of this undo made an entry. It gets only the header.
+	IsEarlierPart func(*fsm.Entry) bool
 	// Selection returns a new query that finds these entries. If it is nil, all later entries are read.
 	Selection func() *fsm.HistoryQuery
 	// Oldest is the revision of the oldest such entry.

@@ -140,6 +140,7 @@ func (u *Undo) edit(place int, s step, start State) {
 	var met []Outcome
 	var changed, arrived, revoked bool
 	var removed Outcome
+	var occupant Expiry // at the target of a move that found the item gone
 	for _, n := range u.after(place) {
 		later := u.steps[n]
 		if next := later.follow(item); next != item {
@@ -152,7 +153,9 @@ func (u *Undo) edit(place int, s step, start State) {
 			if there := later.before[next]; there != Absent && later.after[next] > there {
 				changed, want = true, s.before[s.item].at(u.Now) // it has extended the item that was there
 			} else if there = u.occupant(n, next, !takes); there.at(u.Now) > want { // this is not ours to take
-				want = there
+				if want = there; !later.before.Has(item) {
+					occupant = there
+				}
 				if takes && later.Verb == Moved {
 					u.note(LeftMerged)
 				}
@@ -215,6 +218,8 @@ func (u *Undo) edit(place int, s step, start State) {
 		}
 	case (changed || removed != "") && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
 		u.note(NothingToDo) // its command changed the item several times, and it is as before the first
+	case changed && now != Absent && now == occupant && start[item] == now:
+		u.note(NothingToDo)
 	case removed != "" && want > now:
 		u.conflict(removed, item)
 	case arrived && !takes && start[item] == want && now < want:

@@ -131,12 +131,14 @@ func (s *Service) rebase(ctx context.Context, c *rpc.Call, v convert.View, found
 	c.Caller.Sign(&sender)
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
+	isEarlierPart := func(e *fsm.Entry) bool { return name != "" && e.Operation == name && e.Key == sender.Key }
 	request := &undo.Request{
 		State: c.State, Organisation: c.Caller.Organisation, Project: v.Project, Oldest: found.oldest, Now: c.Now.UnixMilli(), Budget: w.Budget,
 		Selects: func(e *fsm.Entry) bool {
 			// Below level 17, only their operation tells the earlier parts of this undo.
-			return found.has(e) || !c.State.CanRecordUndo() && name != "" && e.Operation == name && e.Key == sender.Key
+			return found.has(e) || !c.State.CanRecordUndo() && isEarlierPart(e)
 		},
+		IsEarlierPart: isEarlierPart,
 		Selection: func() *fsm.HistoryQuery {
 			if !c.State.CanRecordUndo() {
 				return found.query(v).Everything()
