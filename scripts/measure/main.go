@@ -97,7 +97,6 @@ type section struct {
 }
 
 var sections = []section{
-	{"disk", "Disk", measureDisk}, // first, since it is the least sensitive to a machine that is still busy
 	{"form", "Forming", measureForming},
 	{"recovery", "Recovery", forEachProgram(measureRecovery)},
 	{"hang", "A disk that hangs", measureHangs},
@@ -108,6 +107,7 @@ var sections = []section{
 	{"check", "Checks", measureChecks},
 	{"sdks", "Checks from Python and TypeScript", measureSDKs},
 	{"rest", "Checks over REST", measureREST},
+	{"disk", "Disk", measureDisk},
 	{"imports", "Imports", measureImports},
 	{"large", "A large state", measureLarge},
 	{"scopes", "Tenants in one project", measureScopes},
