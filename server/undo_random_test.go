@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -158,7 +159,8 @@ func isDeletion(c *changesv1.Change) bool {
 // is set.
 func TestRandomUndo_Long(t *testing.T) {
 	t.Parallel()
-	undone := 0
+	var undone atomic.Int64
+	t.Cleanup(func() { t.Logf("%d times, something was undone", undone.Load()) })
 	seeds := []uint64{191, 2952} // in which a permission of a role comes from an included one, too: without conditions
 	pinned, most := len(seeds), uint64(25)
 	if os.Getenv("REMIT_NIGHTLY") != "" {
@@ -168,57 +170,64 @@ func TestRandomUndo_Long(t *testing.T) {
 		seeds = append(seeds, seed)
 	}
 	for place, seed := range seeds {
-		hasLinks := place >= pinned && seed%3 == 0
-		r, ofConditions := rand.New(rand.NewPCG(seed, 3)), rand.New(rand.NewPCG(seed, 4))
-		api := newNode(t).run().client(serviceName)
-		client := changesv1.NewChangesServiceClient(api.conn)
-		var said []string
-		deleting := false // a removal takes what was deleted, too, and the history does not say so
-		draw := func() *changesv1.Change {
-			if hasLinks && r.IntN(3) > 0 {
-				return randomLink(r, api.view().Project)
-			}
-			if seed < most && seed%2 == 1 && r.IntN(2) == 0 {
-				return randomScopedChange(r)
-			}
-			return randomChange(r)
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { // its server stops with it, and does not slow down the later ones
+			t.Parallel()
+			undone.Add(playRandomUndo(t, seed, place >= pinned && seed%3 == 0, seed < most))
+		})
+	}
+}
+
+// playRandomUndo plays one history, and returns how often it undid something. A varied one also has scopes and conditions.
+func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone int64) {
+	r, ofConditions := rand.New(rand.NewPCG(seed, 3)), rand.New(rand.NewPCG(seed, 4))
+	api := newNode(t).run().client(serviceName)
+	client := changesv1.NewChangesServiceClient(api.conn)
+	var said []string
+	deleting := false // a removal takes what was deleted, too, and the history does not say so
+	draw := func() *changesv1.Change {
+		if hasLinks && r.IntN(3) > 0 {
+			return randomLink(r, api.view().Project)
 		}
-		change := func(times int) {
-			said = nil
-			for range times {
-				changes := make([]*changesv1.Change, 1+r.IntN(3))
-				for i := range changes {
-					for changes[i] = draw(); deleting && isRemoval(changes[i]) || !deleting && isDeletion(changes[i]); {
-						changes[i] = draw()
-					}
-				}
-				if seed < most && ofConditions.IntN(5) == 0 {
-					changes = append(changes, randomConditions(ofConditions))
-				}
-				if _, err := api.tryToApply(changes...); err == nil { // many name what is not there
-					said = append(said, fmt.Sprint(changes))
-				}
-			}
+		if isVaried && seed%2 == 1 && r.IntN(2) == 0 {
+			return randomScopedChange(r)
 		}
-		change(100)
-		for range 15 {
-			deleting = !deleting
-			start, from := api.rightsNow(), api.store.State().Revision
-			change(1 + r.IntN(6))
-			revisions := api.revisionsAfter(from)
-			if len(revisions) == 0 {
-				continue
+		return randomChange(r)
+	}
+	change := func(times int) {
+		said = nil
+		for range times {
+			changes := make([]*changesv1.Change, 1+r.IntN(3))
+			for i := range changes {
+				for changes[i] = draw(); deleting && isRemoval(changes[i]) || !deleting && isDeletion(changes[i]); {
+					changes[i] = draw()
+				}
 			}
-			then := api.rightsNow()
-			if _, err := client.Undo(api.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions}); err != nil {
-				t.Fatalf("seed %d: %v\n%v\nfrom\n%s\nto\n%s", seed, err, said, start, then)
+			if isVaried && ofConditions.IntN(5) == 0 {
+				changes = append(changes, randomConditions(ofConditions))
 			}
-			if got := api.rightsNow(); got != start {
-				t.Fatalf("seed %d: %v\nundone, leaves\n%s\nwant\n%s\nfrom\n%s", seed, said, got, start, then)
+			if _, err := api.tryToApply(changes...); err == nil { // many name what is not there
+				said = append(said, fmt.Sprint(changes))
 			}
-			undone++
-			change(3)
 		}
 	}
-	t.Logf("%d times, something was undone", undone)
+	change(100)
+	for range 15 {
+		deleting = !deleting
+		start, from := api.rightsNow(), api.store.State().Revision
+		change(1 + r.IntN(6))
+		revisions := api.revisionsAfter(from)
+		if len(revisions) == 0 {
+			continue
+		}
+		then := api.rightsNow()
+		if _, err := client.Undo(api.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions}); err != nil {
+			t.Fatalf("%v\n%v\nfrom\n%s\nto\n%s", err, said, start, then)
+		}
+		if got := api.rightsNow(); got != start {
+			t.Fatalf("%v\nundone, leaves\n%s\nwant\n%s\nfrom\n%s", said, got, start, then)
+		}
+		undone++
+		change(3)
+	}
+	return undone
 }
