@@ -38,6 +38,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"shortened at the source", "grant a /z 2d; grant a /x; *revoke a /x 1d; move /x /z", "", "a /z"},
 		{"granted and shortened at the source", "grant a /z 2d; *grant a /x; *revoke a /x 1d; move /x /z", "", "a /z~"},
 		{"merged and shortened", "grant a /z; *grant a /x; move /x /z; revoke a /z 1d", "", "a /z~"},
+		{"swapped, merged and shortened", swapped + "; revoke corp/v /x 1d", "CHANGED_SINCE", "corp/v /x~"},
 		{"three grants", "grant b /x; grant a /x 1d; grant a /y; *grant a /z; *revoke a /x; *revoke a /y; move /x /y; move /y /z", "", "a /z, b /z"},
 		{"two new grants, revoked after the move", "*grant a /x; *grant a /z; move /x /z; *revoke a /z", "", ""},
 		{"a closed resource", "grant b /x; close /x; *close /z; *open /x; move /x /z", "", "b /z, closed /z"},

@@ -163,15 +163,8 @@ func (ts *trackers) deprovision(r *Request, s selection, revision uint64) {
 
 // relocate takes trackers along with a move or a rename.
 func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
-	changes, source, destination := e.Changes[cause.First:][:cause.Count], selection{on: cause.From}, selection{on: cause.To}
-	target := func(it item) item {
-		it.on = cause.To + it.on[len(cause.From):]
-		return it
-	}
-	if cause.Kind == fsm.PrincipalRenamed {
-		source, destination = selection{principal: cause.From}, selection{principal: cause.To}
-		target = func(it item) item { return item{principal: cause.To, on: it.on, granted: it.granted} }
-	}
+	changes := e.Changes[cause.First:][:cause.Count]
+	source, destination, target := endsOf(cause)
 	if cause.From == "" {
 		ts.note(r, e, changes, false)
 		return

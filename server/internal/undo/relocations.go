@@ -19,6 +19,37 @@ type relocation struct {
 	target   func(item) item
 }
 
+// endsOf returns the two ends of a move or a rename, and where it takes an item of the source.
+func endsOf(cause fsm.Cause) (source, destination selection, target func(item) item) {
+	if cause.Kind == fsm.PrincipalRenamed {
+		return selection{principal: cause.From}, selection{principal: cause.To}, func(it item) item {
+			it.principal = cause.To
+			return it
+		}
+	}
+	return selection{on: cause.From}, selection{on: cause.To}, func(it item) item {
+		it.on = cause.To + it.on[len(cause.From):]
+		return it
+	}
+}
+
+// relocationsBefore returns the moves and renames before a revision, except those that are known to be undone.
+func (t *timeline) relocationsBefore(r *Request, revision uint64) *relocations {
+	all := &relocations{bySource: map[selection][]relocation{}}
+	for _, e := range t.caused {
+		if e.Revision >= revision || !r.Budget.Spend(len(e.Causes)) {
+			break
+		}
+		for _, cause := range e.Causes {
+			if (cause.Kind == fsm.ResourceMoved || cause.Kind == fsm.PrincipalRenamed) && r.concerns(&cause) && !t.undone[e.Revision] {
+				source, _, target := endsOf(cause)
+				all.add(source, e.Revision, target)
+			}
+		}
+	}
+	return all
+}
+
 func (l *relocations) add(source selection, revision uint64, target func(item) item) {
 	l.count++
 	l.bySource[source] = append(l.bySource[source], relocation{l.count, revision, target})

@@ -14,7 +14,8 @@ type timeline struct {
 	undone  map[uint64]bool // the entries that are completely undone, and were not redone since
 	// deleting are the entries of the undo in which a provider, or its user or group, lost grants because it was being deleted.
 	deleting map[uint64]bool
-	moves    []*move // that the undo takes back
+	moves    []*move      // that the undo takes back
+	caused   []*fsm.Entry // the headers that have causes, the oldest first
 }
 
 type timelineEntry struct {
@@ -67,6 +68,9 @@ func (r *Request) readTimeline(steps []Step) *timeline {
 		if e.own {
 			t.own[e.revision] = true
 		}
+		if len(header.Causes) > 0 {
+			t.caused = append(t.caused, header)
+		}
 		t.entries = append(t.entries, e)
 	}
 	t.findUndone(r, undos)
@@ -81,21 +85,37 @@ func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
 		if t.undone[e.Revision] {
 			continue
 		}
-		// If this undo was itself undone in part, some of the entries stand again. Only their changes tell which.
-		redone := map[itemChange]bool{}
-		for _, revision := range partlyUndoneBy[e.Revision] {
-			for _, c := range t.itemChanges(r, revision) {
-				redone[c] = true
-			}
-		}
+		redone := t.findRedone(r, e, partlyUndoneBy[e.Revision])
 		for _, revision := range e.Undoes {
 			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); partly {
 				partlyUndoneBy[revision] = append(partlyUndoneBy[revision], e.Revision)
-			} else if len(redone) == 0 || !slices.ContainsFunc(t.itemChanges(r, revision), func(c itemChange) bool { return redone[c] }) {
+			} else if !redone[revision] {
 				t.undone[revision] = true
 			}
 		}
 	}
+}
+
+// findRedone returns the revisions that stand again because some redos have reverted a part of their undo. Only the changes tell which
+// they are, and their items may have moved in between.
+func (t *timeline) findRedone(r *Request, undo *fsm.Entry, redos []uint64) map[uint64]bool {
+	redone := map[uint64]bool{}
+	for _, redo := range redos {
+		made := map[itemChange]bool{}
+		for _, c := range t.itemChanges(r, redo) {
+			made[c] = true
+		}
+		if len(made) == 0 || !r.Budget.Spend(len(undo.Undoes)) {
+			continue
+		}
+		moves := t.relocationsBefore(r, redo)
+		for _, revision := range undo.Undoes {
+			redone[revision] = redone[revision] || slices.ContainsFunc(t.itemChanges(r, revision), func(c itemChange) bool {
+				return made[c] || moves.count > 0 && made[itemChange{moves.follow(r, c.item, revision), c.action}]
+			})
+		}
+	}
+	return redone
 }
 
 type itemChange struct {
