@@ -147,6 +147,11 @@ func (r *modelRun) failf(format string, args ...any) {
 		r.t.Logf("the history:\n%s", r.try("history --revisions --limit 60 --project "+modelProject).stdout)
 		r.log = r.log[:len(r.log)-1]
 	}
+	revisions := map[int]uint64{}
+	for _, c := range r.changes {
+		revisions[c.number] = c.revision
+	}
+	r.t.Logf("the model's history:\n%s", r.project.Trace(revisions))
 	r.t.Fatalf("the commands so far:\n%s\n\n%s\n\nrepeat it with: REMIT_MODEL_SEED=%d go test ./cmd/remit -run 'TestModel_Long$'",
 		strings.Join(r.log, "\n"), fmt.Sprintf(format, args...), r.seed)
 }

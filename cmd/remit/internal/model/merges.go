@@ -94,3 +94,18 @@ func (u *Undo) isRestoredOnto(place int) bool {
 	}
 	return false
 }
+
+// valueOfMerged returns the longest-lived earlier value of the other items to be undone that have become one with an edit's by a
+// later place, and that nobody else has changed or removed until then.
+func (u *Undo) valueOfMerged(place, later int) (longest Expiry) {
+	for other, s := range u.steps[:later] {
+		both := max(other, place)
+		if u.isLater(s) || u.isUndone(other) || u.itemAt(other, later) != u.itemAt(place, later) || u.itemAt(other, both) == u.itemAt(place, both) {
+			continue
+		}
+		if u.isOrigin(&u.Project, other) && !u.isInterrupted(other, later) {
+			longest = max(longest, s.before[s.item].at(u.Now))
+		}
+	}
+	return longest
+}

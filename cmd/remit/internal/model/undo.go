@@ -125,6 +125,13 @@ func (u *Undo) isLater(s step) bool {
 	return s.change != u.change && !slices.Contains(u.undone, s.change) || slices.Contains(u.blocked, s.change)
 }
 
+// onlyToggles reports whether a command has only undone or redone what is to be undone now.
+func (u *Undo) onlyToggles(change int) bool {
+	return slices.Contains(u.undone, change) || !slices.ContainsFunc(u.steps, func(s step) bool {
+		return s.change == change && (s.inverts == nil || !u.onlyToggles(u.steps[*s.inverts].change))
+	})
+}
+
 func (u *Undo) isResourceRemoval(change int) bool {
 	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == change && s.Verb == RemovedResource })
 }
@@ -140,7 +147,8 @@ func (u *Undo) edit(place int, s step, start State) {
 	var met []Outcome
 	var changed, arrived, revoked bool
 	var removed Outcome
-	var occupant Expiry // at the target of a move that found the item gone
+	var occupant Expiry    // at the target of a move that found the item gone
+	var unshortened Expiry // what all inverses together would make of an item that was shortened since
 	for _, n := range u.after(place) {
 		later := u.steps[n]
 		if next := later.follow(item); next != item {
@@ -174,7 +182,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			u.note(NothingToDo) // an earlier edit of the item is to be undone too, and is already
 			return
 		}
-		if !u.isLater(later) || u.cancelsOut(place, n) {
+		if !u.isLater(later) || u.cancelsOut(place, n) || later.item == item && u.onlyToggles(later.change) {
 			continue
 		}
 		if why := later.removes(item); why != "" && why != GroupDeleted {
@@ -187,7 +195,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			return
 		case Absent < is && is < was && u.isTakenBack(place, n):
 		case takes && Absent < is && is < was:
-			met = append(met, RevokedShorter)
+			met, unshortened = append(met, RevokedShorter), max(unshortened, u.valueBeforeRun(place), u.valueOfMerged(place, n))
 		default:
 			if changed, arrived, revoked = true, !later.isEdit(), is == Absent; revoked {
 				want = s.before[s.item].at(u.Now) // what was at the target of a move is gone too
@@ -229,7 +237,7 @@ func (u *Undo) edit(place int, s step, start State) {
 		u.note(NothingToDo) // what this undo has given back has another origin
 	case changed:
 		u.conflict(ChangedAgain, item)
-	case slices.Contains(met, RevokedShorter) && u.valueBeforeRun(place) > now:
+	case unshortened > now:
 		u.note(NothingToDo) // together, the inverses would extend what was shortened since. The one that gives has the conflict
 	case !item.InScope():
 		u.conflict(LeftScope, item)
@@ -256,14 +264,19 @@ func (u *Undo) valueBeforeRun(place int) Expiry {
 		if u.isLater(s) || u.isUndone(first) || u.itemAt(first, place) != last.item {
 			continue
 		}
-		if !slices.ContainsFunc(u.after(first), func(n int) bool {
-			other, item := u.steps[n], u.itemAt(first, n)
-			return n < place && u.isLater(other) && (other.item == item || other.removes(item) != "")
-		}) {
+		if !u.isInterrupted(first, place) {
 			return s.before[s.item].at(u.Now)
 		}
 	}
 	return last.before[last.item].at(u.Now)
+}
+
+// isInterrupted reports whether a step that stays has changed or removed the item of an edit before a place.
+func (u *Undo) isInterrupted(edit, place int) bool {
+	return slices.ContainsFunc(u.after(edit), func(n int) bool {
+		other, item := u.steps[n], u.itemAt(edit, n)
+		return n < place && u.isLater(other) && (other.item == item || other.removes(item) != "")
+	})
 }
 
 // isTakenBack reports whether the item that a step has shortened was made after a place, and that was undone since. An undo of the
