@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -169,10 +170,17 @@ func TestRandomUndo_Long(t *testing.T) {
 	for seed := range most {
 		seeds = append(seeds, seed)
 	}
-	for place, seed := range seeds {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) { // its server stops with it, and does not slow down the later ones
+	// Each history is a subtest, so that its server stops. A parallel subtest would keep it in memory until all have ended.
+	workers := runtime.GOMAXPROCS(0)
+	for worker := range workers {
+		t.Run(fmt.Sprint("worker ", worker), func(t *testing.T) {
 			t.Parallel()
-			undone.Add(playRandomUndo(t, seed, place >= pinned && seed%3 == 0, seed < most))
+			for place := worker; place < len(seeds) && !t.Failed(); place += workers {
+				seed := seeds[place]
+				t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+					undone.Add(playRandomUndo(t, seed, place >= pinned && seed%3 == 0, seed < most))
+				})
+			}
 		})
 	}
 }
