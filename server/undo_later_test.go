@@ -495,6 +495,32 @@ func TestHistoryNamesCauses(t *testing.T) {
 	}
 }
 
+// A repeated removal finds nothing and is no event. Its conflict must not make the first one impossible to undo.
+func TestUndoOfARepeatedRemoval(t *testing.T) {
+	t.Parallel()
+	for removal, isTeams := range map[string]bool{"remove a": false, "remove-from a /x": false, "remove-from a /x/team": true} {
+		s := newStory(t, fsm.MaxLevel)
+		team := s.keyHolding(project, s.uri("/project/"+project+"/resource/x/team"), "principal.assignment.get")
+		do(s.apiClient, s.GrantUserPermissionsAndRolesOnResource,
+			grantRequest(fsm.BuiltInProject, fsm.KeyPrincipal(team.id), s.uri(""), []string{"principal.list"}))
+		s.tell("grant a /x/team; *" + removal + "; " + removal)
+		tried, err := s.undo(true, s.marked...)
+		if len(tried.GetConflicts()) != 1 || s.stored() != "" {
+			t.Fatalf("%s: conflicts %v, and it leaves %q: %v", removal, tried.GetConflicts(), s.stored(), err)
+		}
+		repeated := tried.Conflicts[0].LaterRevision
+		_, err = changesv1.NewChangesServiceClient(s.conn).Undo(team.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: []uint64{repeated}})
+		if !isTeams {
+			wantReason(t, err, "EVENT_NOT_FOUND")
+		} else if err != nil {
+			t.Errorf("%s: the team cannot select it: %v", removal, err)
+		}
+		if _, err := s.undo(false, s.marked[0], repeated); err != nil || s.stored() != "a /x/team" {
+			t.Errorf("%s: undoing both leaves %q: %v", removal, s.stored(), err)
+		}
+	}
+}
+
 // Who cannot revoke cannot fill the history with removals that change nothing.
 func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
 	t.Parallel()

@@ -227,6 +227,7 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 		if len(revisions) == 0 {
 			continue
 		}
+		revisions = append(revisions, api.emptyRemovalsAfter(from)...)
 		then := api.rightsNow()
 		if _, err := client.Undo(api.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions}); err != nil {
 			t.Fatalf("%v\n%v\nfrom\n%s\nto\n%s", err, said, start, then)
@@ -238,4 +239,19 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 		change(3)
 	}
 	return undone
+}
+
+// emptyRemovalsAfter returns the revisions of the removals that found nothing to remove, and so are no events.
+func (api *apiClient) emptyRemovalsAfter(revision uint64) (all []uint64) {
+	state := api.store.State()
+	for stored := range state.HistoryBefore(state.Epoch, state.Revision+1, 0) {
+		e := stored.Read()
+		if e.Revision <= revision {
+			break
+		}
+		if len(e.Changes) == 0 && len(e.Causes) > 0 {
+			all = append(all, e.Revision)
+		}
+	}
+	return all
 }

@@ -62,6 +62,8 @@ type toBeUndone struct {
 	undoSelection
 	events []*historyv1.Event
 	steps  []undo.Step
+	// emptyRemovals are the revisions that removed a principal who had nothing left. They have no event, but conflict unless selected.
+	emptyRemovals []uint64
 	// conflicts are about selected changes that are gone from the history, or hidden from the caller.
 	conflicts     []*changesv1.Conflict
 	otherProjects []string
@@ -218,6 +220,9 @@ func toUndo(c *rpc.Call, w *rpc.Work, v convert.View, req *changesv1.UndoRequest
 		if found.oldest = revision; found.nextRevision != 0 { // the part is full, and only the end is looked for
 			continue
 		}
+		if req.Key == "" && seesEmptyRemoval(c, w, v, stored.Header()) {
+			found.emptyRemovals = append(found.emptyRemovals, revision)
+		}
 		steps := found.stepsOf(w, v, viewer, stored)
 		if revision == at.revision {
 			steps = steps[:min(at.left, len(steps))]
@@ -245,6 +250,14 @@ func toUndo(c *rpc.Call, w *rpc.Work, v convert.View, req *changesv1.UndoRequest
 		return found, err
 	}
 	return found, requireHistory(c, &found, v, at)
+}
+
+// seesEmptyRemoval reports whether an entry removed a principal who had nothing left, where the caller may see who has access.
+func seesEmptyRemoval(c *rpc.Call, w *rpc.Work, v convert.View, e *fsm.Entry) bool {
+	return w.Spend(len(e.Causes)) && slices.ContainsFunc(e.Causes, func(cause fsm.Cause) bool {
+		return (cause.Kind == fsm.PrincipalRemoved || cause.Kind == fsm.PrincipalRemovedFrom) && cause.Count == 0 &&
+			cause.Project == v.Project.ID && c.MayAskAbout(v.Project.Name, cmp.Or(cause.To, "/"))
+	})
 }
 
 // stepsOf returns the changes of a selected entry that the caller sees in the project, and notes what else it has.
@@ -309,6 +322,9 @@ func requireHistory(c *rpc.Call, f *toBeUndone, v convert.View, at undoCursor) e
 	seen := map[uint64]bool{}
 	for _, e := range f.events {
 		seen[e.Revision] = true
+	}
+	for _, revision := range f.emptyRemovals {
+		seen[revision] = true
 	}
 	isFirst := at.left == math.MaxInt
 	for _, revision := range f.revisions {
