@@ -17,7 +17,8 @@ func (r *Request) related(steps []Step) iter.Seq[fsm.StoredEntry] {
 	r.addSteps(q, steps)
 	// Each entry that is found can lead to more: those that undo it, and what happened where it moved things.
 	for {
-		before, undos := q.Len(), map[uint64]bool{}
+		before := q.Len()
+		caused, undos := map[uint64]bool{}, map[uint64]bool{} // later moves and removals, and their undos
 		var found []fsm.StoredEntry
 		for stored := range r.search(q) {
 			if !r.Budget.Spend(headerSteps) {
@@ -30,15 +31,14 @@ func (r *Request) related(steps []Step) iter.Seq[fsm.StoredEntry] {
 			if len(header.Causes) == 0 && (header.Call == fsm.KindMoveResource || header.Call == fsm.KindPush) {
 				header, _ = r.read(stored) // which infers the cause of an entry from below level 17
 			}
-			// What a partial redo has reverted depends on the moves and renames of items that no step names.
+			// Whether a partial redo has repeated one of these depends on the moves and renames of items that no step names.
 			redoesPartly := slices.ContainsFunc(header.UndoesPartly, func(revision uint64) bool { return undos[revision] })
 			if redoesPartly || !r.addFollowing(q, header) || q.FindsEverything() {
 				return r.search(nil)
 			}
-			if len(header.Undoes) > 0 {
-				undos[header.Revision] = true
-			}
 			if len(header.Causes)+len(header.Undoes) > 0 {
+				caused[header.Revision] = len(header.Causes) > 0 && !r.Selects(header)
+				undos[header.Revision] = slices.ContainsFunc(header.Undoes, func(revision uint64) bool { return caused[revision] })
 				stored = stored.Whole()
 			}
 			found = append(found, stored)

@@ -131,8 +131,8 @@ func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Con
 		return false, nil
 	case t.removed != 0 && !takes && t.isRemovable():
 		return false, conflict(step.Revision, RemovedSince, t.removed,
-			"%s cannot be restored: the principal, group or resource was removed at revision %d, which would have to be undone too",
-			describe(step.Change), t.removed)
+			"%s cannot be restored: the principal, group or resource was removed at revision %d: "+
+				"select that revision too, or restore it manually", describe(step.Change), t.removed)
 	case t.moved != 0 && !takes:
 		return false, conflict(step.Revision, MovedSince, t.moved,
 			"%s cannot be restored, because a move changed one of these paths at revision %d: link the current paths instead", describe(step.Change), t.moved)
