@@ -105,6 +105,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	for i, step := range steps {
 		results[i].steps = append(items.remainder(i, step), results[i].steps...)
 	}
+	r.keepDeleted(later, steps, results)
 	created.resolve(r, steps, after, results)
 	plan.Relinks = items.resolveLinks(r, steps, results)
 	for _, result := range results {

@@ -327,6 +327,8 @@ func (u *Undo) definition(place int, s step) {
 		u.replaced = append(u.replaced, s.item)
 	case u.State[s.item] == want:
 		u.note(NothingToDo)
+	case s.item.Kind == Role && want != Absent && u.isDeletedAgain(s.item):
+		u.conflict(ChangedAgain, s.item)
 	case want == Absent && slices.ContainsFunc(u.State.Items(), isUse):
 		cameBack := slices.ContainsFunc(u.steps, func(other step) bool { return other.change == u.change && other.item == s.item })
 		u.Unspecified = u.Unspecified || cameBack && s.item.Kind == Group
@@ -338,6 +340,16 @@ func (u *Undo) definition(place int, s step) {
 			u.forget(s.item)
 		}
 	}
+}
+
+// isDeletedAgain reports whether a missing role was last deleted by a later command, other than an undo.
+func (u *Undo) isDeletedAgain(role Item) bool {
+	for _, s := range slices.Backward(u.steps) {
+		if s.item == role {
+			return s.inverts == nil && u.isLater(s)
+		}
+	}
+	return false
 }
 
 // forget drops the steps that brought a group and its memberships back, only to delete them again. They leave no trace in the history.
