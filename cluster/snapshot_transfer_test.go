@@ -97,6 +97,8 @@ func TestOneSnapshotForALaggingFollower_Long(t *testing.T) {
 			default:
 				last = mustApply(t, leader.Node, "while it catches up")
 			}
+			// Once it has caught up, only the few trailing entries are kept. On a busy machine it could fall behind them again.
+			clustertest.WaitFor(t, "the follower keeps up", func() bool { return leader.storage.Transfers.Active() || slow.fsm.Revision() >= last })
 		}
 	})
 	close(load)
