@@ -40,6 +40,9 @@ func Page[T any](w *Work, list Listing, p *paginationv1.PaginationRequest, from 
 		return nil, nil, err
 	}
 	taken, last, more := take(w, from, behind, limit)
+	if err := w.Err(); err != nil { // or callers would convert a partial page without holding a turn
+		return nil, nil, err
+	}
 	next := &paginationv1.PaginationResponse{}
 	switch { // a page that looked at a million entries and found none has seen nothing that a plain cursor may name
 	case more && state.Level < levelOfEncryption && len(taken) > 0:
@@ -47,7 +50,7 @@ func Page[T any](w *Work, list Listing, p *paginationv1.PaginationRequest, from 
 	case more:
 		next.NextCursor = list.Cursor(state, from.Place(last))
 	}
-	return taken, next, w.Err()
+	return taken, next, nil
 }
 
 // take returns what a page has, one at least if there is one, and the last that it

@@ -1,6 +1,7 @@
 package rpc
 
 import (
+	"errors"
 	"iter"
 	"slices"
 	"strconv"
@@ -37,5 +38,14 @@ func TestRareItems(t *testing.T) {
 	}
 	if want := []int{PageSteps, PageSteps, PageSteps, PageSteps, entries - 4*PageSteps}; !slices.Equal(steps, want) {
 		t.Errorf("the pages took %d steps, want %d", steps, want)
+	}
+}
+
+func TestPageIsEmptyIfItsBudgetFails(t *testing.T) {
+	busy := errors.New("no turn")
+	w := &Work{Budget: fsm.NewBudget(2, func() (int, error) { return 0, busy }), Granted: 2, Call: &Call{State: &fsm.State{}}}
+	names := Names(func(string) iter.Seq[string] { return slices.Values([]string{"a", "b", "c", "d"}) }, nil)
+	if taken, _, err := Page(w, Listing{}, nil, names); len(taken) > 0 || !errors.Is(err, busy) {
+		t.Errorf("got %q and %v, want nothing and %v", taken, err, busy)
 	}
 }
