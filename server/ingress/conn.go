@@ -5,6 +5,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -241,7 +242,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.advance = advanceBytes
 	}
 	if c.advance > 0 {
-		n, err := c.Conn.Read(p[:min(len(p), strangerPart, c.advance)])
+		n, err := c.readPart(p[:min(len(p), c.advance)])
 		c.advance -= n
 		return n, err
 	}
@@ -250,7 +251,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.await(wait)
 		c.listener.waiting.Add(-1)
 	}
-	n, err := c.Conn.Read(p[:min(len(p), strangerPart)])
+	n, err := c.readPart(p)
 	if n > 0 {
 		if !c.spoke {
 			c.spoke = true
@@ -261,6 +262,16 @@ func (c *conn) Read(p []byte) (int, error) {
 			c.due = earliest
 		}
 		c.charge(n)
+	}
+	return n, err
+}
+
+// readPart reads a little, and yields if there may be more. A connection that always has a request ready never blocks, so its burst would
+// keep other clients waiting.
+func (c *conn) readPart(p []byte) (int, error) {
+	n, err := c.Conn.Read(p[:min(len(p), strangerPart)])
+	if n == strangerPart {
+		runtime.Gosched()
 	}
 	return n, err
 }

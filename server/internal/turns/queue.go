@@ -3,6 +3,7 @@ package turns
 
 import (
 	"context"
+	"runtime"
 	"slices"
 	"sync"
 
@@ -65,6 +66,8 @@ func (q *Queue) Wait(ctx context.Context, organisation fsm.ID, has bool) error {
 	q.mu.Unlock()
 	select {
 	case <-turn:
+		// The scheduler runs a woken goroutine next, so a chain of handoffs would starve the requests in its global queue.
+		runtime.Gosched()
 		return nil
 	case <-ctx.Done():
 		q.leave(organisation, turn)

@@ -3,7 +3,10 @@ package turns
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -153,4 +156,32 @@ func TestTurnsAreBounded(t *testing.T) {
 		t.give(1)
 		t.empty(1)
 	})
+}
+
+func TestHandoffsDoNotStarveOtherGoroutines(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
+	const calls = 1000
+	q := New(0)
+	var served atomic.Int64
+	var waiters sync.WaitGroup
+	defer waiters.Wait()
+	for range calls {
+		waiters.Go(func() {
+			if q.Wait(context.Background(), fsm.ID{}, false) == nil {
+				served.Add(1)
+				q.Give()
+			}
+		})
+	}
+	for q.Waits() < calls {
+		runtime.Gosched()
+	}
+	q.Give()
+	runs := 0
+	for ; served.Load() < calls; runs++ {
+		runtime.Gosched()
+	}
+	if runs < calls/2 {
+		t.Errorf("another goroutine ran %d times during %d turns, want about once per turn", runs, calls)
+	}
 }
