@@ -22,7 +22,7 @@ type effectPage struct {
 	last    effectPlace // of the last one on this page, or on the page before
 	isOpen  bool        // whether the page has begun
 	hasNext bool
-	counted map[counted]bool
+	counted map[string]uint8 // by principal of the current project, one bit for each count that includes it
 }
 
 // An effectPlace is the number of a difference in its project, from 1.
@@ -33,26 +33,19 @@ type effectPlace struct {
 
 func (p effectPlace) String() string { return p.project + "\n" + strconv.Itoa(p.number) }
 
-type counted struct {
-	count              *int64
-	project, principal string
-}
-
 // A summary says which kinds of differences the caller may see in an impact.
 type summary struct{ gains, loses, later, earlier bool }
 
 func newEffectPage(c *rpc.Call, mayList func(*fsm.Project, fsm.Difference) bool, effect *changesv1.Effect, limit int, behind string) *effectPage {
 	project, text, _ := strings.Cut(behind, "\n")
 	number, _ := strconv.Atoi(text) // cursors are authenticated
-	return &effectPage{
-		Effect: effect, call: c, mayList: mayList, room: limit, last: effectPlace{project, number}, isOpen: behind == "", counted: map[counted]bool{},
-	}
+	return &effectPage{Effect: effect, call: c, mayList: mayList, room: limit, last: effectPlace{project, number}, isOpen: behind == ""}
 }
 
 // add adds the next impacts.
 func (p *effectPage) add(project *fsm.Project, impacts iter.Seq[fsm.Impact]) {
 	if p.at.project != project.Name {
-		p.at = effectPlace{project: project.Name}
+		p.at, p.counted = effectPlace{project: project.Name}, map[string]uint8{}
 	}
 	summaries := map[int]summary{}
 	for impact := range impacts {
@@ -117,12 +110,12 @@ func (p *effectPage) count(principal string, s summary) {
 	} else if fsm.IsGroup(principal) {
 		return
 	}
-	for _, kind := range [...]struct {
+	for i, kind := range [...]struct {
 		applies bool
 		count   *int64
 	}{{s.gains, &p.Gaining}, {s.loses, &p.Losing}, {s.later, &p.ExpiringLater}, {s.earlier, &p.ExpiringEarlier}} {
-		if one := (counted{kind.count, p.at.project, principal}); kind.applies && !p.counted[one] {
-			p.counted[one] = true
+		if bit := uint8(1) << i; kind.applies && p.counted[principal]&bit == 0 {
+			p.counted[principal] |= bit
 			*kind.count++
 		}
 	}
