@@ -181,7 +181,6 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 	}
 	ctx, stop := o.outliveSignals(cmd.Context())
 	defer stop()
-	go returnMemory(ctx)
 	if o.node.DataDir == "" {
 		if o.node.DataDir, err = os.MkdirTemp("", "remit-dev-"); err != nil {
 			return err
@@ -221,6 +220,7 @@ func (o *serveOptions) run(cmd *cobra.Command) (err error) {
 		}
 		return o.explainDenied(err)
 	}
+	go returnMemory(ctx) // not earlier: the heap that is reserved for loading would count as spare
 	if certified := o.tls.Strange(o.certifiedHosts()); len(certified) > 0 {
 		o.node.Logger.Warn("the certificate matches none of this node's addresses, so clients will reject it: check that it is not another node's",
 			"certificate", o.tls.CertFile, "for", certified)
