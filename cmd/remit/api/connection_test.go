@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -17,9 +18,12 @@ import (
 func TestConnectsAgainSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const away = 10 * time.Minute
+		var mu sync.Mutex
 		var tries []time.Time
 		c := Connection{Addr: "127.0.0.1:7601", Timeout: time.Second}
 		conn, err := c.Dial(t.Context(), grpc.WithContextDialer(func(context.Context, string) (net.Conn, error) {
+			mu.Lock()
+			defer mu.Unlock()
 			tries = append(tries, time.Now())
 			return nil, errors.New("the node is away")
 		}))
@@ -32,6 +36,8 @@ func TestConnectsAgainSoon(t *testing.T) {
 				t.Fatal("an answer without a node")
 			}
 		}
+		mu.Lock()
+		defer mu.Unlock()
 		for i := range tries[1:] {
 			if pause := tries[i+1].Sub(tries[i]); pause > 10*time.Second {
 				t.Errorf("after %v, the node is tried again only in %v", tries[i].Sub(tries[0]), pause)
