@@ -63,14 +63,17 @@ func (h *Heap) Live(ctx context.Context, work func(ctx context.Context) error) (
 	// The first collection from now on may have begun earlier, and pools let go of their
 	// buffers in the second one after that.
 	first := h.cycle()
-	err := Until(ctx, time.Minute, 0, "the node has collected no garbage", func() (bool, error) {
-		if h.cycle() >= first+3 {
-			return true, nil
+	for i := range 3 {
+		// The work may fill a large heap slowly, but Go starts a collection at least every two minutes.
+		err := Until(ctx, 3*time.Minute, 0, "the node has collected no garbage", func() (bool, error) {
+			if h.cycle() > first+i {
+				return true, nil
+			}
+			return false, work(ctx)
+		})
+		if err != nil {
+			return 0, err
 		}
-		return false, work(ctx)
-	})
-	if err != nil {
-		return 0, err
 	}
 	return h.collection.Load().live, nil
 }
