@@ -64,25 +64,60 @@ func (c *compactCursor) scan(shared int, key string) {
 	c.advance()
 }
 
-// skip is like cursor.skip.
+// skip is like cursor.skip. It rebuilds only the key at which it stops.
 func (c *compactCursor) skip(wanted Wanted) bool {
-	for range maxSkipped {
-		if c.atEnd || wanted.stopsAt(c.value) {
-			break
-		}
-		c.advance()
+	if c.atEnd || wanted.stopsAt(c.value) {
+		return !c.atEnd
 	}
-	return !c.atEnd
+	var passed [maxSkipped]keyDelta
+	n := 0
+	for stops := false; !stops && n < maxSkipped; n++ {
+		if !c.hasNext() {
+			return false
+		}
+		unwanted := c.value
+		passed[n].shared, passed[n].suffix, c.value, c.next = compactAt(c.page, c.next)
+		stops = c.value != unwanted && wanted.stopsAt(c.value)
+	}
+	// An entry contributes to the last key only if it shares less than all entries after it.
+	first := n - 1
+	for i := first - 1; i >= 0 && passed[first].shared > 0; i-- {
+		if passed[i].shared < passed[first].shared {
+			first--
+			passed[first] = passed[i]
+		}
+	}
+	for _, delta := range passed[first:n] {
+		c.apply(delta)
+	}
+	return true
 }
 
 // advance moves to the next entry.
 func (c *compactCursor) advance() {
-	if c.atEnd = c.next == len(c.page) && !c.nextPage(); c.atEnd {
-		return
+	if c.hasNext() {
+		var delta keyDelta
+		delta.shared, delta.suffix, c.value, c.next = compactAt(c.page, c.next)
+		c.apply(delta)
 	}
-	var suffix, text string
+}
+
+// hasNext turns the page if necessary, and reports whether there is an entry at c.next.
+func (c *compactCursor) hasNext() bool {
+	c.atEnd = c.next == len(c.page) && !c.nextPage()
+	return !c.atEnd
+}
+
+// A keyDelta is a key as an entry stores it.
+type keyDelta struct {
+	shared int
+	suffix string
+}
+
+func (c *compactCursor) apply(delta keyDelta) {
+	var text string
 	var uuid [uuidText]byte
-	for c.size, suffix, c.value, c.next = compactAt(c.page, c.next); suffix != ""; c.write(c.size, text) {
-		text, suffix = cutToken(suffix, &uuid)
+	for c.size = delta.shared; delta.suffix != ""; c.write(c.size, text) {
+		text, delta.suffix = cutToken(delta.suffix, &uuid)
 	}
 }

@@ -117,3 +117,48 @@ func TestCompactCursorAhead(t *testing.T) {
 		}
 	}
 }
+
+func TestCompactCursorSkipsAsItAdvances(t *testing.T) {
+	r := rand.New(rand.NewPCG(7, 7))
+	wanted := Wanted(func(value string) bool { return value == "wanted" })
+	for round := range 60 {
+		x, e := tree[compact]{}, new(Edit)
+		for i := range round * 30 {
+			key := fmt.Sprint(testUUID(i%7), strings.Repeat("/k", i%4*100*(round%2)), "/", testUUID(i)[:r.IntN(uuidText+1)], i)
+			value := []string{"a", "b"}[r.IntN(2)]
+			if r.IntN(1+round) == 0 {
+				value = []string{"wanted", ""}[r.IntN(2)]
+			}
+			x.put(e, key, value)
+		}
+		var got, want compactCursor
+		got.seek(&x, "")
+		for want.seek(&x, ""); !want.atEnd; {
+			for i := 0; i < maxSkipped && !want.atEnd && !wanted.stopsAt(want.value); i++ {
+				want.advance()
+			}
+			if ok := got.skip(wanted); ok == want.atEnd || ok && (got.key() != want.key() || got.value != want.value) {
+				t.Fatalf("round %d: skip stops at %q (%t), want %q (%t)", round, got.key(), ok, want.key(), !want.atEnd)
+			} else if ok {
+				got.advance()
+				want.advance()
+			}
+		}
+	}
+}
+
+func BenchmarkRareValue(b *testing.B) {
+	for name, id := range map[string]func(int) string{"short": func(i int) string { return fmt.Sprintf("%06d", i) }, "uuid": testUUID} {
+		r, builder := rand.New(rand.NewPCG(1, 2)), Index{}.Build()
+		for i := range 100_000 {
+			builder.Put("usr_"+id(i/10), "/workspace/"+id(r.IntN(100))+"/document/"+id(r.IntN(1_000_000)), "a")
+		}
+		x := builder.Index()
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				for range x.ByPattern("/", true, func(value string) bool { return value == "b" }, Grant{}) {
+				}
+			}
+		})
+	}
+}

@@ -82,7 +82,7 @@ func (c *cursor) scan(key string) {
 	}
 }
 
-// Wanted reports whether a walk is interested in grants with a value. If it is nil, all are.
+// Wanted reports whether a walk is interested in grants with a value. If it is nil, all are. A walk may reuse the result for equal values.
 type Wanted func(value string) bool
 
 // stopsAt reports whether a walk must look at an entry with this value.
