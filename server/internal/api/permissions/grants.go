@@ -103,6 +103,9 @@ func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req 
 		if weight += (located{a, v}).weigh(); a.URI == "" || weight > convert.MaxPageBytes {
 			return nil, problem.InheritedTooLarge.With(fsm.InWords(req.UserId), uri)
 		}
+		if err := w.Err(); err != nil { // then the weight is too low
+			return nil, err
+		}
 		for _, p := range v.GrantedPermissions(a) {
 			resp.InheritedPermissions = append(resp.InheritedPermissions, &permissionsv1.InheritedPermission{Permission: p, InheritedFrom: c.ShowPattern(a.URI)})
 		}
@@ -163,6 +166,9 @@ func (s *Service) GetAllAssignmentsForPrincipal(ctx context.Context, req *permis
 	}
 	if len(taken) == 1 && taken[0].weigh() > convert.MaxPageBytes {
 		return nil, problem.ResponseTooLarge.With(fsm.InWords(req.PrincipalId), taken[0].URI)
+	}
+	if err := w.Err(); err != nil { // then the weight is too low
+		return nil, err
 	}
 	resp := &permissionsv1.GetAllAssignmentsForPrincipalResponse{Pagination: next, Token: s.TokenOf(c.State)}
 	for _, a := range taken {

@@ -148,6 +148,9 @@ func StillDiffering(v convert.View, w *rpc.Work, sum *comparison.Summary) (open 
 		return cmp.Or(cmp.Compare(sum.Mismatches[b].Count, sum.Mismatches[a].Count), strings.Compare(a, b))
 	})
 	for _, key := range keys {
+		if w.Err() != nil {
+			return nil, 0, true
+		}
 		if w.Used() > rpc.MaxSteps/2 {
 			return open, resolved, true
 		}
