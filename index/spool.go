@@ -208,16 +208,27 @@ func sortWords(refs, space []ref) {
 }
 
 // nextWords gives the refs the words behind the common prefix of their patterns, and returns its length, which is at least from.
+// It reads each pattern once, because a large group does not stay in the processor's cache.
 func (s *spool) nextWords(refs []ref, from int) (off int) {
 	common := s.pattern(refs[0])[from:]
-	for _, r := range refs[1:] {
-		if common = common[:commonPrefix(common, s.pattern(r)[from:])]; common == "" {
-			break
-		}
-	}
-	off = from + len(common)
 	for i, r := range refs {
-		refs[i].word = wordAt(s.pattern(r), off)
+		if i >= maxFetched && i%fetchedAtATime == 0 { // inOrder has fetched the first ones
+			s.fetch(refs[i:min(i+fetchedAtATime, len(refs))])
+		}
+		rest := s.pattern(r)[from:]
+		if n := commonPrefix(common, rest); n < len(common) {
+			prependToWords(refs[:i], common[n:])
+			common = common[:n]
+		}
+		refs[i].word = wordAt(rest, len(common))
 	}
-	return off
+	return from + len(common)
+}
+
+// prependToWords makes the words start earlier, at some bytes that precede all of them.
+func prependToWords(refs []ref, prefix string) {
+	high := wordAt(prefix, 0)
+	for i := range refs {
+		refs[i].word = high | refs[i].word>>(8*len(prefix))
+	}
 }

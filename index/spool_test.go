@@ -45,3 +45,27 @@ func TestLoadedOrder_Long(t *testing.T) {
 		}
 	}
 }
+
+// BenchmarkLoad loads two million grants. With few workspaces, the grants of one do not fit in the processor's cache.
+func BenchmarkLoad(b *testing.B) {
+	for _, workspaces := range []int{100, 100_000} {
+		b.Run(fmt.Sprint("workspaces=", workspaces), func(b *testing.B) {
+			r := rand.New(rand.NewPCG(5, 4))
+			grants := make([]Grant, 2_000_000)
+			if testing.Short() {
+				grants = grants[:10_000]
+			}
+			for i := range grants {
+				grants[i].Principal = fmt.Sprintf("usr_%07d", i)
+				grants[i].Pattern = "/ws/" + testUUID(r.IntN(workspaces)) + "/doc/" + testUUID(i)
+			}
+			for b.Loop() {
+				var l Loader
+				for _, g := range grants {
+					l.Add(g.Principal, g.Pattern, "v")
+				}
+				l.Index()
+			}
+		})
+	}
+}
