@@ -1,6 +1,7 @@
 package server
 
 import (
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
@@ -213,6 +214,10 @@ func TestIndexedUndoAgreesWithScan_Long(t *testing.T) {
 				t.Fatalf("seed %d, undo of %q: got %v, want %v", seed, sentence(event), got, want)
 			}
 			conflicts += len(want.Conflicts)
+			request.Budget = fsm.NewBudget(0, func() (int, error) { return 0, context.Canceled })
+			if got := request.Rebase(steps); len(got.Steps)+len(got.Conflicts) > 0 {
+				t.Fatalf("seed %d, undo of %q: planning went on without a budget: %v", seed, sentence(event), got)
+			}
 		}
 		if conflicts < 10 {
 			t.Errorf("only %d conflicts", conflicts)

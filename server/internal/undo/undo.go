@@ -67,6 +67,9 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 		return plan
 	}
 	later := r.readTimeline(steps)
+	if r.Budget.Err() != nil {
+		return Plan{}
+	}
 	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
 	plan.Moves = later.inverseMoves(steps)
 	ofSteps, onlyGrants := map[uint64]bool{}, true // their entries, and those that undid or redid them
@@ -94,6 +97,9 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 		items.follow(r, entry, later.undone[entry.Revision])
 		items.mergeRestored(r, entry, later)
 		created.findUses(r, entry, items)
+	}
+	if r.Budget.Err() != nil {
+		return Plan{}
 	}
 	items.shortenings = items.findShortenings()
 	after, results := map[item]bool{}, make([]result, len(steps))

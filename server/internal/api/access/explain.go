@@ -114,6 +114,9 @@ func explain(c *rpc.Call, w *rpc.Work, v convert.View, who fsm.Subject, uri, per
 		}
 	}
 	response.Allowed = len(sources) > 0 || redaction.Applied && whole.Allows(who, uri, wanted)
+	if err := w.Err(); err != nil {
+		return nil, err
+	}
 	response.Sources, response.MoreSources = v.SourceMessages(who.Principal, sources, more, wanted)
 	if !response.Allowed {
 		response.Denial = e.denial(c, w, v, uri, wanted)
