@@ -553,3 +553,37 @@ func TestRepeatedPartialUndoKeepsAccess(t *testing.T) {
 		t.Errorf("the project has %q, want a /x", got)
 	}
 }
+
+func TestUndoAfterRedos(t *testing.T) {
+	t.Parallel()
+	const removal = "grant a /x; grant b /x; grant c /x; *revoke a /x; remove /x; undo 5; undo 6"
+	for _, c := range []undoCase{
+		{"a redone removal that is undone", removal + "; undo 7", "", "a /x, b /x, c /x"},
+		{"a redone removal that is partly undone", removal + "; remove b; undo 7 skip", "REMOVED_SINCE", "c /x"},
+		{
+			"a redone move that a partial undo has reverted",
+			"*grant a /x; move /x /z; grant b /y; undo 2 3; undo 4; revoke b /y; grant b /y 1d; undo 5 skip", "", "b /y~",
+		},
+		{
+			"a shortening that was redone while the grant was gone",
+			"grant a /x; revoke a /x; *undo 2; revoke a /x 1d; undo 3; undo 4 2; undo 6; undo 5", "", "",
+		},
+		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
+
+// After a removal, only the inverse that revokes could apply to an entry that revoked a grant and made it again.
+func TestUndoOfARegrantKeepsAccess(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	s.tell("grant a /x; grant b /x")
+	revoke := &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "a", ResourceUri: "/x", Roles: []string{"reader"}}
+	s.apply(changeWith(revoke), grantOf("a", "/x", "reader"))
+	s.revisions = append(s.revisions, s.store.State().Revision)
+	s.tell("remove /x; remove b; undo 4 skip; undo 3 skip")
+	if got := s.stored(); got != "a /x" {
+		t.Errorf("the project has %q, want a /x", got)
+	}
+}

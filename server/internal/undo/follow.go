@@ -99,7 +99,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 			return
 		}
 	}
-	if t.noteSelf(e, gives) || t.ignore(e, gives, lastOwn) {
+	if t.noteSelf(e, before, after) || t.ignore(e, gives, lastOwn) {
 		t.resume(e, before, after)
 		return
 	}
@@ -128,11 +128,14 @@ func (t *tracker) ignore(e *fsm.Entry, gives bool, lastOwn uint64) bool {
 }
 
 // noteSelf reports whether a change undoes or redoes the tracker's own step.
-func (t *tracker) noteSelf(e *fsm.Entry, gives bool) bool {
+func (t *tracker) noteSelf(e *fsm.Entry, before, after value) bool {
+	gives := after.outlasts(before)
 	toggles := !t.undone && t.self.isUndoneBy(e, gives) || t.undone && t.self.isRedoneBy(e, gives)
 	if toggles {
 		_, t.partly = slices.BinarySearch(e.UndoesPartly, t.revision)
-		t.undone = !t.undone
+		if t.undone = !t.undone; !t.undone && gives && t.isOnlyShortened() {
+			t.later[len(t.later)-1].value = after // the shortening may have been undone and redone while the item was gone
+		}
 	}
 	return toggles
 }
@@ -252,7 +255,7 @@ func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 				}
 				if !isSelected {
 					t.occupant.observe(e, before, after, true)
-					if isSelf := t.noteSelf(e, after.outlasts(before)); isSelf && t.undone && !after.exists {
+					if isSelf := t.noteSelf(e, before, after); isSelf && t.undone && !after.exists {
 						revoked = max(revoked, t.revision)
 					} else if !isSelf && revoked != 0 {
 						t.dropShortenings(revoked)

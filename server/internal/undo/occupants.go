@@ -9,8 +9,8 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// An occupant is what was at the destination when a move or a rename found a tracked grant or membership gone. It has another origin,
-// so the undo must leave it. The move does not record it: the next change of the item tells its value, or else the state does.
+// An occupant is what was at the destination when a move or a rename found a tracked grant, membership or closed state gone. It has another
+// origin, so the undo must leave it. The move does not record it: the next change of the item tells its value, or else the state does.
 type occupant struct {
 	value
 	moved, seen uint64   // the revisions of the move, and of that change
@@ -24,7 +24,7 @@ func (ts *trackers) expectOccupant(e *fsm.Entry, same []*tracker) {
 	if last.undone && len(last.later) == 0 {
 		now = last.before
 	}
-	if last.principal == "" || last.on == "" || now.exists && (now.until == 0 || now.until > e.Time) {
+	if last.isName || last.on == "" || now.exists && (now.until == 0 || now.until > e.Time) {
 		return // the history also omits the moved grants of a deleted role
 	}
 	ts.hasSuspended = true
@@ -89,11 +89,14 @@ func (ts *trackers) spareOccupants(r *Request, steps []Step, after map[item]bool
 	}
 }
 
-// stored returns the value that a grant or membership has now.
+// stored returns the value that a grant, membership or closed state has now.
 func (r *Request) stored(it item) value {
 	p := r.Project.WithBudget(r.Budget)
 	if fsm.IsGroup(it.on) {
 		return value{exists: p.IsMember(it.principal, it.on), until: p.MembershipEnd(it.principal, it.on)}
+	}
+	if it.principal == "" {
+		return value{exists: p.IsClosed(it.on)}
 	}
 	g := p.Grant(it.principal, it.on)
 	for _, permission := range g.Permissions {

@@ -19,6 +19,9 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		}
 		ts.shortenings.pop(t)
 		applies, conflict := t.resolve(r, step)
+		if t.removed != 0 && t.isRemovable() && ts.cancelsOut(t) {
+			applies = false // the inverse of the entry's earlier change could not give it back
+		}
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)
 		}
@@ -35,16 +38,21 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 // isMoot reports whether a conflict does not matter, because the item ends up as the undo should leave it anyway.
 func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	exists, isChanged := after[t.item]
-	first := ts.byItem[t.item][len(ts.of(t.item, t.revision))] // an entry can change an item several times
 	switch {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
-	case first != t && !t.isOrigin && t.current() == first.before:
+	case ts.cancelsOut(t):
 	case !isChanged && ts.isStoredAsWanted(r, t):
 	default:
 		return ts.occupantSuffices(r, t)
 	}
 	return true
+}
+
+// cancelsOut reports whether the step's entry has changed the item before, and the item is as the entry found it.
+func (ts *trackers) cancelsOut(t *tracker) bool {
+	first := ts.byItem[t.item][len(ts.of(t.item, t.revision))]
+	return first != t && !t.isOrigin && t.current() == first.before
 }
 
 // isStoredAsWanted reports whether a grant or membership that the caller may see has its earlier value, or that of its occupant.

@@ -85,11 +85,11 @@ func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
 		if t.undone[e.Revision] {
 			continue
 		}
-		redone := t.findRedone(r, e, partlyUndoneBy[e.Revision])
+		redone := t.findRedone(r, e, partlyUndoneBy)
 		for _, revision := range e.Undoes {
-			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); partly {
+			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); partly || redone[revision] {
 				partlyUndoneBy[revision] = append(partlyUndoneBy[revision], e.Revision)
-			} else if !redone[revision] {
+			} else {
 				t.undone[revision] = true
 			}
 		}
@@ -98,13 +98,10 @@ func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
 
 // findRedone returns the revisions that stand again because some redos have reverted a part of their undo. Only the changes tell which
 // they are, and their items may have moved in between.
-func (t *timeline) findRedone(r *Request, undo *fsm.Entry, redos []uint64) map[uint64]bool {
+func (t *timeline) findRedone(r *Request, undo *fsm.Entry, partlyUndoneBy map[uint64][]uint64) map[uint64]bool {
 	redone := map[uint64]bool{}
-	for _, redo := range redos {
-		made := map[itemChange]bool{}
-		for _, c := range t.itemChanges(r, redo) {
-			made[c] = true
-		}
+	for _, redo := range partlyUndoneBy[undo.Revision] {
+		made := t.standingChanges(r, redo, partlyUndoneBy[redo])
 		if len(made) == 0 || !r.Budget.Spend(len(undo.Undoes)) {
 			continue
 		}
@@ -116,6 +113,22 @@ func (t *timeline) findRedone(r *Request, undo *fsm.Entry, redos []uint64) map[u
 		}
 	}
 	return redone
+}
+
+// standingChanges returns the changes of an entry that its partial undos have left.
+func (t *timeline) standingChanges(r *Request, revision uint64, undos []uint64) map[itemChange]bool {
+	standing, reverted := map[itemChange]bool{}, map[item]bool{}
+	for _, undo := range undos {
+		for _, c := range t.itemChanges(r, undo) {
+			reverted[c.item] = true
+		}
+	}
+	for _, c := range t.itemChanges(r, revision) {
+		if !reverted[c.item] {
+			standing[c] = true
+		}
+	}
+	return standing
 }
 
 type itemChange struct {

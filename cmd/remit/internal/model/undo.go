@@ -132,6 +132,15 @@ func (u *Undo) onlyToggles(change int) bool {
 	})
 }
 
+// invertsSelected reports whether a step undoes one that is to be undone now, or a redo of that.
+func (u *Undo) invertsSelected(s step) bool {
+	if s.inverts == nil {
+		return false
+	}
+	s = u.steps[*s.inverts]
+	return slices.Contains(u.undone, s.change) || s.inverts != nil && u.invertsSelected(u.steps[*s.inverts])
+}
+
 func (u *Undo) isResourceRemoval(change int) bool {
 	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == change && s.Verb == RemovedResource })
 }
@@ -178,7 +187,7 @@ func (u *Undo) edit(place int, s step, start State) {
 			})
 			changed = true
 		}
-		if later.item == item && later.inverts != nil && slices.Contains(u.undone, u.steps[*later.inverts].change) {
+		if later.item == item && u.invertsSelected(later) {
 			u.note(NothingToDo) // an earlier edit of the item is to be undone too, and is already
 			return
 		}
@@ -226,7 +235,7 @@ func (u *Undo) edit(place int, s step, start State) {
 		}
 	case (changed || removed != "") && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
 		u.note(NothingToDo) // its command changed the item several times, and it is as before the first
-	case changed && now != Absent && now == occupant && start[item] == now:
+	case changed && now != Absent && (now == occupant || now == s.before[s.item]) && start[item] == now:
 		u.note(NothingToDo)
 	case removed != "" && want > now:
 		u.conflict(removed, item)
