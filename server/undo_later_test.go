@@ -568,6 +568,7 @@ func TestUndoAfterRedos(t *testing.T) {
 			"a shortening that was redone while the grant was gone",
 			"grant a /x; revoke a /x; *undo 2; revoke a /x 1d; undo 3; undo 4 2; undo 6; undo 5", "", "",
 		},
+		{"redone in place of a grant at the target", "grant b /x; grant a /z; revoke a /z; *grant a /x; undo 3 4; move /x /z; undo 5", "", "b /z"},
 		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
@@ -585,5 +586,19 @@ func TestUndoOfARegrantKeepsAccess(t *testing.T) {
 	s.tell("remove /x; remove b; undo 4 skip; undo 3 skip")
 	if got := s.stored(); got != "a /x" {
 		t.Errorf("the project has %q, want a /x", got)
+	}
+}
+
+// The group is another one by now, so its grant could be revoked, but not restored.
+func TestUndoOfAShortenedRegrantKeepsAccess(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	const until = "2099-01-01T00:00:00Z"
+	s.tell("grant group:g /x " + until)
+	s.apply(changeWith(&accessv1.DeleteGroupRequest{Name: "group:g"}), grantOf("group:g", "/x", "reader"))
+	s.revisions = append(s.revisions, s.store.State().Revision)
+	s.tell("create-group; revoke group:g /x " + until + "; undo 2 skip")
+	if got := s.stored(); got != "group:g /x~" {
+		t.Errorf("the project has %q, want group:g /x~", got)
 	}
 }

@@ -19,8 +19,8 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		}
 		ts.shortenings.pop(t)
 		applies, conflict := t.resolve(r, step)
-		if t.removed != 0 && t.isRemovable() && ts.cancelsOut(t) {
-			applies = false // the inverse of the entry's earlier change could not give it back
+		if (t.removed != 0 || t.isOnlyShortened()) && t.isRemovable() && ts.cancelsOut(t) {
+			applies = false // the inverse of the entry's earlier change may be unable to give it back
 		}
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)

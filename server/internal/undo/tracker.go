@@ -99,10 +99,15 @@ func (t *tracker) isSuspended() bool {
 	return !t.isOnlyShortened() && len(t.later) > 0 && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 && !c.shortens })
 }
 
+// isChangedLater reports whether a later change stands. A suspension is not one.
+func (t *tracker) isChangedLater() bool {
+	return slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 })
+}
+
 // resume ends a suspension if an undo of the tracked changes has given the item back, or has extended its occupant.
 func (t *tracker) resume(e *fsm.Entry, from, to value) {
 	extends := t.occupant != nil && t.occupant.seen == e.Revision && to.outlasts(from)
-	if (!from.exists || extends) && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 }) {
+	if (!from.exists || extends) && !t.isChangedLater() {
 		t.later = nil
 	}
 }
