@@ -210,22 +210,30 @@ func sortWords(refs, space []ref) {
 // nextWords gives the refs the words behind the common prefix of their patterns, and returns its length, which is at least from.
 // It reads each pattern once, because a large group does not stay in the processor's cache.
 func (s *spool) nextWords(refs []ref, from int) (off int) {
-	common := s.pattern(refs[0])[from:]
+	type run struct {
+		refs   []ref
+		common string // that their words follow
+	}
+	runs := make([]run, 0, 8) // that were read while the common prefix was longer
+	common, start := s.pattern(refs[0])[from:], 0
 	for i, r := range refs {
 		if i >= maxFetched && i%fetchedAtATime == 0 { // inOrder has fetched the first ones
 			s.fetch(refs[i:min(i+fetchedAtATime, len(refs))])
 		}
 		rest := s.pattern(r)[from:]
 		if n := commonPrefix(common, rest); n < len(common) {
-			prependToWords(refs[:i], common[n:])
-			common = common[:n]
+			runs = append(runs, run{refs[start:i], common})
+			common, start = common[:n], i
 		}
 		refs[i].word = wordAt(rest, len(common))
+	}
+	for _, r := range runs {
+		prependToWords(r.refs, r.common[len(common):])
 	}
 	return from + len(common)
 }
 
-// prependToWords makes the words start earlier, at some bytes that precede all of them.
+// prependToWords shifts a prefix into the front of each word, and drops the bytes that no longer fit.
 func prependToWords(refs []ref, prefix string) {
 	high := wordAt(prefix, 0)
 	for i := range refs {
