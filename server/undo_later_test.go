@@ -569,6 +569,11 @@ func TestUndoAfterRedos(t *testing.T) {
 			"grant a /x; revoke a /x; *undo 2; revoke a /x 1d; undo 3; undo 4 2; undo 6; undo 5", "", "",
 		},
 		{"redone in place of a grant at the target", "grant b /x; grant a /z; revoke a /z; *grant a /x; undo 3 4; move /x /z; undo 5", "", "b /z"},
+		{
+			"a removal that is partly redone a second time",
+			"grant a /x; grant b /x; grant c /x 1d; *revoke a /x; remove /x; undo 5; undo 6; undo 7; grant c /x; undo 8 skip", "REMOVED_SINCE", "c /x",
+		},
+		{"a move that is redone twice", "*grant a /x; move /x /z; grant b /y 1d; undo 2 3; undo 4; undo 5; grant b /y; undo 6 skip", "", "b /y"},
 		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
@@ -600,5 +605,19 @@ func TestUndoOfAShortenedRegrantKeepsAccess(t *testing.T) {
 	s.tell("create-group; revoke group:g /x " + until + "; undo 2 skip")
 	if got := s.stored(); got != "group:g /x~" {
 		t.Errorf("the project has %q, want group:g /x~", got)
+	}
+}
+
+func TestUndoOfAReplacedGroupWithAShortenedRegrant(t *testing.T) {
+	t.Parallel()
+	s := newStory(t, fsm.MaxLevel)
+	const until = "2099-01-01T00:00:00Z"
+	s.tell("add a; grant group:g /x " + until)
+	s.apply(changeWith(&accessv1.DeleteGroupRequest{Name: "group:g"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:g"}),
+		grantOf("group:g", "/x", "reader"))
+	s.revisions = append(s.revisions, s.store.State().Revision)
+	s.tell("revoke group:g /x " + until + "; undo 3")
+	if got := s.stored(); got != "group:g /x~, member a" {
+		t.Errorf("the project has %q, want the old grant and member", got)
 	}
 }

@@ -127,13 +127,14 @@ func (t *tracker) ignore(e *fsm.Entry, gives bool, lastOwn uint64) bool {
 	return ignores
 }
 
-// noteSelf reports whether a change undoes or redoes the tracker's own step.
+// noteSelf reports whether a change undoes or redoes the tracker's own step, and notes that.
 func (t *tracker) noteSelf(e *fsm.Entry, before, after value) bool {
 	gives := after.outlasts(before)
 	toggles := !t.undone && t.self.isUndoneBy(e, gives) || t.undone && t.self.isRedoneBy(e, gives)
 	if toggles {
 		_, t.partly = slices.BinarySearch(e.UndoesPartly, t.revision)
-		if t.undone = !t.undone; !t.undone && gives && t.isOnlyShortened() {
+		t.undone = !t.undone
+		if !t.undone && gives && t.isOnlyShortened() {
 			t.later[len(t.later)-1].value = after // the shortening may have been undone and redone while the item was gone
 		}
 	}

@@ -20,7 +20,7 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		ts.shortenings.pop(t)
 		applies, conflict := t.resolve(r, step)
 		if (t.removed != 0 || t.isOnlyShortened()) && t.isRemovable() && ts.cancelsOut(t) {
-			applies = false // the inverse of the entry's earlier change may be unable to give it back
+			applies = false // after a removal, or the replacement of its group, the item could be revoked but not restored
 		}
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)
@@ -49,7 +49,7 @@ func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	return true
 }
 
-// cancelsOut reports whether the step's entry has changed the item before, and the item is as the entry found it.
+// cancelsOut reports whether an earlier step of the same entry changed the item, and the item is as the entry found it.
 func (ts *trackers) cancelsOut(t *tracker) bool {
 	first := ts.byItem[t.item][len(ts.of(t.item, t.revision))]
 	return first != t && !t.isOrigin && t.current() == first.before

@@ -80,15 +80,15 @@ func (r *Request) readTimeline(steps []Step) *timeline {
 
 // findUndone finds the entries that some undos, the oldest first, leave undone.
 func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
-	partlyUndoneBy := map[uint64][]uint64{}
+	partial := partialUndos{map[uint64][]uint64{}, map[uint64]map[itemChange]bool{}}
 	for _, e := range slices.Backward(undos) {
 		if t.undone[e.Revision] {
 			continue
 		}
-		redone := t.findRedone(r, e, partlyUndoneBy)
+		redone := t.findRedone(r, e, partial)
 		for _, revision := range e.Undoes {
 			if _, partly := slices.BinarySearch(e.UndoesPartly, revision); partly || redone[revision] {
-				partlyUndoneBy[revision] = append(partlyUndoneBy[revision], e.Revision)
+				partial.of[revision] = append(partial.of[revision], e.Revision)
 			} else {
 				t.undone[revision] = true
 			}
@@ -98,10 +98,10 @@ func (t *timeline) findUndone(r *Request, undos []*fsm.Entry) {
 
 // findRedone returns the revisions that stand again because some redos have reverted a part of their undo. Only the changes tell which
 // they are, and their items may have moved in between.
-func (t *timeline) findRedone(r *Request, undo *fsm.Entry, partlyUndoneBy map[uint64][]uint64) map[uint64]bool {
+func (t *timeline) findRedone(r *Request, undo *fsm.Entry, partial partialUndos) map[uint64]bool {
 	redone := map[uint64]bool{}
-	for _, redo := range partlyUndoneBy[undo.Revision] {
-		made := t.standingChanges(r, redo, partlyUndoneBy[redo])
+	for _, redo := range partial.of[undo.Revision] {
+		made := t.standingChanges(r, redo, partial)
 		if len(made) == 0 || !r.Budget.Spend(len(undo.Undoes)) {
 			continue
 		}
@@ -115,11 +115,24 @@ func (t *timeline) findRedone(r *Request, undo *fsm.Entry, partlyUndoneBy map[ui
 	return redone
 }
 
-// standingChanges returns the changes of an entry that its partial undos have left.
-func (t *timeline) standingChanges(r *Request, revision uint64, undos []uint64) map[itemChange]bool {
+// partialUndos are the undos that skipped some changes of an entry, or that were partly reverted themselves.
+type partialUndos struct {
+	of       map[uint64][]uint64            // by the revision of that entry
+	standing map[uint64]map[itemChange]bool // caches standingChanges
+}
+
+// standingChanges returns the changes of an entry that its partial undos have left in effect.
+func (t *timeline) standingChanges(r *Request, revision uint64, partial partialUndos) map[itemChange]bool {
+	if standing, ok := partial.standing[revision]; ok {
+		return standing
+	}
 	standing, reverted := map[itemChange]bool{}, map[item]bool{}
-	for _, undo := range undos {
-		for _, c := range t.itemChanges(r, undo) {
+	for _, undo := range partial.of[revision] {
+		changes := t.standingChanges(r, undo, partial)
+		if !r.Budget.Spend(1 + len(changes)) {
+			return nil
+		}
+		for c := range changes {
 			reverted[c.item] = true
 		}
 	}
@@ -128,6 +141,7 @@ func (t *timeline) standingChanges(r *Request, revision uint64, undos []uint64) 
 			standing[c] = true
 		}
 	}
+	partial.standing[revision] = standing
 	return standing
 }
 

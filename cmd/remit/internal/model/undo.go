@@ -132,7 +132,7 @@ func (u *Undo) onlyToggles(change int) bool {
 	})
 }
 
-// invertsSelected reports whether a step undoes one that is to be undone now, or a redo of that.
+// invertsSelected reports whether a step undoes one that is to be undone now, or undoes a redo of one.
 func (u *Undo) invertsSelected(s step) bool {
 	if s.inverts == nil {
 		return false
@@ -236,7 +236,7 @@ func (u *Undo) edit(place int, s step, start State) {
 	case (changed || removed != "") && start[item] == u.valueBeforeCommand(place) && start[item] != s.before[s.item]:
 		u.note(NothingToDo) // its command changed the item several times, and it is as before the first
 	case changed && now != Absent && (now == occupant || now == s.before[s.item]) && start[item] == now:
-		u.note(NothingToDo)
+		u.note(NothingToDo) // later changes have left it as it was at the target of a move, or before the edit
 	case removed != "" && want > now:
 		u.conflict(removed, item)
 	case arrived && !takes && start[item] == want && now < want:
