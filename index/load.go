@@ -17,6 +17,7 @@ type Loader struct {
 	pattern      []byte
 	record       []byte // of the principal, as a page
 	grants       int
+	samples      []string // of the patterns
 	byPrincipal  treeLoader[plain]
 	prefixes     uint64
 	batch, spare []byte // records by principal, for store
@@ -31,6 +32,13 @@ type Loader struct {
 // batchBytes is how much is handed to store at a time.
 const batchBytes = 1 << 20
 
+const (
+	// sampleInterval is prime, so that it does not always pick the same one of each principal's grants.
+	sampleInterval = 1021
+	// minSamples is how many samples an index needs to be sorted on two cores.
+	minSamples = 16
+)
+
 // IsBefore reports whether all grants so far come before this one.
 func (l *Loader) IsBefore(principal, pattern string) bool {
 	return cmp.Or(strings.Compare(view(l.principal), principal), strings.Compare(view(l.pattern), pattern)) < 0
@@ -41,6 +49,9 @@ func (l *Loader) Add(principal, pattern, value string) {
 	if l.grants++; principal != view(l.principal) {
 		l.finishPrincipal()
 		l.principal = append(l.principal[:0], principal...)
+	}
+	if l.grants%sampleInterval == 0 {
+		l.samples = append(l.samples, strings.Clone(pattern))
 	}
 	l.record, l.pattern = appendEntry(l.record, pattern, value), append(l.pattern[:0], pattern...)
 }
@@ -104,14 +115,37 @@ func (l *Loader) Index() Index {
 	}
 	var loading sync.WaitGroup
 	loading.Go(func() { x.records = l.loadRecords() })
-	var byPattern treeLoader[compact]
-	l.records.inOrder(l.records.refs(l.grants), make([]ref, l.grants), 0, func(g Grant) {
-		byPattern.add(copied(g.Value), g.Pattern, separator, g.Principal)
-	})
-	x.byPattern = byPattern.tree()
+	x.byPattern = l.loadByPattern()
 	loading.Wait()
 	*l = Loader{}
 	return x
+}
+
+// loadByPattern builds the two halves of a large tree at the same time.
+func (l *Loader) loadByPattern() tree[compact] {
+	var median string
+	if len(l.samples) >= minSamples {
+		slices.Sort(l.samples)
+		median = l.samples[len(l.samples)/2]
+	}
+	below, rest := l.records.refs(l.grants, median)
+	if len(below) == 0 {
+		return l.pagesByPattern(rest).tree()
+	}
+	done := make(chan *treeLoader[compact], 1)
+	go func() { done <- l.pagesByPattern(rest) }()
+	all := l.pagesByPattern(below)
+	all.join(median, <-done)
+	return all.tree()
+}
+
+func (l *Loader) pagesByPattern(refs []ref) *treeLoader[compact] {
+	var pages treeLoader[compact]
+	records := spool{full: l.records.full} // with its own decoded grants
+	records.inOrder(refs, make([]ref, len(refs)), 0, func(g Grant) {
+		pages.add(copied(g.Value), g.Pattern, separator, g.Principal)
+	})
+	return &pages
 }
 
 func (l *Loader) loadRecords() Table {
@@ -230,6 +264,13 @@ func (l *treeLoader[L]) add(value string, parts ...string) {
 		l.page = layout.appendEntry(l.page[:0], "", key, value)
 	}
 	l.len++
+}
+
+// join appends the entries of another loader. Neither may be empty, and between has to separate their keys.
+func (l *treeLoader[L]) join(between string, next *treeLoader[L]) {
+	l.pages = append(append(l.pages, page(l.page)), next.pages...)
+	l.keys = append(append(l.keys, between), next.keys...)
+	l.page, l.key, l.len = next.page, next.key, l.len+next.len
 }
 
 func (l *treeLoader[L]) tree() tree[L] {

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math/bits"
 	"runtime"
+	"slices"
 )
 
 // A spool holds the records of a Loader, in order of principal, until both the table and the tree by pattern are built from them.
@@ -74,17 +75,25 @@ func (s *spool) grant(r ref) (g Grant) {
 	return g
 }
 
-// refs returns a ref for each of so many grants, with the first word of its pattern.
-func (s *spool) refs(grants int) []ref {
-	refs := make([]ref, 0, grants)
+// refs returns a ref for each of so many grants, with the first word of its pattern: those below a pivot pattern, and the rest.
+func (s *spool) refs(grants int, pivot string) (below, rest []ref) {
+	refs, low, high := make([]ref, grants), 0, grants
 	for r, e := range s.all() {
 		for off := 0; off < len(e.Value) && !inTree(e.Value); {
 			pattern, _, next := entryAt(e.Value, off)
 			r.word, r.entry = wordAt(pattern, 0), uint16(off)
-			refs, off = append(refs, r), next
+			if pattern < pivot {
+				refs[low] = r
+				low++
+			} else {
+				high--
+				refs[high] = r
+			}
+			off = next
 		}
 	}
-	return refs
+	slices.Reverse(refs[high:])
+	return refs[:low], refs[high:]
 }
 
 // wordAt returns eight bytes of a pattern as a number that sorts like them. It pads them with zeros, which no pattern contains.
