@@ -288,6 +288,24 @@ func TestRun(t *testing.T) {
 	c.wantNothingLeft()
 }
 
+func TestRunEndsIfTheWatcherMissesTheSignal(t *testing.T) {
+	t.Parallel()
+	c := newCheckout(t)
+	if out, err := c.bash(`sed -i "s/trap 'exit 0' INT/trap : INT/" scripts/cluster && grep 'trap : INT' scripts/cluster`); err != nil {
+		t.Fatalf("cannot disable the watcher's trap: %v\n%s", err, out)
+	}
+	run, printed := c.start("run")
+	printed.until("^node [1-3] is the leader$")
+	if err := run.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	printed.until("^remit stopped")
+	if err := run.Wait(); err != nil {
+		t.Errorf("make run ended by Ctrl-C: %v", err)
+	}
+	c.wantNothingLeft()
+}
+
 // TestRunEndsEarly interrupts it while the cluster forms.
 func TestRunEndsEarly(t *testing.T) {
 	t.Parallel()
