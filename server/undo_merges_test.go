@@ -64,6 +64,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"not carried, and redone onto a shorter grant", "grant b /x; grant a /z 1d; *grant a /x; undo 3; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"redone after two moves", "grant b /x; grant a /y 1d; grant a /z 2d; *grant a /x; undo 4; move /x /y; move /y /z; undo 5", "", "a /z~, b /z"},
 		{"redone, and then merged", "grant b /x; *grant a /x; undo 2; move /x /y; undo 3; grant a /z; move /y /z; *revoke a /z 1d; undo 8", "", "a /z, b /z"},
+		{"moved onto a revoked grant, and shortened", "grant a /z; *revoke a /z; *grant a /x; move /x /z; revoke a /z 1d", "CHANGED_SINCE", "a /z~"},
 		{"not carried, and half undone", gone + "; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"not carried, onto another member", "provision u; add corp/u - 1d; add corp/u; drop corp/u; add corp/v; rename u v; undo 3 4; expire; *add a", "", "member corp/v"},
 	} {

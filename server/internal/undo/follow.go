@@ -203,7 +203,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 			continue // a later part moves it
 		}
 		same := ts.detach(from, e.Revision)
-		markOrigins(same, ts.of(to, e.Revision))
+		markOrigins(same, ts.of(to, e.Revision), e.Revision)
 		if !left && arrival == nil {
 			ts.expectOccupant(e, same)
 		}

@@ -16,18 +16,24 @@ type shortening struct {
 	revision uint64
 }
 
-func (t *tracker) isOnlyShortened() bool {
-	return len(t.later) > 0 && !slices.ContainsFunc(t.later, func(c laterChange) bool { return !c.shortens })
+func (t *tracker) isOnlyShortened() bool { return areShortenings(t.later) }
+
+func areShortenings(changes []laterChange) bool {
+	return len(changes) > 0 && !slices.ContainsFunc(changes, func(c laterChange) bool { return !c.shortens })
 }
 
 func (ts *trackers) findShortenings() shortenings {
 	s := shortenings{origins: map[shortening]*tracker{}, takenBack: map[item]uint64{}}
 	for _, same := range ts.byItem {
 		for _, t := range same {
-			if t.undone || t.removed != 0 || !t.isOnlyShortened() {
+			later := t.later
+			if t.arrival != 0 && len(later) > 0 && later[0].revision == t.arrival {
+				later = later[1:]
+			}
+			if t.undone || t.removed != 0 || !areShortenings(later) {
 				continue
 			}
-			key := shortening{t.item, t.later[0].revision}
+			key := shortening{t.item, later[0].revision}
 			if first := s.origins[key]; first == nil || t.isOrigin && t.before.outlasts(first.before) {
 				s.origins[key] = t
 			}

@@ -39,6 +39,7 @@ type tracker struct {
 	occupant *occupant
 	// isOrigin says that the step is the earliest of an item that was merged with another tracked one.
 	isOrigin bool
+	arrival  uint64 // the revision at which that one was moved here, if it was
 	// applies says that the inverse of the step is to be applied to the item.
 	applies bool
 }

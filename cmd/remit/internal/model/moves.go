@@ -2,7 +2,7 @@ package model
 
 import "slices"
 
-// move undoes a move, as a whole or not at all, except that it gives nothing back to a removed principal.
+// move undoes a move, as a whole or not at all, except that it gives nothing back to a removed principal or a replaced group.
 func (u *Undo) move(place int, s step) {
 	for _, later := range u.inPart(place) {
 		if later.blocks(s) {
@@ -31,6 +31,10 @@ func (u *Undo) move(place int, s step) {
 	}
 	next := u.State
 	for _, i := range before.Differing(after) {
+		if before[i].at(u.Now) > u.State[i] && slices.ContainsFunc(u.replaced, i.uses) {
+			u.conflict(GroupDeleted, i)
+			continue
+		}
 		next = next.Set(i, before[i].at(u.Now))
 		for _, n := range u.after(place) {
 			if why := u.steps[n].removes(i); why != "" && u.isLater(u.steps[n]) && next[i] > u.State[i] {
