@@ -41,18 +41,28 @@ func newStory(t *testing.T, level uint32) *story {
 }
 
 // tell makes changes, which are separated by semicolons. "undo N" undoes the Nth of the story, and "undo N skip" skips its conflicts.
+// A plus sign joins changes into one transaction.
 func (s *story) tell(lines string) {
 	s.t.Helper()
 	for line := range strings.SplitSeq(lines, ";") {
 		line, marked := strings.CutPrefix(strings.TrimSpace(line), "*")
-		s.make(strings.Fields(line))
+		var transaction []*changesv1.Change
+		for part := range strings.SplitSeq(line, "+") {
+			if change := s.make(strings.Fields(part)); change != nil {
+				transaction = append(transaction, change)
+			}
+		}
+		if len(transaction) > 0 {
+			s.apply(transaction...)
+		}
 		if s.revisions = append(s.revisions, s.store.State().Revision); marked {
 			s.marked = append(s.marked, s.events(s.ctx, &historyv1.ListEventsRequest{ProjectName: project})[0].Revision)
 		}
 	}
 }
 
-func (s *story) make(words []string) {
+// make returns the change that some words describe. If they need a separate call, it makes that call and returns nil.
+func (s *story) make(words []string) *changesv1.Change {
 	s.t.Helper()
 	words = append(words, "", "", "")
 	verb, a, b := words[0], words[1], words[2]
@@ -136,12 +146,10 @@ func (s *story) make(words []string) {
 	default:
 		s.t.Fatalf("unknown verb %q", verb)
 	}
-	switch {
-	case request != nil && words[3] != "":
-		s.apply(changeUntil(words[3], request))
-	case request != nil:
-		s.apply(changeWith(request))
+	if request == nil {
+		return nil
 	}
+	return changeUntil(words[3], request)
 }
 
 func (s *story) undo(skip bool, revisions ...uint64) (*changesv1.UndoResponse, error) {
@@ -538,22 +546,6 @@ func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
 	}
 }
 
-// One entry revokes a grant and makes it again. Repeating its partial undo must not repeat only the inverse that revokes.
-func TestRepeatedPartialUndoKeepsAccess(t *testing.T) {
-	t.Parallel()
-	s := newStory(t, fsm.MaxLevel)
-	s.tell("grant a /x; grant a /z; grant b /y; grant c /z")
-	revoke := func(principal, uri string) *changesv1.Change {
-		return changeWith(&permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: principal, ResourceUri: uri, Roles: []string{"reader"}})
-	}
-	s.apply(revoke("a", "/x"), grantOf("a", "/x", "reader"), revoke("b", "/y"))
-	s.revisions = append(s.revisions, s.store.State().Revision)
-	s.tell("remove b; undo 5 skip; remove a; remove /z; undo 8 skip; undo 5 skip")
-	if got := s.stored(); got != "a /x" {
-		t.Errorf("the project has %q, want a /x", got)
-	}
-}
-
 func TestUndoAfterRedos(t *testing.T) {
 	t.Parallel()
 	const removal = "grant a /x; grant b /x; grant c /x; *revoke a /x; remove /x; undo 5; undo 6"
@@ -580,44 +572,32 @@ func TestUndoAfterRedos(t *testing.T) {
 	}
 }
 
-// After a removal, only the inverse that revokes could apply to an entry that revoked a grant and made it again.
+// One entry revokes a grant and makes it again. An undo must never apply only the inverse that revokes.
 func TestUndoOfARegrantKeepsAccess(t *testing.T) {
 	t.Parallel()
-	s := newStory(t, fsm.MaxLevel)
-	s.tell("grant a /x; grant b /x")
-	revoke := &permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest{UserId: "a", ResourceUri: "/x", Roles: []string{"reader"}}
-	s.apply(changeWith(revoke), grantOf("a", "/x", "reader"))
-	s.revisions = append(s.revisions, s.store.State().Revision)
-	s.tell("remove /x; remove b; undo 4 skip; undo 3 skip")
-	if got := s.stored(); got != "a /x" {
-		t.Errorf("the project has %q, want a /x", got)
-	}
-}
-
-// The group is another one by now, so its grant could be revoked, but not restored.
-func TestUndoOfAShortenedRegrantKeepsAccess(t *testing.T) {
-	t.Parallel()
-	s := newStory(t, fsm.MaxLevel)
-	const until = "2099-01-01T00:00:00Z"
-	s.tell("grant group:g /x " + until)
-	s.apply(changeWith(&accessv1.DeleteGroupRequest{Name: "group:g"}), grantOf("group:g", "/x", "reader"))
-	s.revisions = append(s.revisions, s.store.State().Revision)
-	s.tell("create-group; revoke group:g /x " + until + "; undo 2 skip")
-	if got := s.stored(); got != "group:g /x~" {
-		t.Errorf("the project has %q, want group:g /x~", got)
-	}
-}
-
-func TestUndoOfAReplacedGroupWithAShortenedRegrant(t *testing.T) {
-	t.Parallel()
-	s := newStory(t, fsm.MaxLevel)
-	const until = "2099-01-01T00:00:00Z"
-	s.tell("add a; grant group:g /x " + until)
-	s.apply(changeWith(&accessv1.DeleteGroupRequest{Name: "group:g"}), changeWith(&accessv1.CreateGroupRequest{Name: "group:g"}),
-		grantOf("group:g", "/x", "reader"))
-	s.revisions = append(s.revisions, s.store.State().Revision)
-	s.tell("revoke group:g /x " + until + "; undo 3")
-	if got := s.stored(); got != "group:g /x~, member a" {
-		t.Errorf("the project has %q, want the old grant and member", got)
+	const expiring = "group:g /x 2099-01-01T00:00:00Z"
+	for _, c := range []struct{ name, story, left string }{
+		{"after a removal", "grant a /x; grant b /x; revoke a /x + grant a /x; remove /x; remove b; undo 4 skip; undo 3 skip", "a /x"},
+		{
+			"a repeated partial undo",
+			"grant a /x; grant a /z; grant b /y; grant c /z; revoke a /x + grant a /x + revoke b /y; " +
+				"remove b; undo 5 skip; remove a; remove /z; undo 8 skip; undo 5 skip", "a /x",
+		},
+		{
+			"shortened, and the group replaced since",
+			"grant " + expiring + "; delete-group + grant group:g /x; create-group; revoke " + expiring + "; undo 2 skip", "group:g /x~",
+		},
+		{
+			"shortened, and the group replaced by the entry",
+			"add a; grant " + expiring + "; delete-group + create-group + grant group:g /x; revoke " + expiring + "; undo 3", "group:g /x~, member a",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			t.Parallel()
+			s := newStory(t, fsm.MaxLevel)
+			if s.tell(c.story); s.stored() != c.left {
+				t.Errorf("the project has %q, want %q", s.stored(), c.left)
+			}
+		})
 	}
 }

@@ -106,3 +106,15 @@ func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
 		t.Errorf("it leaves %d roles, and %.200q", len(roles), s.stored())
 	}
 }
+
+func TestUndoOfMergedRevocationsInAnyOrder(t *testing.T) {
+	t.Parallel()
+	const before = "grant a /x; grant a /y; grant b /x; grant b /y; "
+	const after = "; grant a /x; revoke a /x; grant a /z; move /y /z; move /x /z"
+	for _, c := range []undoCase{
+		{"the changed one first", before + "*revoke a /x; *revoke a /y" + after, "", "a /z, b /z"},
+		{"the changed one last", before + "*revoke a /y; *revoke a /x" + after, "", "a /z, b /z"},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
