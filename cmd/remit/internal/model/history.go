@@ -115,12 +115,12 @@ func (p *Project) isPartlyRedone(place int) bool {
 	return false
 }
 
-// isWhollyUndone reports whether an undo has reverted a command without conflicts, and nothing of that was redone.
+// isWhollyUndone reports whether an undo has reverted a command without conflicts, and nothing of that but roles was redone.
 func (p *Project) isWhollyUndone(change int) bool {
 	incomplete := map[int]bool{} // by undo
 	for n, s := range p.steps {
 		if s.inverts != nil && p.steps[*s.inverts].change == change {
-			incomplete[s.change] = incomplete[s.change] || s.partial || p.isUndone(n)
+			incomplete[s.change] = incomplete[s.change] || s.partial || s.item.Kind != Role && p.isUndone(n)
 		}
 	}
 	return slices.Contains(slices.Collect(maps.Values(incomplete)), false)

@@ -36,15 +36,31 @@ func (u *Undo) move(place int, s step) {
 			continue
 		}
 		next = next.Set(i, before[i].at(u.Now))
-		for _, n := range u.after(place) {
-			if why := u.steps[n].removes(i); why != "" && u.isLater(u.steps[n]) && next[i] > u.State[i] {
-				u.conflict(why, i)
-				next = next.Set(i, u.State[i])
-			}
+		if why := u.removalOfCarried(place, i); why != "" && next[i] > u.State[i] {
+			u.conflict(why, i)
+			next = next.Set(i, u.State[i])
 		}
 	}
 	u.note(MovedBack)
 	u.invert(place, step{Action: Action{Moved, s.To, s.From}}, next)
+}
+
+// removalOfCarried says why an item of the move at a place must not be given back, if so. A removal concerns whoever had the name then.
+func (u *Undo) removalOfCarried(place int, now Item) Outcome {
+	for _, item := range u.steps[place].before.Differing(u.steps[place].after) {
+		var why Outcome
+		for _, n := range u.after(place) {
+			if later := u.steps[n]; later.Verb == Renamed {
+				item = later.follow(item)
+			} else if why == "" && u.isLater(later) {
+				why = later.removes(item)
+			}
+		}
+		if item == now && why != "" {
+			return why
+		}
+	}
+	return ""
 }
 
 // isEarlierAttempt reports whether a command has undone only what is to be undone now.
