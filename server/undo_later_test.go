@@ -601,3 +601,17 @@ func TestUndoOfARegrantKeepsAccess(t *testing.T) {
 		})
 	}
 }
+
+// It must not matter to a grant which unrelated revisions an earlier undo reverted in the same call.
+func TestUndoAfterAnUndoOfSeveralRevisions(t *testing.T) {
+	t.Parallel()
+	for _, c := range []undoCase{
+		{"another grant was moved here and undone", "grant a /x; *revoke a /x; grant a /y; move /y /x; *stop b; undo 3 5", "CHANGED_SINCE", ""},
+		{
+			"three changes of one grant were undone and redone",
+			"grant a /x 2099-01-01; *revoke a /x + grant a /x 2099-01-01 + grant a /x; grant b /y; undo 2 3; undo 4", "", "a /x~, b /y",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}

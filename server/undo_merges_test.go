@@ -118,3 +118,26 @@ func TestUndoOfMergedRevocationsInAnyOrder(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
 	}
 }
+
+func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
+	t.Parallel()
+	const shorten = "; revoke a /z 1d"
+	for _, c := range []undoCase{
+		{
+			"granted again after the merge", "*grant a /z 2d; *grant a /x; move /x /z; *revoke a /z; *grant a /z" + shorten,
+			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~",
+		},
+		{"merged twice", "grant a /z; *revoke a /z; *grant a /x; *grant a /y; move /x /z; move /y /z" + shorten, "CHANGED_SINCE", "a /z~"},
+		{
+			"merged by an undo", "grant b /x; grant a /z; *revoke a /z; *grant a /x; revoke a /x; move /x /z; undo 5" + shorten,
+			"CHANGED_SINCE", "a /z~, b /z",
+		},
+		{
+			"revoked before an earlier merge",
+			"grant b /y; grant a /y; *grant a /z; *revoke a /z; *revoke a /y; move /y /z; *grant a /x; move /x /z" + shorten,
+			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~, b /z",
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}

@@ -49,12 +49,13 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 		ts.links.note(c, e.Revision)
 		before, after := transition(c)
 		for it := range itemsOf(c) {
-			for _, t := range ts.of(it, e.Revision) {
-				if !r.Budget.Spend(1 + len(t.popped) + len(t.ignored)) {
-					return
-				}
-				t.occupant.observe(e, before, after, lastOwn != 0 || t.isOccupantUndoneBy(e))
-				t.note(e, before, after, lastOwn)
+			switch change := (itemTransition{it, before, after}); ts.attributions[e.Revision][it] {
+			case revertsOwn:
+				ts.resumeItem(r, e, change, false)
+			case revertsOther:
+				ts.noteItem(r, e, change, 0)
+			default:
+				ts.noteItem(r, e, change, lastOwn)
 			}
 		}
 	}
@@ -70,6 +71,16 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 			ts.deprovision(r, selection{principal: c.Name + "/", isPrefix: true}, e.Revision)
 			ts.deprovision(r, selection{principal: fsm.GroupPrefix + c.Name + "/", isPrefix: true}, e.Revision)
 		}
+	}
+}
+
+func (ts *trackers) noteItem(r *Request, e *fsm.Entry, c itemTransition, lastOwn uint64) {
+	for _, t := range ts.of(c.item, e.Revision) {
+		if !r.Budget.Spend(1 + len(t.popped) + len(t.ignored)) {
+			return
+		}
+		t.occupant.observe(e, c.before, c.after, lastOwn != 0 || t.isOccupantUndoneBy(e))
+		t.note(e, c.before, c.after, lastOwn)
 	}
 }
 
@@ -203,7 +214,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 			continue // a later part moves it
 		}
 		same := ts.detach(from, e.Revision)
-		markOrigins(same, ts.of(to, e.Revision), e.Revision)
+		markOrigins(same, ts.of(to, e.Revision))
 		if !left && arrival == nil {
 			ts.expectOccupant(e, same)
 		}
@@ -246,25 +257,26 @@ func (ts *trackers) merge(e *fsm.Entry, from, to item) {
 // are undone, and ends the suspension of items that were given back.
 func (ts *trackers) resume(r *Request, e *fsm.Entry) {
 	isSelected := r.Selects(e)
-	for c := range r.changesOf(e.Changes) {
-		before, after := transition(c)
-		for it := range itemsOf(c) {
-			var revoked uint64 // the revision of a later step whose grant this change takes back, with what was shortened since
-			for _, t := range slices.Backward(ts.of(it, e.Revision)) {
-				if !r.Budget.Spend(1) {
-					return
-				}
-				if !isSelected {
-					t.occupant.observe(e, before, after, true)
-					if isSelf := t.noteSelf(e, before, after); isSelf && t.undone && !after.exists {
-						revoked = max(revoked, t.revision)
-					} else if !isSelf && revoked != 0 {
-						t.dropShortenings(revoked)
-					}
-				}
-				t.resume(e, before, after)
+	for c := range r.transitionsOf(e.Changes) {
+		ts.resumeItem(r, e, c, isSelected)
+	}
+}
+
+func (ts *trackers) resumeItem(r *Request, e *fsm.Entry, c itemTransition, isSelected bool) {
+	var revoked uint64 // the revision of a later step whose grant this change takes back, with what was shortened since
+	for _, t := range slices.Backward(ts.of(c.item, e.Revision)) {
+		if !r.Budget.Spend(1) {
+			return
+		}
+		if !isSelected {
+			t.occupant.observe(e, c.before, c.after, true)
+			if isSelf := t.noteSelf(e, c.before, c.after); isSelf && t.undone && !c.after.exists {
+				revoked = max(revoked, t.revision)
+			} else if !isSelf && revoked != 0 {
+				t.dropShortenings(revoked)
 			}
 		}
+		t.resume(e, c.before, c.after)
 	}
 }
 

@@ -59,6 +59,25 @@ func transition(c *fsm.Change) (before, after value) {
 	return recorded, value{}
 }
 
+type itemTransition struct {
+	item
+	before, after value
+}
+
+// transitionsOf yields what some changes did to each item of the project.
+func (r *Request) transitionsOf(changes []fsm.Change) iter.Seq[itemTransition] {
+	return func(yield func(itemTransition) bool) {
+		for c := range r.changesOf(changes) {
+			before, after := transition(c)
+			for it := range itemsOf(c) {
+				if !yield(itemTransition{it, before, after}) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // itemsOf yields the items of a change. Other kinds of records have none.
 func itemsOf(c *fsm.Change) iter.Seq[item] {
 	return func(yield func(item) bool) {

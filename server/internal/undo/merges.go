@@ -6,9 +6,9 @@ import (
 )
 
 // markOrigins notes that a move or a rename brings the trackers of two items together.
-func markOrigins(moved, there []*tracker, revision uint64) {
+func markOrigins(moved, there []*tracker) {
 	if len(moved) > 0 && len(there) > 0 && !moved[0].isName {
-		moved[0].isOrigin, there[0].isOrigin, there[0].arrival = true, true, revision
+		moved[0].isOrigin, there[0].isOrigin = true, true
 	}
 }
 

@@ -10,11 +10,6 @@ import (
 // reversals match the changes of an undo to the revisions that they revert exactly, which its entry does not record.
 type reversals map[itemTransition][]uint64 // the oldest first
 
-type itemTransition struct {
-	item
-	before, after value
-}
-
 // revertedBy returns the reversals of an undo whose revisions lie on both sides of a move. Other entries need none.
 func (t *timeline) revertedBy(r *Request, e *fsm.Entry) reversals {
 	isBetween := func(m *move) bool { return e.Undoes[0] < m.revision && m.revision < e.Undoes[len(e.Undoes)-1] }
@@ -23,12 +18,9 @@ func (t *timeline) revertedBy(r *Request, e *fsm.Entry) reversals {
 	}
 	all := reversals{}
 	for _, revision := range e.Undoes {
-		for c := range r.changesOf(t.changesAt(r, revision)) {
-			before, after := transition(c)
-			for it := range itemsOf(c) {
-				inverse := itemTransition{it, after, before}
-				all[inverse] = append(all[inverse], revision)
-			}
+		for c := range r.transitionsOf(t.changesAt(r, revision)) {
+			inverse := itemTransition{c.item, c.after, c.before}
+			all[inverse] = append(all[inverse], revision)
 		}
 	}
 	return all

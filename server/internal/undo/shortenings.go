@@ -16,25 +16,33 @@ type shortening struct {
 	revision uint64
 }
 
-func (t *tracker) isOnlyShortened() bool { return areShortenings(t.later) }
+func (t *tracker) isOnlyShortened() bool { return len(t.later) > 0 && t.shortenedFrom() == 0 }
 
-func areShortenings(changes []laterChange) bool {
-	return len(changes) > 0 && !slices.ContainsFunc(changes, func(c laterChange) bool { return !c.shortens })
+// shortenedFrom returns the position from which all later changes are shortenings.
+func (t *tracker) shortenedFrom() int {
+	i := len(t.later)
+	for i > 0 && t.later[i-1].shortens {
+		i--
+	}
+	return i
 }
 
 func (ts *trackers) findShortenings() shortenings {
 	s := shortenings{origins: map[shortening]*tracker{}, takenBack: map[item]uint64{}}
 	for _, same := range ts.byItem {
-		for _, t := range same {
-			later := t.later
-			if t.arrival != 0 && len(later) > 0 && later[0].revision == t.arrival {
-				later = later[1:]
+		for _, t := range slices.Backward(same) {
+			if !t.undone && t.removed == 0 && t.isOnlyShortened() {
+				s.origins[shortening{t.item, t.later[0].revision}] = t
 			}
-			if t.undone || t.removed != 0 || !areShortenings(later) {
+		}
+		// A merged item returns to the longest-lived of its earlier values, and the merge itself is a later change for some of them.
+		for _, t := range same {
+			i := t.shortenedFrom()
+			if !t.isOrigin || t.undone || t.removed != 0 || i == len(t.later) || i > 0 && !t.later[i-1].exists {
 				continue
 			}
-			key := shortening{t.item, later[0].revision}
-			if first := s.origins[key]; first == nil || t.isOrigin && t.before.outlasts(first.before) {
+			key := shortening{t.item, t.later[i].revision}
+			if first := s.origins[key]; first != nil && t.before.outlasts(first.before) {
 				s.origins[key] = t
 			}
 		}

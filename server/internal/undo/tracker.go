@@ -39,7 +39,6 @@ type tracker struct {
 	occupant *occupant
 	// isOrigin says that the step is the earliest of an item that was merged with another tracked one.
 	isOrigin bool
-	arrival  uint64 // the revision at which that one was moved here, if it was
 	// applies says that the inverse of the step is to be applied to the item.
 	applies bool
 }
@@ -124,13 +123,15 @@ type trackers struct {
 	shortenings       shortenings
 	count             int
 	hasSuspended      bool
-	own               map[uint64]bool // as in the timeline
+	own               map[uint64]bool                 // as in the timeline
+	attributions      map[uint64]map[item]attribution // by the revision of an undo
 }
 
 func trackItems(steps []Step, later *timeline) *trackers {
 	ts := &trackers{ofStep: make([][]*tracker, len(steps)), byItem: map[item][]*tracker{}, lastApplied: map[item]*tracker{}, own: later.own}
 	ts.byOn, ts.byPrincipal = indexBy(func(t *tracker) string { return t.on }), indexBy(func(t *tracker) string { return t.principal })
 	ts.links.later, ts.relocations.bySource = map[string][]parentChange{}, map[selection][]relocation{}
+	ts.attributions = map[uint64]map[item]attribution{}
 	for i, step := range slices.Backward(steps) {
 		c := changeOf(step.Change)
 		before, after := transition(c)

@@ -94,6 +94,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 			items.resume(r, entry)
 			continue
 		}
+		items.attribute(r, entry, later)
 		items.follow(r, entry, later.undone[entry.Revision])
 		items.mergeRestored(r, entry, later)
 		created.findUses(r, entry, items)
