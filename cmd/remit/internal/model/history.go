@@ -159,10 +159,12 @@ func (s step) follow(i Item) Item {
 }
 
 // itemAt returns where the item of an edit is by a later place.
-func (p *Project) itemAt(edit, place int) Item {
-	item := p.steps[edit].item
-	for _, n := range p.after(edit) {
-		if n < place {
+func (p *Project) itemAt(edit, place int) Item { return p.followed(p.steps[edit].item, edit, place) }
+
+// followed returns where the steps between two places have taken an item.
+func (p *Project) followed(item Item, from, to int) Item {
+	for _, n := range p.after(from) {
+		if n < to {
 			item = p.steps[n].follow(item)
 		}
 	}

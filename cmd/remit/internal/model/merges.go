@@ -28,12 +28,7 @@ func (u *Undo) isOrigin(p *Project, place int) bool {
 			if s.item != item && s.Verb != Moved {
 				continue
 			}
-			for _, n := range p.after(first) {
-				if n < place {
-					item = p.steps[n].follow(item)
-				}
-			}
-			if item == p.steps[place].item {
+			if p.followed(item, first, place) == p.steps[place].item {
 				return false
 			}
 		}
@@ -46,11 +41,11 @@ func (u *Undo) hasGiven(item Item) bool {
 	return slices.ContainsFunc(u.steps, func(s step) bool { return s.change == u.change && s.item == item && s.after[item] > s.before[item] })
 }
 
-// isRestoredAsOne reports whether a later command revoked the item of an edit and an unrelated one, and its undo has merged them.
+// isRestoredAsOne reports whether a later command revoked or moved the item of an edit and an unrelated one, and its undo has merged them.
 func (u *Undo) isRestoredAsOne(place int) bool {
-	isRelated := func(revocation int) bool {
-		for n, s := range u.steps[:revocation] {
-			if !u.isLater(s) && u.itemAt(n, revocation) == u.steps[revocation].item {
+	isRelated := func(i Item, at int) bool {
+		for n, s := range u.steps[:at] {
+			if !u.isLater(s) && u.itemAt(n, at) == i {
 				return true
 			}
 		}
@@ -60,11 +55,16 @@ func (u *Undo) isRestoredAsOne(place int) bool {
 		if inverse.inverts == nil || *inverse.inverts < place {
 			continue
 		}
-		other := u.steps[*inverse.inverts]
-		isRevoked := func(i Item) bool { return other.before.Has(i) && !other.after.Has(i) }
-		if u.isLater(other) && isRevoked(other.item) && isRevoked(u.itemAt(place, *inverse.inverts)) &&
-			inverse.item == u.itemAt(place, n) && !isRelated(*inverse.inverts) {
-			return true
+		at := *inverse.inverts
+		other, item := u.steps[at], u.itemAt(place, n)
+		taken := other.before.Without(other.after.Has)
+		if !u.isLater(other) || !taken.Has(u.itemAt(place, at)) {
+			continue
+		}
+		for _, i := range taken.Items() {
+			if (i == other.item && inverse.item == item || other.Verb == Moved && u.followed(i, at, n) == item) && !isRelated(i, at) {
+				return true
+			}
 		}
 	}
 	return false
