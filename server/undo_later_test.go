@@ -606,6 +606,11 @@ func TestUndoOfARegrantKeepsAccess(t *testing.T) {
 func TestUndoAfterAnUndoOfSeveralRevisions(t *testing.T) {
 	t.Parallel()
 	for _, c := range []undoCase{
+		{"an extension was redone", "*grant a /x 2d; *grant a /x; grant b /y; undo 2 3; revoke a /x; undo 4 5", "", "b /y"},
+		{
+			"the grant at a move's target was undone",
+			"grant b /x; grant a /x; *stop c; *revoke a /x; grant a /z; move /x /z; *stop d; undo 3 5 7", "", "a /z, b /z",
+		},
 		{"another grant was moved here and undone", "grant a /x; *revoke a /x; grant a /y; move /y /x; *stop b; undo 3 5", "CHANGED_SINCE", ""},
 		{
 			"three changes of one grant were undone and redone",

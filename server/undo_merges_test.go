@@ -127,6 +127,18 @@ func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
 			"granted again after the merge", "*grant a /z 2d; *grant a /x; move /x /z; *revoke a /z; *grant a /z" + shorten,
 			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~",
 		},
+		{
+			"merged after a partly undone removal",
+			"grant a /z; grant b /x; *revoke a /z; *grant a /x; remove /x; remove b; undo 5 skip; move /x /z" + shorten, "CHANGED_SINCE", "a /z~",
+		},
+		{
+			"revoked, since the longer one cannot come back",
+			"grant a /z; *revoke a /z; grant a /z; revoke a /z; *grant a /x 2d; move /x /z" + shorten, "CHANGED_SINCE", "",
+		},
+		{
+			"as the merge left it",
+			"grant a /z 2099-01-01; *grant a /x; revoke a /x 2099-01-01; move /x /z; undo 3; revoke a /z 2099-01-01", "", "a /z~",
+		},
 		{"merged twice", "grant a /z; *revoke a /z; *grant a /x; *grant a /y; move /x /z; move /y /z" + shorten, "CHANGED_SINCE", "a /z~"},
 		{
 			"merged by an undo", "grant b /x; grant a /z; *revoke a /z; *grant a /x; revoke a /x; move /x /z; undo 5" + shorten,

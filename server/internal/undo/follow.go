@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -39,23 +40,16 @@ func (r *Request) concerns(c *fsm.Cause) bool {
 
 // note pushes changes onto the stacks of their items, and marks the items of deleted groups and provisioned users as removed.
 func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone bool) {
-	lastOwn := uint64(0)
-	for _, revision := range e.Undoes {
-		if ts.own[revision] {
-			lastOwn = revision
-		}
-	}
+	assumed := ts.attributionOf(e)
 	for c := range r.changesOf(changes) {
 		ts.links.note(c, e.Revision)
 		before, after := transition(c)
 		for it := range itemsOf(c) {
-			switch change := (itemTransition{it, before, after}); ts.attributions[e.Revision][it] {
-			case revertsOwn:
+			change, reverts := itemTransition{it, before, after}, cmp.Or(ts.attributions[e.Revision][it], assumed)
+			if reverts.isOnlyOwn() {
 				ts.resumeItem(r, e, change, false)
-			case revertsOther:
-				ts.noteItem(r, e, change, 0)
-			default:
-				ts.noteItem(r, e, change, lastOwn)
+			} else {
+				ts.noteItem(r, e, change, reverts)
 			}
 		}
 	}
@@ -74,18 +68,18 @@ func (ts *trackers) note(r *Request, e *fsm.Entry, changes []fsm.Change, undone 
 	}
 }
 
-func (ts *trackers) noteItem(r *Request, e *fsm.Entry, c itemTransition, lastOwn uint64) {
+func (ts *trackers) noteItem(r *Request, e *fsm.Entry, c itemTransition, reverts attribution) {
 	for _, t := range ts.of(c.item, e.Revision) {
 		if !r.Budget.Spend(1 + len(t.popped) + len(t.ignored)) {
 			return
 		}
-		t.occupant.observe(e, c.before, c.after, lastOwn != 0 || t.isOccupantUndoneBy(e))
-		t.note(e, c.before, c.after, lastOwn)
+		t.occupant.observe(e, c.before, c.after, reverts.lastOwn != 0 || t.isOccupantUndoneBy(reverts))
+		t.note(e, c.before, c.after, reverts)
 	}
 }
 
-// note notes a later change of the item. lastOwn is the latest of the undo's own entries that the change's entry undoes, if any.
-func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
+// note notes a later change of the item.
+func (t *tracker) note(e *fsm.Entry, before, after value, reverts attribution) {
 	top, gives := len(t.later)-1, after.outlasts(before)
 	if e.Call == fsm.KindEndAccess { // an expiry is nobody's decision
 		if top >= 0 {
@@ -110,7 +104,7 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 			return
 		}
 	}
-	if t.noteSelf(e, before, after) || t.ignore(e, gives, lastOwn) {
+	if t.noteSelf(e, before, after) || t.ignore(e, gives, reverts) {
 		t.resume(e, before, after)
 		return
 	}
@@ -125,13 +119,13 @@ func (t *tracker) note(e *fsm.Entry, before, after value, lastOwn uint64) {
 }
 
 // ignore reports whether a change undoes one that was never pushed, and notes that.
-func (t *tracker) ignore(e *fsm.Entry, gives bool, lastOwn uint64) bool {
+func (t *tracker) ignore(e *fsm.Entry, gives bool, reverts attribution) bool {
 	for i := range t.ignored {
 		if c := &t.ignored[i]; c.isUndoneBy(e, gives) || c.isRedoneBy(e, gives) {
 			return true
 		}
 	}
-	ignores := lastOwn > t.revision || !gives && t.isOccupantUndoneBy(e)
+	ignores := reverts.lastOwn > t.revision || !gives && t.isOccupantUndoneBy(reverts)
 	if ignores {
 		t.ignored = append(t.ignored, chain{gives: gives, made: []uint64{e.Revision}})
 	}

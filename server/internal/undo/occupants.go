@@ -47,8 +47,8 @@ func (o *occupant) observe(e *fsm.Entry, before, after value, isUndo bool) {
 }
 
 // isOccupantUndoneBy reports whether an entry undoes what happened at the destination between the step and the move.
-func (t *tracker) isOccupantUndoneBy(e *fsm.Entry) bool {
-	return t.occupant != nil && !t.isChangedLater() && len(e.Undoes) > 0 && t.revision < e.Undoes[0] && e.Undoes[0] < t.occupant.moved
+func (t *tracker) isOccupantUndoneBy(reverts attribution) bool {
+	return t.occupant != nil && !t.isChangedLater() && t.revision < reverts.first && reverts.first < t.occupant.moved
 }
 
 func (ts *trackers) occupantOf(r *Request, t *tracker) value {

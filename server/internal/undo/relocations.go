@@ -57,6 +57,9 @@ func (l *relocations) add(source selection, revision uint64, target func(item) i
 
 // follow returns where the relocations after a revision have taken an item.
 func (l *relocations) follow(r *Request, it item, revision uint64) item {
+	if l.count == 0 {
+		return it
+	}
 	for done := 0; ; {
 		sources := []selection{{principal: it.principal}}
 		if !fsm.IsGroup(it.on) {

@@ -41,7 +41,7 @@ func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	switch {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
-	case ts.cancelsOut(t):
+	case ts.cancelsOut(t), t.after.outlasts(t.before) && t.isAsSuspended():
 	case (!isChanged || ts.lastApplied[t.item].before == t.before) && ts.isStoredAsWanted(r, t):
 	default:
 		return ts.occupantSuffices(r, t)

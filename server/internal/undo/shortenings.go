@@ -38,11 +38,11 @@ func (ts *trackers) findShortenings() shortenings {
 		// A merged item returns to the longest-lived of its earlier values, and the merge itself is a later change for some of them.
 		for _, t := range same {
 			i := t.shortenedFrom()
-			if !t.isOrigin || t.undone || t.removed != 0 || i == len(t.later) || i > 0 && !t.later[i-1].exists {
+			if !t.isOrigin || t.undone || t.removed != 0 || i == len(t.later) || i > 1 && t.later[i-1].value != t.before {
 				continue
 			}
 			key := shortening{t.item, t.later[i].revision}
-			if first := s.origins[key]; first != nil && t.before.outlasts(first.before) {
+			if first := s.origins[key]; first == nil || t.before.outlasts(first.before) {
 				s.origins[key] = t
 			}
 		}

@@ -99,6 +99,13 @@ func (t *tracker) isSuspended() bool {
 	return !t.isOnlyShortened() && len(t.later) > 0 && !slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 && !c.shortens })
 }
 
+// isAsSuspended reports whether the item is somebody else's, and only its expiry was changed since, and changed back.
+func (t *tracker) isAsSuspended() bool {
+	next := 1 + slices.IndexFunc(t.later, func(c laterChange) bool { return c.revision == 0 })
+	return 0 < next && next < len(t.later) && t.later[next].from == t.current() &&
+		!slices.ContainsFunc(t.later[next:], func(c laterChange) bool { return !c.exists })
+}
+
 // isChangedLater reports whether a later change stands. A suspension is not one.
 func (t *tracker) isChangedLater() bool {
 	return slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision != 0 })
