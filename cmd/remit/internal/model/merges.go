@@ -8,6 +8,14 @@ type restoredEdit struct {
 	item  Item // by now
 }
 
+// keepRestored notes an edit that an earlier undo has followed through a move or a rename, and whose item is still as that left it.
+func (u *Undo) keepRestored(p *Project, place int) {
+	s, item := p.steps[place], p.itemAt(place, len(p.steps))
+	if item != s.item && item.Kind != Link && p.State[item] == s.before[s.item] && !u.isInterrupted(place, len(p.steps)) {
+		u.restored = append(u.restored, restoredEdit{place, item})
+	}
+}
+
 // restoreMerged gives items that a move or a rename has merged the longest-lived of their earlier values. p is the project before the undo.
 func (u *Undo) restoreMerged(p *Project) {
 	for _, e := range u.restored {

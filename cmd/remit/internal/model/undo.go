@@ -71,6 +71,7 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		case !slices.Contains(undone, s.change):
 		case u.isUndone(place):
 			u.Unspecified = u.Unspecified || s.item.Kind == Role && s.before[s.item] != u.State[s.item]
+			u.keepRestored(p, place)
 		case s.Verb == Moved:
 			if u.move(place, s); len(u.steps) == steps {
 				u.blocked = append(u.blocked, s.change)
@@ -202,6 +203,8 @@ func (u *Undo) edit(place int, s step, start State) {
 		case is == Absent && was == want && !u.State.Defines(State{item: Never}) && u.goesWithRole(later):
 			u.note(NothingToDo) // it is stored as wanted, for the role's return
 			return
+		case is == Absent && was == want && !takes && !start.Defines(State{item: Never}) && u.goesWithRole(later):
+			changed = false // it returns with the role, which this undo has restored
 		case Absent < is && is < was && u.isTakenBack(place, n):
 		case takes && Absent < is && is < was:
 			met, unshortened = append(met, RevokedShorter), max(unshortened, u.valueBeforeRun(place), u.valueOfMerged(place, n))
