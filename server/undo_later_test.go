@@ -566,6 +566,10 @@ func TestUndoAfterRedos(t *testing.T) {
 			"grant a /x; grant b /x; grant c /x 1d; *revoke a /x; remove /x; undo 5; undo 6; undo 7; grant c /x; undo 8 skip", "REMOVED_SINCE", "c /x",
 		},
 		{"a move that is redone twice", "*grant a /x; move /x /z; grant b /y 1d; undo 2 3; undo 4; undo 5; grant b /y; undo 6 skip", "", "b /y"},
+		{
+			"started, and renamed to a name whose stop was undone",
+			"provision a; grant corp/a /x; stop corp/a; *start corp/a; stop corp/b; rename a b; undo 5", "", "corp/b /x, stopped corp/b",
+		},
 		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })

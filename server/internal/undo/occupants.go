@@ -9,7 +9,7 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// An occupant is what was at the destination when a move or a rename found a tracked grant, membership or closed state gone. It has another
+// An occupant is what was at the destination when a move or a rename found a tracked grant, membership or restriction gone. It has another
 // origin, so the undo must leave it. The move does not record it: the next change of the item tells its value, or else the state does.
 type occupant struct {
 	value
@@ -24,7 +24,7 @@ func (ts *trackers) expectOccupant(e *fsm.Entry, same []*tracker) {
 	if last.undone && len(last.later) == 0 {
 		now = last.before
 	}
-	if last.isName || last.on == "" || now.exists && (now.until == 0 || now.until > e.Time) {
+	if last.isName || now.exists && (now.until == 0 || now.until > e.Time) {
 		return // the history also omits the moved grants of a deleted role
 	}
 	ts.hasSuspended = true
@@ -66,7 +66,7 @@ func (ts *trackers) occupantOf(r *Request, t *tracker) value {
 func (ts *trackers) occupantSuffices(r *Request, t *tracker) bool {
 	wanted := t.wanted(r)
 	return t.occupant != nil && t.occupant.seen == 0 && wanted.outlasts(t.after) && !ts.byItem[t.item][0].isOrigin &&
-		(fsm.IsGroup(t.on) || r.MaySee(t.on)) && !wanted.outlasts(ts.occupantOf(r, t))
+		(fsm.IsGroup(t.on) || t.on != "" && r.MaySee(t.on)) && !wanted.outlasts(ts.occupantOf(r, t))
 }
 
 // spareOccupants limits the inverses that would revoke or shorten an occupant. Tracked occupants are left to restoreMerged.
@@ -89,7 +89,7 @@ func (ts *trackers) spareOccupants(r *Request, steps []Step, after map[item]bool
 	}
 }
 
-// stored returns the value that a grant, membership or closed state has now.
+// stored returns the value that a grant, membership, closed state or stop has now.
 func (r *Request) stored(it item) value {
 	p := r.Project.WithBudget(r.Budget)
 	if fsm.IsGroup(it.on) {
@@ -97,6 +97,9 @@ func (r *Request) stored(it item) value {
 	}
 	if it.principal == "" {
 		return value{exists: p.IsClosed(it.on)}
+	}
+	if it.on == "" {
+		return value{exists: p.IsStopped(it.principal)}
 	}
 	g := p.Grant(it.principal, it.on)
 	for _, permission := range g.Permissions {
