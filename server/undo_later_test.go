@@ -570,6 +570,11 @@ func TestUndoAfterRedos(t *testing.T) {
 			"started, and renamed to a name whose stop was undone",
 			"provision a; grant corp/a /x; stop corp/a; *start corp/a; stop corp/b; rename a b; undo 5", "", "corp/b /x, stopped corp/b",
 		},
+		{
+			"renamed to a name whose stop was redone",
+			"provision a; grant corp/a /x; *stop corp/b; *start corp/b; *stop corp/a; *start corp/a; stop corp/b; rename a b; undo 7; undo 9",
+			"CHANGED_SINCE", "corp/b /x, stopped corp/b",
+		},
 		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
@@ -615,6 +620,8 @@ func TestUndoAfterAnUndoOfSeveralRevisions(t *testing.T) {
 			"the grant at a move's target was undone",
 			"grant b /x; grant a /x; *stop c; *revoke a /x; grant a /z; move /x /z; *stop d; undo 3 5 7", "", "a /z, b /z",
 		},
+		{"a shortening was redone, and its grant undone", "grant a /x; *revoke a /x 1d; undo 2; undo 1 3", "CHANGED_SINCE", ""},
+		{"the same beside another grant", "grant a /x; *revoke a /x 1d; grant b /y; undo 2 3; undo 1 4", "CHANGED_SINCE", "b /y"},
 		{"another grant was moved here and undone", "grant a /x; *revoke a /x; grant a /y; move /y /x; *stop b; undo 3 5", "CHANGED_SINCE", ""},
 		{
 			"three changes of one grant were undone and redone",

@@ -139,6 +139,11 @@ func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
 			"as the merge left it",
 			"grant a /z 2099-01-01; *grant a /x; revoke a /x 2099-01-01; move /x /z; undo 3; revoke a /z 2099-01-01", "", "a /z~",
 		},
+		{"revoked, like the longer one", "grant b /x; grant a /x 3d; *grant a /x; revoke a /x; *grant a /z; move /x /z" + shorten, "", "b /z"},
+		{
+			"revoked between two merges", "grant a /z; *revoke a /z; *grant a /x 2d; move /x /z; *revoke a /z; *grant a /y 2d; move /y /z" + shorten,
+			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~",
+		},
 		{"merged twice", "grant a /z; *revoke a /z; *grant a /x; *grant a /y; move /x /z; move /y /z" + shorten, "CHANGED_SINCE", "a /z~"},
 		{
 			"merged by an undo", "grant b /x; grant a /z; *revoke a /z; *grant a /x; revoke a /x; move /x /z; undo 5" + shorten,

@@ -104,8 +104,14 @@ func (t *tracker) note(e *fsm.Entry, before, after value, reverts attribution) {
 			return
 		}
 	}
-	if t.noteSelf(e, before, after) || t.ignore(e, gives, reverts) {
+	if t.noteSelf(e, before, after) {
 		t.resume(e, before, after)
+		return
+	}
+	if ignored := t.ignore(e, before, after, reverts); ignored != nil {
+		if ignored.isOwn {
+			t.resume(e, before, after)
+		}
 		return
 	}
 	// An undo that overlaps an earlier one can give an item back only to take it again.
@@ -118,18 +124,22 @@ func (t *tracker) note(e *fsm.Entry, before, after value, reverts attribution) {
 	t.later = append(t.later, laterChange{e.Revision, after, before, after.exists && !gives && !t.isName, chain{gives: gives, made: []uint64{e.Revision}}})
 }
 
-// ignore reports whether a change undoes one that was never pushed, and notes that.
-func (t *tracker) ignore(e *fsm.Entry, gives bool, reverts attribution) bool {
+// ignore notes a change that undoes or redoes one that was never pushed. It returns nil for any other change.
+func (t *tracker) ignore(e *fsm.Entry, before, after value, reverts attribution) *ignoredUndo {
+	gives := after.outlasts(before)
 	for i := range t.ignored {
 		if c := &t.ignored[i]; c.isUndoneBy(e, gives) || c.isRedoneBy(e, gives) {
-			return true
+			return c
 		}
 	}
-	ignores := reverts.lastOwn > t.revision || !gives && t.isOccupantUndoneBy(reverts)
-	if ignores {
-		t.ignored = append(t.ignored, chain{gives: gives, made: []uint64{e.Revision}})
+	// If the step shortened a grant that the entry has undone, the step's inverse must not grant it again.
+	undoesGrant := reverts.first < t.revision && !after.exists && t.after.exists && t.before.outlasts(t.after)
+	isOwn := reverts.lastOwn > t.revision && !undoesGrant
+	if !isOwn && (gives || !t.isOccupantUndoneBy(reverts)) {
+		return nil
 	}
-	return ignores
+	t.ignored = append(t.ignored, ignoredUndo{chain{gives: gives, made: []uint64{e.Revision}}, isOwn})
+	return &t.ignored[len(t.ignored)-1]
 }
 
 // noteSelf reports whether a change undoes or redoes the tracker's own step, and notes that.

@@ -38,7 +38,7 @@ func (ts *trackers) findShortenings() shortenings {
 		// A merged item returns to the longest-lived of its earlier values, and the merge itself is a later change for some of them.
 		for _, t := range same {
 			i := t.shortenedFrom()
-			if !t.isOrigin || t.undone || t.removed != 0 || i == len(t.later) || i > 1 && t.later[i-1].value != t.before {
+			if !t.isOrigin || t.undone || t.removed != 0 || i == len(t.later) || slices.ContainsFunc(t.later, laterChange.removes) {
 				continue
 			}
 			key := shortening{t.item, t.later[i].revision}

@@ -22,7 +22,7 @@ type tracker struct {
 	// popped are those that are undone. To undo their undo pushes them again.
 	popped []laterChange
 	// ignored are the undos of changes that were never pushed. To undo or redo them is no later change either.
-	ignored []chain
+	ignored []ignoredUndo
 	// self has the undos of the step itself, and undone says that the last of them stands.
 	self   chain
 	undone bool
@@ -43,6 +43,11 @@ type tracker struct {
 	applies bool
 }
 
+type ignoredUndo struct {
+	chain
+	isOwn bool // it reverted a change that is to be undone now, and not the occupant
+}
+
 type laterChange struct {
 	revision uint64 // 0 while the tracker is suspended
 	value
@@ -50,6 +55,8 @@ type laterChange struct {
 	shortens bool  // it only brought the expiry forward
 	chain
 }
+
+func (c laterChange) removes() bool { return !c.exists }
 
 // A chain has the entries that made a change of one item, undid it and redid it. An entry does not say which of its changes undoes
 // which revision, so their direction has to tell.
@@ -103,7 +110,7 @@ func (t *tracker) isSuspended() bool {
 func (t *tracker) isAsSuspended() bool {
 	next := 1 + slices.IndexFunc(t.later, func(c laterChange) bool { return c.revision == 0 })
 	return 0 < next && next < len(t.later) && t.later[next].from == t.current() &&
-		!slices.ContainsFunc(t.later[next:], func(c laterChange) bool { return !c.exists })
+		!slices.ContainsFunc(t.later[next:], laterChange.removes)
 }
 
 // isChangedLater reports whether a later change stands. A suspension is not one.

@@ -8,7 +8,7 @@ type restoredEdit struct {
 	item  Item // by now
 }
 
-// keepRestored notes an edit that an earlier undo has followed through a move or a rename, and whose item is still as that left it.
+// keepRestored notes an edit that is undone already, if its item was moved or renamed and still has the restored value.
 func (u *Undo) keepRestored(p *Project, place int) {
 	s, item := p.steps[place], p.itemAt(place, len(p.steps))
 	if item != s.item && item.Kind != Link && p.State[item] == s.before[s.item] && !u.isInterrupted(place, len(p.steps)) {
