@@ -10,7 +10,7 @@ type restoredEdit struct {
 
 // keepRestored notes an edit that is undone already, if its item was moved or renamed and still has the restored value.
 func (u *Undo) keepRestored(p *Project, place int) {
-	s, item := p.steps[place], p.itemAt(place, len(p.steps))
+	s, item := p.steps[place], u.itemAt(place, len(u.steps))
 	if item != s.item && item.Kind != Link && p.State[item] == s.before[s.item] && !u.isInterrupted(place, len(p.steps)) {
 		u.restored = append(u.restored, restoredEdit{place, item})
 	}

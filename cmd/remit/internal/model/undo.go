@@ -82,6 +82,7 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 			u.link(place, s, p.State)
 		case s.item.Kind == Role || s.item.Kind == Group:
 			u.definition(place, s)
+		case s.before[s.item] == s.after[s.item]: // it came back with an item that it was merged with, and goes with that one
 		default:
 			u.edit(place, s, p.State)
 		}
