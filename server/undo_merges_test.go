@@ -107,12 +107,13 @@ func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
 	}
 }
 
-func TestUndoOfMergedRevocationsInAnyOrder(t *testing.T) {
+func TestUndoOfMergedRevocations(t *testing.T) {
 	t.Parallel()
 	const before = "grant a /x; grant a /y; grant b /x; grant b /y; "
 	const after = "; grant a /x; revoke a /x; grant a /z; move /y /z; move /x /z"
 	for _, c := range []undoCase{
 		{"the changed one first", before + "*revoke a /x; *revoke a /y" + after, "", "a /z, b /z"},
+		{"the other one only shortened", before + "*revoke a /x; *revoke a /y 1d; move /y /x", "", "a /x, b /x"},
 		{"the changed one last", before + "*revoke a /y; *revoke a /x" + after, "", "a /z, b /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })

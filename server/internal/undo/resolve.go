@@ -38,11 +38,13 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 // isMoot reports whether a conflict does not matter, because the item ends up as the undo should leave it anyway.
 func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	exists, isChanged := after[t.item]
+	last := ts.lastApplied[t.item]
 	switch {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
+	case isChanged && last.before == t.before && last.before.outlasts(last.after) && !t.isName: // or gives it back
 	case ts.cancelsOut(t), t.after.outlasts(t.before) && t.isAsSuspended():
-	case (!isChanged || ts.lastApplied[t.item].before == t.before) && ts.isStoredAsWanted(r, t):
+	case !isChanged && ts.isStoredAsWanted(r, t):
 	default:
 		return ts.occupantSuffices(r, t)
 	}
