@@ -32,7 +32,8 @@ import "fmt"
 // Level 19: LinkResource, UnlinkResource, SetDisplayName.
 // Level 20: conditions with !=, not in, <, >, the principal or another value; included roles with conditions.
 // Level 21: SetCursor.
-const MaxLevel = 21
+// Level 22: grants of deleted roles and permissions do not block a move out of their group's scope.
+const MaxLevel = 22
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

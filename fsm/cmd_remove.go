@@ -254,7 +254,7 @@ func (b *batch) mayMove(o *organisationDraft, p *projectDraft, found []share, fr
 
 // move grants on another resource, or to another principal, what is taken of a grant, with the same expiries.
 func (b *batch) move(o *organisationDraft, p *projectDraft, g share, principal, to string) {
-	if !p.isDeletedGroup(g.Principal) {
+	if !p.isDeletedGroup(g.Principal) && isWithinScope(p.ScopeOfPrincipal(principal), to) {
 		moved := slices.DeleteFunc(slices.Clone(g.numbers), p.isDeletedForGood())
 		moved = slices.DeleteFunc(moved, func(n number) bool { return p.isDeletedOutside(n, to) })
 		for expiry, numbers := range p.groupByExpiry(g.Principal, g.Pattern, moved) {

@@ -158,6 +158,10 @@ func (p *Project) requireSameScope(old, name string) *Error {
 // maxMoveLookahead is how many grants the leader examines before a move that takes several commands.
 const maxMoveLookahead = 100_000
 
+// From levelOfDroppedGrants on, a move out of a group's scope drops its grants of deleted roles and permissions. Before, it was
+// rejected over these grants, which nobody can see.
+const levelOfDroppedGrants = 22
+
 // requireMoveInScope fails if a move would move a scope, or take one of these grants out of its scope.
 func (b *batch) requireMoveInScope(o *organisationDraft, p *projectDraft, from, to string, found []share, more bool) *Error {
 	if !p.UsesScopes() {
@@ -167,7 +171,8 @@ func (b *batch) requireMoveInScope(o *organisationDraft, p *projectDraft, from, 
 		return scopeMoved.with(excerpt(from))
 	}
 	inScope := func(g index.Grant, numbers []number) *Error {
-		if p.isDeletedGroup(g.Principal) {
+		isLive := func(n number) bool { return !p.isDeleted(n) }
+		if p.isDeletedGroup(g.Principal) || b.state.Level >= levelOfDroppedGrants && !slices.ContainsFunc(numbers, isLive) {
 			return nil
 		}
 		return p.requireGrantInScope(g.Principal, to+strings.TrimPrefix(g.Pattern, from), numbers)

@@ -236,7 +236,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel20()...); level == 20 {
 		return log
 	}
-	return append(log, goldenLogOfLevel21()...)
+	if log = append(log, goldenLogOfLevel21()...); level == 21 {
+		return log
+	}
+	return append(log, goldenLogOfLevel22()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.
