@@ -13,6 +13,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/wait"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -136,5 +137,45 @@ func TestIdleUndoIsConfirmed(t *testing.T) {
 	defer cancel()
 	if _, err := changesv1.NewChangesServiceClient(api.conn).Undo(ctx, undo); !reason.NotApplied.Is(err) {
 		t.Errorf("without a majority: %v", err)
+	}
+}
+
+// nextLeader is a connection on which every call succeeds at once.
+type nextLeader struct{ grpc.ClientConnInterface }
+
+func (nextLeader) Invoke(context.Context, string, any, any, ...grpc.CallOption) error { return nil }
+
+// A transaction is not restarted on a slow leader, but it does move on to the next one.
+func TestTransactionOnSlowLeader(t *testing.T) {
+	const commitTime = 4 * time.Second
+	for name, c := range map[string]struct{ replacedAfter, want time.Duration }{
+		"same leader":    {time.Hour, commitTime},
+		"replaced early": {time.Second, attemptTimeout + rpc.RetryDelay},
+		"replaced late":  {3 * time.Second, 3*time.Second + rpc.RetryDelay},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			n := newNode(t).ready()
+			api := n.localClient()
+			api.sample()
+			start := time.Now()
+			n.log.hook(func(l *memoryLog) {
+				l.before = func(ctx context.Context, _ fsm.Kind) error {
+					wait.Sleep(ctx, commitTime)
+					return ctx.Err()
+				}
+				l.onLeader = func() (grpc.ClientConnInterface, bool, error) {
+					if time.Since(start) < c.replacedAfter {
+						return nil, true, nil
+					}
+					return nextLeader{}, false, nil
+				}
+			})
+			_, err := api.tryToApply(
+				changeWith(grantRequest(project, "ben", "/a", []string{"read"})),
+				changeWith(grantRequest(project, "ben", "/b", []string{"read"})))
+			if took := time.Since(start); err != nil || took != c.want {
+				t.Errorf("%s: got %v after %v, want success after %v", name, err, took, c.want)
+			}
+		})
 	}
 }

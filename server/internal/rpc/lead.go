@@ -215,20 +215,40 @@ func (c *Call) isDryRun() bool {
 // attempt has the leader run the call once. An *AttemptError means that there is
 // no response.
 func (p *Pipeline) attempt(ctx context.Context, c *Call, handler grpc.UnaryHandler, repeatable bool) (response, error) {
-	if repeatable {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, attemptTimeout+time.Duration(c.Op.Weight(c.Request).Changes)*changeTime)
+	changes := c.Op.Weight(c.Request).Changes
+	// A busy leader would start a transaction over with each attempt, and never finish it.
+	waitsForLeader := changes > 1 && !c.isDryRun()
+	var cancel context.CancelFunc
+	if repeatable && !waitsForLeader {
+		ctx, cancel = context.WithTimeout(ctx, attemptTimeout+time.Duration(changes)*changeTime)
 		defer cancel()
 	}
 	conn, self, err := p.States.Log.Leader(ctx)
-	switch {
-	case err != nil:
+	if err != nil {
 		return response{call: c}, &AttemptError{NotApplied: true, Cause: err}
-	case self:
-		return p.decide(ctx, c, handler)
-	default:
-		return p.forward(ctx, conn, c)
 	}
+	if repeatable && waitsForLeader {
+		ctx, cancel = p.untilLeaderChanges(ctx, conn)
+		defer cancel()
+	}
+	if self {
+		return p.decide(ctx, c, handler)
+	}
+	return p.forward(ctx, conn, c)
+}
+
+// untilLeaderChanges returns a context that ends when attemptTimeout has passed and another node is the leader.
+// The connection is nil if this node is the leader.
+func (p *Pipeline) untilLeaderChanges(ctx context.Context, leader grpc.ClientConnInterface) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(ctx)
+	go func() {
+		for pause := attemptTimeout; wait.Sleep(ctx, pause); pause = RetryDelay {
+			if current, _, err := p.States.Log.Leader(ctx); err == nil && current != leader {
+				cancel()
+			}
+		}
+	}()
+	return ctx, cancel
 }
 
 // decide runs a call on the leader. A write's response that does not stand in

@@ -163,6 +163,9 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 	}
 	t := &transaction{state: c.State, dryRun: dryRun, most: s.Most}
 	for i := range req.Changes {
+		if err := ctx.Err(); err != nil { // other transactions are queued behind this one
+			return nil, err
+		}
 		p, err := s.part(c, t, req, i)
 		if err == nil {
 			p.call.Undoes = u != nil
