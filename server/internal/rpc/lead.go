@@ -28,8 +28,8 @@ const (
 	// attemptTimeout bounds one attempt of a write that may be repeated: a leader that
 	// hangs would otherwise keep it until there is no time left to ask the next one.
 	attemptTimeout = 1500 * time.Millisecond
-	// changeTime is what one of many changes adds to that, on a busy node.
-	changeTime = 200 * time.Microsecond
+	// previewTimeout replaces it for a preview, which is cut short when the time is up.
+	previewTimeout = 3500 * time.Millisecond
 	// ResponseMargin is how long before its caller's deadline a call is answered at the
 	// latest, or a tenth of what is left until then where that is less: at the deadline
 	// the caller's own library ends the call, and does not say what became of it.
@@ -214,41 +214,58 @@ func (c *Call) isDryRun() bool {
 
 // attempt has the leader run the call once. An *AttemptError means that there is
 // no response.
-func (p *Pipeline) attempt(ctx context.Context, c *Call, handler grpc.UnaryHandler, repeatable bool) (response, error) {
-	changes := c.Op.Weight(c.Request).Changes
-	// A busy leader would start a transaction over with each attempt, and never finish it.
-	waitsForLeader := changes > 1 && !c.isDryRun()
+func (p *Pipeline) attempt(ctx context.Context, c *Call, handler grpc.UnaryHandler, repeatable bool) (a response, _ error) {
+	timeout, hasTimeout := c.attemptTimeout()
 	var cancel context.CancelFunc
-	if repeatable && !waitsForLeader {
-		ctx, cancel = context.WithTimeout(ctx, attemptTimeout+time.Duration(changes)*changeTime)
+	if repeatable && hasTimeout {
+		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
 	conn, self, err := p.States.Log.Leader(ctx)
 	if err != nil {
 		return response{call: c}, &AttemptError{NotApplied: true, Cause: err}
 	}
-	if repeatable && waitsForLeader {
+	if repeatable && !hasTimeout {
 		ctx, cancel = p.untilLeaderChanges(ctx, conn)
 		defer cancel()
 	}
 	if self {
-		return p.decide(ctx, c, handler)
+		a, err = p.decide(ctx, c, handler)
+	} else {
+		a, err = p.forward(ctx, conn, c)
 	}
-	return p.forward(ctx, conn, c)
+	if open, ok := errors.AsType[*AttemptError](err); ok && errors.Is(context.Cause(ctx), errLeaderChanged) {
+		err = &AttemptError{NotApplied: open.NotApplied, Cause: errLeaderChanged}
+	}
+	return a, err
 }
+
+// attemptTimeout returns the time limit of one attempt. A transaction has none, because a busy leader would start it over
+// with each attempt, and never finish it.
+func (c *Call) attemptTimeout() (_ time.Duration, ok bool) {
+	if c.Op.Weight(c.Request).Changes <= 1 {
+		return attemptTimeout, true
+	}
+	if r, ok := c.Request.(interface{ GetSkipEffect() bool }); !c.isDryRun() || ok && r.GetSkipEffect() {
+		return 0, false
+	}
+	return previewTimeout, true
+}
+
+var errLeaderChanged = errors.New("the leader was replaced before it responded")
 
 // untilLeaderChanges returns a context that ends when attemptTimeout has passed and another node is the leader.
 // The connection is nil if this node is the leader.
 func (p *Pipeline) untilLeaderChanges(ctx context.Context, leader grpc.ClientConnInterface) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		for pause := attemptTimeout; wait.Sleep(ctx, pause); pause = RetryDelay {
 			if current, _, err := p.States.Log.Leader(ctx); err == nil && current != leader {
-				cancel()
+				cancel(errLeaderChanged)
 			}
 		}
 	}()
-	return ctx, cancel
+	return ctx, func() { cancel(nil) }
 }
 
 // decide runs a call on the leader. A write's response that does not stand in

@@ -163,8 +163,8 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 	}
 	t := &transaction{state: c.State, dryRun: dryRun, most: s.Most}
 	for i := range req.Changes {
-		if err := ctx.Err(); err != nil { // other transactions are queued behind this one
-			return nil, err
+		if ctx.Err() != nil { // other transactions are queued behind this one
+			return nil, &rpc.AttemptError{NotApplied: true, Cause: problem.CallTimedOut.With()}
 		}
 		p, err := s.part(c, t, req, i)
 		if err == nil {
