@@ -129,7 +129,7 @@ func (b *batch) authorizeBody(c *Command) *Error {
 func (b *batch) authorizeCaller() *Error {
 	if b.person != nil {
 		o, _ := b.organisationDraft(b.person.Organisation) // which no part deletes
-		if b.projectDraft(o, must(o.Project(BuiltInProject))).hasStop(b.person.Principal) {
+		if b.projectDraft(o, must(o.Project(BuiltInProject))).HasStop(b.person.Principal) {
 			return personStopped.with()
 		}
 		return nil

@@ -40,7 +40,7 @@ func (o *Organisation) admit(shown *Person, builtIn *Project) (*Person, *Key, *E
 		person = new(*shown)
 		person.Principal, person.Groups, person.GroupsUnknown = provider.Principal(user), nil, false
 	}
-	if builtIn.hasStop(person.Principal) || builtIn.hasStop(shown.Principal) {
+	if builtIn.HasStop(person.Principal) || builtIn.HasStop(shown.Principal) {
 		return nil, nil, personStopped.with()
 	}
 	sum := sha256.Sum256(append(append([]byte("remit person "), o.ID[:]...), person.Principal...))

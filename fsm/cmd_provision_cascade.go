@@ -141,7 +141,7 @@ func (o *organisationDraft) mayMerge(from, to string) *Error {
 // copyStops stops a principal wherever another one is stopped. A new name is no way out, and keys may be bound to the old one.
 func (b *batch) copyStops(o *organisationDraft, from, to string) {
 	for _, found := range slices.Collect(o.current()) {
-		if found.hasStop(from) && !found.hasStop(to) {
+		if found.HasStop(from) && !found.HasStop(to) {
 			p := b.projectDraft(o, found)
 			p.stopped = p.stopped.with(to, true)
 			b.changed(Change{Action: Stopped, Type: TypePrincipal, Scope: Scope{o.ID, p.ID}, Grant: Grant{Principal: to}})

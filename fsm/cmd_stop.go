@@ -130,10 +130,11 @@ func (s *stops) add(principal string) {
 
 // IsStopped reports whether a principal is stopped, or deactivated by its provider.
 func (p *Project) IsStopped(principal string) bool {
-	return p.hasStop(principal) || p.providers.hasDeactivated(principal)
+	return p.HasStop(principal) || p.providers.hasDeactivated(principal)
 }
 
-func (p *Project) hasStop(principal string) bool {
+// HasStop reports whether a principal is stopped. Unlike IsStopped, it ignores a deactivation.
+func (p *Project) HasStop(principal string) bool {
 	_, ok := p.stopped.get(principal)
 	return ok
 }
@@ -155,7 +156,7 @@ func (p *Project) isStoppedKey(k *Key) bool {
 }
 
 func (p *Project) hasStopOfKey(k *Key) bool {
-	return p.stopped.tree != nil && (p.hasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.hasStop(k.Actor))
+	return p.stopped.tree != nil && (p.HasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.HasStop(k.Actor))
 }
 
 // isStoppedKey is Project.isStoppedKey with the changes of this batch.

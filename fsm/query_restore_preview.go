@@ -91,7 +91,7 @@ func (s *State) LiftedSince(before *State) Lifted {
 func (l *Lifted) addStops(was, o *Organisation, old, p *Project) {
 	for principal := range old.Stopped("") {
 		for _, name := range restoredNames(was, o, principal) {
-			if !p.hasStop(name) {
+			if !p.HasStop(name) {
 				l.add(Restriction{RestrictionStop, o.ID, p.Name, name, ""})
 			}
 		}

@@ -98,7 +98,7 @@ func (s *Subtree) Groups(p *Project, after string) iter.Seq[*Group] {
 
 // Stopped is Project.Stopped, without many that have no access in the subtree and are in none of its Groups.
 func (s *Subtree) Stopped(p *Project, after string) iter.Seq[string] {
-	return s.among(p, after, p.Stopped, p.hasStop)
+	return s.among(p, after, p.Stopped, p.HasStop)
 }
 
 // Deactivated is the same for Project.Deactivated.

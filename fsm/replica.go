@@ -84,7 +84,7 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 	case delta.Closed:
 		return u.addClosed(f)
 	case delta.Stopped:
-		if isStopped := f[1] != ""; p.hasStop(f[0]) != isStopped {
+		if isStopped := f[1] != ""; p.HasStop(f[0]) != isStopped {
 			p.stopped = p.stopped.with(strings.Clone(f[0]), isStopped)
 		}
 	}

@@ -208,7 +208,7 @@ func (w *deltaWriter) current(key deltaKey) {
 	case delta.Closed:
 		w.Add(key.kind, a, delta.Flag(p.IsClosed(a)))
 	case delta.Stopped:
-		w.Add(key.kind, a, delta.Flag(p.hasStop(a)))
+		w.Add(key.kind, a, delta.Flag(p.HasStop(a)))
 	default:
 		w.provisioned(p.providers.of(a), key) // it exists, or the replica would reload
 	}

@@ -575,6 +575,11 @@ func TestUndoAfterRedos(t *testing.T) {
 			"provision a; grant corp/a /x; *stop corp/b; *start corp/b; *stop corp/a; *start corp/a; stop corp/b; rename a b; undo 7; undo 9",
 			"CHANGED_SINCE", "corp/b /x, stopped corp/b",
 		},
+		{
+			"started first, and renamed to a stopped name",
+			"provision a; grant corp/a /x; stop corp/a; *start corp/a; undo 4; start corp/a; *stop corp/a; *start corp/a; stop corp/b; rename a b",
+			"", "corp/b /x, stopped corp/b",
+		},
 		{"opened, and moved to where a close was undone", "grant a /x; close /x; *open /x; close /z; move /x /z; undo 4", "", "a /z, closed /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })

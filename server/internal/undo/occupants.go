@@ -56,7 +56,7 @@ func (ts *trackers) occupantOf(r *Request, t *tracker) value {
 	switch since := same[len(ts.of(t.item, o.moved)):]; {
 	case len(since) > 0 && (o.seen == 0 || since[0].revision <= o.seen):
 		return since[0].before
-	case o.seen != 0, t.on == "": // a stop has no expiry, so its suspension is all that the occupant needs
+	case o.seen != 0:
 		return o.value
 	}
 	return r.stored(t.item)
@@ -89,7 +89,7 @@ func (ts *trackers) spareOccupants(r *Request, steps []Step, after map[item]bool
 	}
 }
 
-// stored returns the value that a grant, membership or closed state has now.
+// stored returns the value that a grant, membership, closed state or stop has now.
 func (r *Request) stored(it item) value {
 	p := r.Project.WithBudget(r.Budget)
 	if fsm.IsGroup(it.on) {
@@ -97,6 +97,9 @@ func (r *Request) stored(it item) value {
 	}
 	if it.principal == "" {
 		return value{exists: p.IsClosed(it.on)}
+	}
+	if it.on == "" {
+		return value{exists: p.HasStop(it.principal)}
 	}
 	g := p.Grant(it.principal, it.on)
 	for _, permission := range g.Permissions {
