@@ -114,6 +114,8 @@ func TestUndoOfMergedRevocations(t *testing.T) {
 	for _, c := range []undoCase{
 		{"the changed one first", before + "*revoke a /x; *revoke a /y" + after, "", "a /z, b /z"},
 		{"the other one only shortened", before + "*revoke a /x; *revoke a /y 1d; move /y /x", "", "a /x, b /x"},
+		{"one transaction, revoking first", before + "*revoke a /x + revoke a /y 1d; move /y /x", "", "a /x, b /x"},
+		{"one transaction, shortening first", before + "*revoke a /y 1d + revoke a /x; move /y /x", "", "a /x, b /x"},
 		{"the changed one last", before + "*revoke a /y; *revoke a /x" + after, "", "a /z, b /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })

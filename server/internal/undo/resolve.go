@@ -11,8 +11,33 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
+// resolveAll resolves the steps, and returns the first conflict of each.
+func (ts *trackers) resolveAll(r *Request, steps []Step, after map[item]bool) []result {
+	results := make([]result, len(steps))
+	var pending []itemConflict // until the end of their entry, because the order of its changes must not matter
+	for i, step := range steps {
+		pending = append(pending, ts.resolve(r, i, step, after)...)
+		if i+1 < len(steps) && steps[i+1].Revision == step.Revision {
+			continue
+		}
+		for _, c := range pending {
+			if res := &results[c.step]; len(res.conflicts) == 0 && !ts.isGivenBack(c.tracker) {
+				res.conflicts = append(res.conflicts, c.conflict)
+			}
+		}
+		pending = pending[:0]
+	}
+	return results
+}
+
+type itemConflict struct {
+	step     int
+	tracker  *tracker
+	conflict *changesv1.Conflict
+}
+
 // resolve decides which items of a step are still to be undone, and returns its conflicts. It notes in after whether they exist then.
-func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (res result) {
+func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (conflicts []itemConflict) {
 	for _, t := range ts.ofStep[i] {
 		if _, isChanged := after[t.item]; !isChanged && ts.isUndone(t) {
 			continue // it is undone, and the inverse of no later step brings it back
@@ -25,30 +50,34 @@ func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (
 		if applies && t.isOnlyShortened() {
 			applies = ts.shortenings.takeBack(r, t)
 		}
-		if conflict != nil && len(res.conflicts) == 0 && !ts.isMoot(r, t, after) {
-			res.conflicts = append(res.conflicts, conflict)
+		if conflict != nil && !ts.isMoot(r, t, after) {
+			conflicts = append(conflicts, itemConflict{i, t, conflict})
 		}
 		if t.applies = applies; applies {
 			after[t.item], ts.lastApplied[t.item] = t.before.exists, t
 		}
 	}
-	return res
+	return conflicts
 }
 
 // isMoot reports whether a conflict does not matter, because the item ends up as the undo should leave it anyway.
 func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	exists, isChanged := after[t.item]
-	last := ts.lastApplied[t.item]
 	switch {
 	case t.undone: // what came after its undo does not concern it
 	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
-	case isChanged && last.before == t.before && last.before.outlasts(last.after) && !t.isName: // or gives it back
-	case ts.cancelsOut(t), t.after.outlasts(t.before) && t.isAsSuspended():
+	case ts.isGivenBack(t), ts.cancelsOut(t), t.after.outlasts(t.before) && t.isAsSuspended():
 	case !isChanged && ts.isStoredAsWanted(r, t):
 	default:
 		return ts.occupantSuffices(r, t)
 	}
 	return true
+}
+
+// isGivenBack reports whether the inverse of another step restores the value from before this one.
+func (ts *trackers) isGivenBack(t *tracker) bool {
+	last := ts.lastApplied[t.item]
+	return last != nil && last.before == t.before && last.before.outlasts(last.after) && !t.isName
 }
 
 // cancelsOut reports whether an earlier step of the same entry changed the item, and the item is as the entry found it.

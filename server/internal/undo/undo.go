@@ -103,10 +103,8 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 		return Plan{}
 	}
 	items.shortenings = items.findShortenings()
-	after, results := map[item]bool{}, make([]result, len(steps))
-	for i, step := range steps {
-		results[i] = items.resolve(r, i, step, after)
-	}
+	after := map[item]bool{}
+	results := items.resolveAll(r, steps, after)
 	items.spareOccupants(r, steps, after, results)
 	items.restoreMerged(r, steps, after, results)
 	for i, step := range steps {

@@ -57,7 +57,15 @@ type Undo struct {
 	undone      []int
 	blocked     []int // the commands of the moves that stay
 	restored    []restoredEdit
+	pending     []pendingConflict
 	replaced    []Item // the groups that cannot come back, since others have their names
+}
+
+// A pendingConflict stands unless the inverse of another edit of the same command gives the item its earlier value.
+type pendingConflict struct {
+	why       Outcome
+	item      Item
+	now, want Expiry
 }
 
 // Undo undoes the commands with some numbers, the latest first, as the command with another number. The project stays as it is.
@@ -89,12 +97,18 @@ func (p *Project) Undo(change int, undone []int) *Undo {
 		inverted[s.change] = inverted[s.change] || len(u.steps) > steps
 		conflicting[s.change] = conflicting[s.change] || len(u.Conflicts) > conflicts
 		if place == 0 || p.steps[place-1].change != s.change {
+			for _, c := range u.pending {
+				if c.want <= c.now || u.State[c.item] != c.want {
+					u.conflict(c.why, c.item)
+					conflicting[s.change] = true
+				}
+			}
 			for _, removal := range removals {
 				if inverted[s.change] && !conflicting[s.change] {
 					u.invert(removal, step{}, u.State)
 				}
 			}
-			removals = nil
+			removals, u.pending = nil, nil
 		}
 	}
 	u.restoreMerged(p)
@@ -242,14 +256,14 @@ func (u *Undo) edit(place int, s step, start State) {
 	case changed && now != Absent && (now == occupant || now == s.before[s.item]) && start[item] == now:
 		u.note(NothingToDo) // later changes have left it as it was at the target of a move, or before the edit
 	case removed != "" && want > now:
-		u.conflict(removed, item)
+		u.pending = append(u.pending, pendingConflict{removed, item, now, s.before[s.item]})
 	case arrived && !takes && start[item] == want && now < want:
 		u.note(NothingToDo) // it was as wanted until this undo took back the item that was moved here
 		u.restored = append(u.restored, restoredEdit{place, item})
 	case revoked && takes && !start.Has(item):
 		u.note(NothingToDo) // what this undo has given back has another origin
 	case changed:
-		u.conflict(ChangedAgain, item)
+		u.pending = append(u.pending, pendingConflict{ChangedAgain, item, now, s.before[s.item]})
 	case unshortened > now:
 		u.note(NothingToDo) // together, the inverses would extend what was shortened since. The one that gives has the conflict
 	case !item.InScope():
