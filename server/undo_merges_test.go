@@ -107,6 +107,18 @@ func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
 	}
 }
 
+func TestUndoReportsAMergedExtension(t *testing.T) {
+	t.Parallel()
+	const before = "grant a /x 2099-01-01; grant b /x; grant a /y 2099-01-01; grant a /z 2099-01-01; "
+	const after = "; move /y /z; move /x /z"
+	for _, c := range []undoCase{
+		{"revoking first", before + "*revoke a /x + grant a /y" + after, "CHANGED_SINCE", "a /z, b /z"},
+		{"extending first", before + "*grant a /y + revoke a /x" + after, "CHANGED_SINCE", "a /z, b /z"},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
+
 func TestUndoOfMergedRevocations(t *testing.T) {
 	t.Parallel()
 	const before = "grant a /x; grant a /y; grant b /x; grant b /y; "

@@ -74,10 +74,11 @@ func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
 	return true
 }
 
-// isGivenBack reports whether the inverse of another step restores the value from before this one.
+// isGivenBack reports whether the inverse of another step restores the value from before this one. That inverse is a grant, so it
+// cannot shorten the item.
 func (ts *trackers) isGivenBack(t *tracker) bool {
 	last := ts.lastApplied[t.item]
-	return last != nil && last.before == t.before && last.before.outlasts(last.after) && !t.isName
+	return last != nil && last.before == t.before && last.before.outlasts(last.after) && !t.current().outlasts(t.before) && !t.isName
 }
 
 // cancelsOut reports whether an earlier step of the same entry changed the item, and the item is as the entry found it.
