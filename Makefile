@@ -175,7 +175,7 @@ test-proxies: build ## protect an application with real nginx, Caddy and Traefik
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-c100ae5e ## benchmark clusters against etcd and the last release, in two hours at most (MEASURE="-only large,hang")
+measure: build bin/etcd bin/remit-c100ae5e ## benchmark clusters against etcd and the last release, in two to three hours (MEASURE="-only large,hang")
 	$(GO) run ./scripts/measure -against bin/remit-c100ae5e $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
