@@ -119,6 +119,18 @@ func TestUndoReportsAMergedExtension(t *testing.T) {
 	}
 }
 
+func TestUndoLeavesAMergedGrantThatWasRestored(t *testing.T) {
+	t.Parallel()
+	const merged = "grant a /x; *grant a /y; move /y /x; "
+	for _, c := range []undoCase{
+		{"after a removal", merged + "*remove /x; undo 4", "", "a /x"},
+		{"after a revocation", merged + "*revoke a /x; undo 4", "", "a /x"},
+		{"both origins are undone", "*" + merged + "*revoke a /x; undo 4", "", ""},
+	} {
+		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+	}
+}
+
 func TestUndoOfMergedRevocations(t *testing.T) {
 	t.Parallel()
 	const before = "grant a /x; grant a /y; grant b /x; grant b /y; "

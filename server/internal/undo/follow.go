@@ -231,6 +231,7 @@ func (ts *trackers) relocate(r *Request, e *fsm.Entry, cause fsm.Cause) {
 				t.later = append(t.later, laterChange{revision: e.Revision, value: value{exists: true, until: arrival.Until}})
 			case (t == same[0] || t.isOrigin) && t.before.outlasts(t.after) && len(t.later) == 0 && !t.isName: // its inverse takes nothing from one that was there
 			case arrival == nil && (left || !same[0].before.exists && len(t.later) == 0):
+				t.isMerged = t.isMerged || left && len(t.later) == 0
 				t.suspend()
 				ts.hasSuspended = ts.hasSuspended || !left
 			}

@@ -37,6 +37,8 @@ type tracker struct {
 	copiedFrom item
 	// occupant is set if a move or a rename did not carry the item.
 	occupant *occupant
+	// isMerged says that a move or a rename carried the item onto an identical one. Whatever gives it back restores that one, too.
+	isMerged bool
 	// isOrigin says that the step is the earliest of an item that was merged with another tracked one.
 	isOrigin bool
 	// applies says that the inverse of the step is to be applied to the item.
@@ -121,7 +123,7 @@ func (t *tracker) isChangedLater() bool {
 // resume ends a suspension if an undo of the tracked changes has given the item back, or has extended its occupant.
 func (t *tracker) resume(e *fsm.Entry, from, to value) {
 	extends := t.occupant != nil && t.occupant.seen == e.Revision && to.outlasts(from)
-	if (!from.exists || extends) && !t.isChangedLater() {
+	if (!from.exists || extends) && !t.isChangedLater() && !t.isMerged {
 		t.later = nil
 	}
 }
