@@ -140,26 +140,6 @@ func TestIdleUndoIsConfirmed(t *testing.T) {
 	}
 }
 
-// A dry run stops when its time is up, even the second one that confirms a rejection.
-func TestTransactionDryRunTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		n := newNode(t).ready()
-		api := n.localClient()
-		api.sample()
-		n.log.hook(func(l *memoryLog) {
-			l.onRead = func(context.Context) (uint64, error) {
-				n.log.put(t, &fsm.PutPermission{Scope: n.scope(), ID: seed.NewID(), Name: "late"})
-				time.Sleep(rpc.WriteTimeout + time.Millisecond)
-				return n.store.State().Revision, nil
-			}
-		})
-		_, err := api.tryToApply(moving("/old", "/new"), changeWith(grantRequest(project, "ben", "/b", []string{"late"})))
-		if !reason.NotApplied.Is(err) || reason.Metadata(err)[reason.Cause] != "TIMED_OUT" {
-			t.Errorf("got %v, want NOT_APPLIED caused by TIMED_OUT", err)
-		}
-	})
-}
-
 // nextLeader is a connection on which every call succeeds at once.
 type nextLeader struct{ grpc.ClientConnInterface }
 

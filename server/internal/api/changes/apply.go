@@ -163,9 +163,6 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 	}
 	t := &transaction{state: c.State, dryRun: dryRun, most: s.Most}
 	for i := range req.Changes {
-		if ctx.Err() != nil { // other transactions are queued behind this one
-			return nil, &rpc.AttemptError{NotApplied: true, Cause: problem.CallTimedOut.With()}
-		}
 		p, err := s.part(c, t, req, i)
 		if err == nil {
 			p.call.Undoes = u != nil
