@@ -3,6 +3,7 @@ package server
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -178,4 +179,36 @@ func TestTransactionOnSlowLeader(t *testing.T) {
 			}
 		})
 	}
+}
+
+// If no later attempt gets through, the error names the change of leader, not the context that it cancelled.
+func TestTransactionOnReplacedLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t).ready()
+		api := n.localClient()
+		api.sample()
+		asked := 0
+		n.log.hook(func(l *memoryLog) {
+			l.before = func(ctx context.Context, _ fsm.Kind) error {
+				<-ctx.Done()
+				return ctx.Err()
+			}
+			l.onLeader = func() (grpc.ClientConnInterface, bool, error) {
+				switch asked++; asked {
+				case 1:
+					return nil, true, nil
+				case 2:
+					return nextLeader{}, false, nil
+				}
+				return nil, false, errors.New("an election is under way")
+			}
+		})
+		_, err := api.tryToApply(
+			changeWith(grantRequest(project, "ben", "/a", []string{"read"})),
+			changeWith(grantRequest(project, "ben", "/b", []string{"read"})))
+		wantReason(t, err, "OUTCOME_UNKNOWN")
+		if want := "the leader was replaced before it responded; then an election is under way"; !strings.Contains(rpc.MessageOf(err), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	})
 }
