@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"runtime"
 	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -72,22 +75,39 @@ func historyLimit(ctx context.Context, client clients) (bytes int64, isKnown boo
 }
 
 // historyBytes estimates how much history the entries take if each of them changes something. It encodes them as a node does, call by call.
-func historyBytes(project string, entries []entry) (bytes int64) {
-	var changes []fsm.Change
-	var call []*entry // pointers, which sort faster
+// That takes a second of CPU time for a million entries, so it uses all cores.
+func historyBytes(project string, entries []entry) int64 {
+	calls := make(chan []entry)
+	var total atomic.Int64
+	var workers sync.WaitGroup
+	for range min(runtime.GOMAXPROCS(0), 1+len(entries)/maxChanges) {
+		workers.Go(func() { total.Add(historyBytesOfCalls(project, calls)) })
+	}
 	for len(entries) > 0 {
-		call = call[:0]
-		for i := range alike(entries[:min(len(entries), maxChanges)]) {
-			call = append(call, &entries[i])
+		n := alike(entries[:min(len(entries), maxChanges)])
+		calls <- entries[:n]
+		entries = entries[n:]
+	}
+	close(calls)
+	workers.Wait()
+	return total.Load() + total.Load()/32 // a call that is too large is split, and its parts compress a little worse
+}
+
+func historyBytesOfCalls(project string, calls <-chan []entry) (bytes int64) {
+	var changes []fsm.Change
+	var sorted []*entry // pointers, which sort faster
+	for call := range calls {
+		sorted, changes = sorted[:0], changes[:0]
+		for i := range call {
+			sorted = append(sorted, &call[i])
 		}
-		entries, changes = entries[len(call):], changes[:0]
-		sortAsRecorded(call)
-		for _, e := range call {
+		sortAsRecorded(sorted)
+		for _, e := range sorted {
 			changes = append(changes, e.asRecorded(project))
 		}
 		bytes += int64(callBytes + fsm.HistoryBytesOf(changes))
 	}
-	return bytes + bytes/32 // a call that is too large is split, and its parts compress a little worse
+	return bytes
 }
 
 // sortAsRecorded puts the entries of one call in the order in which the history has them.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
@@ -119,5 +120,17 @@ func TestLargeImportFitsDefaultHistory(t *testing.T) {
 	call := historyBytes("production", entriesOf(maxChanges, func(int) entry { return withUUIDs(random) }))
 	if size := 300_000/maxChanges*call + chunkBytes; size > fsm.DefaultHistoryBytes {
 		t.Errorf("300,000 rows with three UUIDs each take %d bytes", size)
+	}
+}
+
+func TestHistoryEstimateAddsUpCalls(t *testing.T) {
+	random := rand.New(rand.NewPCG(1, 2))
+	entries := entriesOf(3*maxChanges+500, func(int) entry { return withUUIDs(random) })
+	var want, calls int64
+	for call := range slices.Chunk(entries, maxChanges) {
+		want, calls = want+historyBytes("production", call), calls+1
+	}
+	if got := historyBytes("production", entries); got < want || got >= want+calls { // each call's margin is rounded down
+		t.Errorf("got %d bytes, and the calls take %d together", got, want)
 	}
 }
