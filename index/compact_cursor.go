@@ -70,15 +70,25 @@ func (c *compactCursor) skip(wanted Wanted) bool {
 		return !c.atEnd
 	}
 	var passed [maxSkipped]keyDelta
-	n := 0
+	// This loop inlines compactAt and keeps the position in local variables, which saves a tenth of a search for a rare permission.
+	n, p, off, value := 0, c.page, c.next, c.value
 	for stops := false; !stops && n < maxSkipped; n++ {
-		if !c.hasNext() {
-			return false
+		if off == len(p) {
+			if c.next = off; !c.hasNext() {
+				return false
+			}
+			p, off = c.page, c.next
 		}
-		unwanted := c.value
-		passed[n].shared, passed[n].suffix, c.value, c.next = compactAt(c.page, c.next)
-		stops = c.value != unwanted && wanted.stopsAt(c.value)
+		var size int
+		unwanted := value
+		passed[n].shared, off = uvarint(p, off)
+		size, off = uvarint(p, off)
+		passed[n].suffix = p[off : off+size]
+		size, off = uvarint(p, off+size)
+		value, off = p[off:off+size], off+size
+		stops = value != unwanted && wanted.stopsAt(value)
 	}
+	c.next, c.value = off, value
 	// An entry contributes to the last key only if it shares less than all entries after it.
 	first := n - 1
 	for i := first - 1; i >= 0 && passed[first].shared > 0; i-- {
