@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"iter"
@@ -50,9 +49,12 @@ func measureLarge(ctx context.Context, s settings) error {
 	runs := make([]largeRun, len(programs))
 	for i, program := range programs {
 		progress("a large state in %s", program.remit)
-		if err := errors.Join(runs[i].restoreAndRestart(ctx, program, large), runs[i].findRare(ctx, program, small)); err != nil {
+		if err := runs[i].restoreAndRestart(ctx, program, large); err != nil {
 			return fmt.Errorf("%s: %w", program.remit, err)
 		}
+	}
+	if err := measureRare(ctx, s, small, runs); err != nil {
+		return err
 	}
 	fmt.Printf("One node with %d grants, ten for each principal. The backup comes from another cluster. Memory is what the system counts for the process (RSS).\n\n", s.grants)
 	row := func(what, wanted string, of func(largeRun) string) []string {
@@ -184,34 +186,49 @@ func readAll(path string) (bytes int64, err error) {
 	return io.Copy(io.Discard, file)
 }
 
-// findRare asks who has the rare permission anywhere, page after page until all are found.
-func (r *largeRun) findRare(ctx context.Context, s settings, backup string) error {
-	c, err := formCluster(ctx, s, fleet{voters: 1})
-	if err != nil {
-		return err
-	}
-	defer c.end()
-	n := c.nodes[0]
-	if _, err := n.CLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
-		return err
-	}
-	var took harness.Latencies
-	for range 2*s.rounds + 1 {
-		started := time.Now()
-		request := &accessv1.ListHoldersRequest{ProjectName: project, ResourceUri: "/", IncludeBelow: true, Permission: rarePermission}
-		for found := 0; found < rareHolders; {
-			page, err := accessv1.NewAccessServiceClient(n).ListHolders(ctx, request)
-			if err != nil {
-				return err
-			}
-			next := page.GetPagination().GetNextCursor()
-			if found += len(page.GetHolders()); next == "" && found < rareHolders {
-				return fmt.Errorf("%d have the rare permission, and the list has %d", rareHolders, found)
-			}
-			request.Pagination = &paginationv1.PaginationRequest{Cursor: &next}
+// measureRare times the search for the rare permission. The programs take turns, because the machine's speed varies more than they differ.
+func measureRare(ctx context.Context, s settings, backup string, runs []largeRun) error {
+	var nodes []*node
+	for _, program := range s.programs() {
+		c, err := formCluster(ctx, program, fleet{voters: 1})
+		if err != nil {
+			return err
 		}
-		took = append(took, time.Since(started))
+		defer c.end()
+		if _, err := c.leader.CLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
+			return err
+		}
+		nodes = append(nodes, c.leader)
 	}
-	r.rare = took.Sorted().At(0.5)
+	took := make([]harness.Latencies, len(nodes))
+	for range 10*s.rounds + 1 {
+		for i, n := range nodes {
+			started := time.Now()
+			if err := n.findRare(ctx); err != nil {
+				return fmt.Errorf("%s: %w", n.Binary, err)
+			}
+			took[i] = append(took[i], time.Since(started))
+		}
+	}
+	for i := range runs {
+		runs[i].rare = took[i].Sorted().At(0.5)
+	}
+	return nil
+}
+
+// findRare asks who has the rare permission anywhere, page after page until all are found.
+func (n *node) findRare(ctx context.Context) error {
+	request := &accessv1.ListHoldersRequest{ProjectName: project, ResourceUri: "/", IncludeBelow: true, Permission: rarePermission}
+	for found := 0; found < rareHolders; {
+		page, err := accessv1.NewAccessServiceClient(n).ListHolders(ctx, request)
+		if err != nil {
+			return err
+		}
+		next := page.GetPagination().GetNextCursor()
+		if found += len(page.GetHolders()); next == "" && found < rareHolders {
+			return fmt.Errorf("%d have the rare permission, and the list has %d", rareHolders, found)
+		}
+		request.Pagination = &paginationv1.PaginationRequest{Cursor: &next}
+	}
 	return nil
 }
