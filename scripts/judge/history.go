@@ -122,7 +122,7 @@ func (c *court) undone(call *Call, s *State, revision uint64) (early, late State
 	return c.undo(call, s, revision, max(c.endedBefore(call)-roughly, Absent)), c.undo(call, s, revision, c.latestTime(revision))
 }
 
-// undo returns a state after the target of a call was undone, with the other parts of its import. A fact whose change was undone before
+// undo returns a state after the target of a call was undone, with the other parts of its operation. A fact whose change was undone before
 // stays as it is, whatever happened to it since.
 func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
 	i, found := slices.BinarySearchFunc(c.History, call.Target, byRevision)
@@ -130,8 +130,8 @@ func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
 		return *s
 	}
 	events := c.History[i : i+1]
-	if call := c.writes[events[0].Label]; call != nil && call.Kind == Import {
-		events = c.events[call.Label]
+	if target := events[0]; target.Operation != "" {
+		events = slices.DeleteFunc(slices.Clone(c.events[target.Label]), func(e Event) bool { return e.Operation == "" })
 	}
 	next := *s
 	for _, e := range slices.Backward(events) {

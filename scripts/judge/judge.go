@@ -85,6 +85,7 @@ func Judge(r *Record) Verdict {
 	c.playHistory()
 	c.judgeOrder()
 	c.judgeWrites()
+	c.judgeOperations()
 	c.judgeReads()
 	c.judgeLateEnds()
 	c.judgeFeeds(Watchers, r.Watchers)

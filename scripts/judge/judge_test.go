@@ -76,8 +76,8 @@ func goodStory() *story {
 	s.History = []Event{
 		{Revision: 10, Label: "grant", Steps: []Step{{own, false, ForEver}}},
 		{Revision: 11, Label: "together", Steps: []Step{{ofGroup, false, ends}, {inGroup, false, ForEver}, {nested, false, ForEver}}},
-		{Revision: 13, Label: "import", Steps: []Step{{imported, false, ForEver}}},
-		{Revision: 14, Label: "import", Steps: []Step{{later, false, ForEver}}},
+		{Revision: 13, Label: "import", Operation: "import 1", Steps: []Step{{imported, false, ForEver}}},
+		{Revision: 14, Label: "import", Operation: "import 1", Steps: []Step{{later, false, ForEver}}},
 		{Revision: 15, Label: "undo", Steps: []Step{{later, true, Absent}, {imported, true, Absent}}},
 		{Revision: 16, Label: "unknown", Steps: []Step{{own, true, Absent}}},
 		{Revision: 17, Steps: []Step{{ofGroup, true, Absent}}},
@@ -155,6 +155,34 @@ func TestUndoBesideAWrite(t *testing.T) {
 	}
 }
 
+// Until an upgrade has raised the level far enough, each part of an import is undone separately.
+func TestImportDuringAnUpgrade(t *testing.T) {
+	onlyFirstPart := func(s *story) { s.event(15).Steps = s.event(15).Steps[1:] }
+	for name, c := range map[string]struct {
+		broken Promise
+		change func(*story)
+	}{
+		"an undo reverts only the part that it names": {"", onlyFirstPart},
+		"the level rises between the parts":           {"", func(s *story) { onlyFirstPart(s); s.event(14).Operation = "import 1" }},
+		"an undo reverts a part that it did not name": {Undone, func(*story) {}},
+		"there was no upgrade":                        {Imports, func(s *story) { onlyFirstPart(s); s.Upgraded = false }},
+		"an earlier import had an operation": {Imports, func(s *story) {
+			onlyFirstPart(s)
+			s.call["grant"].Kind, s.event(10).Operation = Import, "import 0"
+		}},
+	} {
+		s := goodStory()
+		s.Upgraded, s.History, s.Watchers = true, s.History[:5], nil
+		s.Calls = s.Calls[:slices.Index(s.Calls, s.call["unknown"])]
+		s.event(13).Operation, s.event(14).Operation = "", ""
+		c.change(s)
+		findings := Judge(&s.Record).Findings
+		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Promise != c.broken {
+			t.Errorf("%s: found %q", name, findings)
+		}
+	}
+}
+
 func TestLinks(t *testing.T) {
 	chained, from, to := mustFact("/book1", "/book0/page"), FolderIn(3), FolderIn(0)
 	move := [][]Change{{{RequireHeld, from, 0}, {Take, from, 0}, {Give, to, ForEver}}}
@@ -220,6 +248,7 @@ func TestBrokenPromises(t *testing.T) {
 		{"a condition that holds is refused", Together, func(s *story) { s.call["refused"].Parts[0][0].Verb = RequireHeld }},
 		{"the first part of an import is missing", Imports, func(s *story) { s.History = slices.Delete(s.History, 2, 3) }},
 		{"the parts of an import change places", Imports, func(s *story) { slices.Reverse(s.call["import"].Parts) }},
+		{"the parts of an import are two operations", Imports, func(s *story) { s.event(14).Operation = "import 2" }},
 		{"an undo leaves a part of an import", Undone, func(s *story) { s.event(15).Steps = s.event(15).Steps[1:] }},
 		{"an undo does nothing", Undone, func(s *story) { s.History = slices.Delete(s.History, 4, 5) }},
 		{"access ends early", Ends, func(s *story) { s.call["before the end"].Token.Revision = 17 }},

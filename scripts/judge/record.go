@@ -121,7 +121,9 @@ type Event struct {
 	Revision uint64
 	Label    string `json:",omitempty"` // "" if the cluster did it by itself
 	Restored bool   `json:",omitempty"`
-	Steps    []Step `json:",omitempty"`
+	// Operation groups the parts of an import. During an upgrade, the cluster's level may be too low to record it.
+	Operation string `json:",omitempty"`
+	Steps     []Step `json:",omitempty"`
 }
 
 // A Step is what happened to a fact.

@@ -35,6 +35,26 @@ func (c *court) judgeWrites() {
 	}
 }
 
+// judgeOperations checks that the parts of each import form one operation. An upgrade excuses only imports that began before the
+// first operation was acknowledged, because a cluster's level never drops.
+func (c *court) judgeOperations() {
+	var first uint64 // the revision of the first event with an operation
+	operations := map[string]string{}
+	for _, e := range c.History {
+		call := c.writes[e.Label]
+		if call == nil || call.Kind != Import {
+			continue
+		}
+		if e.Operation == "" {
+			mayBeTooEarly := c.Upgraded && (first == 0 || c.acknowledged.before(call.Begin).Token.Revision < first)
+			c.expect(Imports, mayBeTooEarly, "revision %d of %s belongs to no operation", e.Revision, call)
+			continue
+		}
+		first, operations[e.Label] = cmp.Or(first, e.Revision), cmp.Or(operations[e.Label], e.Operation)
+		c.expect(Imports, operations[e.Label] == e.Operation, "%s has two operations, %q and %q", call, operations[e.Label], e.Operation)
+	}
+}
+
 // judgeAcknowledged looks for a write at the revision of its answer. It need not be in the history if it had nothing to change.
 func (c *court) judgeAcknowledged(call *Call, events []Event) {
 	revision := call.Token.Revision

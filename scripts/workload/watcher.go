@@ -74,7 +74,7 @@ func (w *watcher) catchUp(ctx context.Context, revision uint64) error {
 
 func (w *watcher) hear(events []*historyv1.Event, text string) (err error) {
 	for _, event := range events {
-		e := judge.Event{Revision: event.Revision, Label: event.Reason}
+		e := judge.Event{Revision: event.Revision, Label: event.Reason, Operation: event.Operation}
 		for _, change := range event.Changes {
 			if err := Add(&e, change); err != nil {
 				return nonsense(err.Error())
