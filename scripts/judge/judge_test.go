@@ -170,6 +170,17 @@ func TestImportDuringAnUpgrade(t *testing.T) {
 			onlyFirstPart(s)
 			s.call["grant"].Kind, s.event(10).Operation = Import, "import 0"
 		}},
+		"a concurrent import had an operation": {"", func(s *story) {
+			onlyFirstPart(s)
+			s.call["grant"].Kind, s.event(10).Operation = Import, "import 0"
+			s.call["import"].Begin = s.call["grant"].Begin
+		}},
+		"an earlier write made a link": {Imports, func(s *story) {
+			onlyFirstPart(s)
+			s.call["idle"].Parts = [][]Change{{{Give, FolderIn(1), ForEver}}}
+			s.History = slices.Insert(s.History, 2, Event{Revision: 12, Label: "idle", Steps: []Step{{FolderIn(1), false, ForEver}}})
+		}},
+		"the second part loses the operation": {Imports, func(s *story) { onlyFirstPart(s); s.event(13).Operation = "import 1" }},
 	} {
 		s := goodStory()
 		s.Upgraded, s.History, s.Watchers = true, s.History[:5], nil

@@ -35,23 +35,26 @@ func (c *court) judgeWrites() {
 	}
 }
 
-// judgeOperations checks that the parts of each import form one operation. An upgrade excuses only imports that began before the
-// first operation was acknowledged, because a cluster's level never drops.
+// judgeOperations checks that the parts of each import form one operation. During an upgrade, the level may be too low for that. A
+// level never drops, so the exception ends with the first operation, or with the first link, which needs an even higher level.
 func (c *court) judgeOperations() {
-	var first uint64 // the revision of the first event with an operation
+	var supported uint64 // the first revision that proves the level
 	operations := map[string]string{}
 	for _, e := range c.History {
+		if e.Operation != "" || slices.ContainsFunc(e.Steps, func(s Step) bool { return s.Fact.IsLink() }) {
+			supported = cmp.Or(supported, e.Revision)
+		}
 		call := c.writes[e.Label]
 		if call == nil || call.Kind != Import {
 			continue
 		}
-		if e.Operation == "" {
-			mayBeTooEarly := c.Upgraded && (first == 0 || c.acknowledged.before(call.Begin).Token.Revision < first)
-			c.expect(Imports, mayBeTooEarly, "revision %d of %s belongs to no operation", e.Revision, call)
+		if earlier := operations[e.Label]; earlier != "" {
+			c.expect(Imports, e.Operation == earlier, "%s began as the operation %q, but revision %d has %q", call, earlier, e.Revision, e.Operation)
 			continue
 		}
-		first, operations[e.Label] = cmp.Or(first, e.Revision), cmp.Or(operations[e.Label], e.Operation)
-		c.expect(Imports, operations[e.Label] == e.Operation, "%s has two operations, %q and %q", call, operations[e.Label], e.Operation)
+		operations[e.Label] = e.Operation
+		mayBeTooEarly := c.Upgraded && (supported == 0 || c.acknowledged.before(call.Begin).Token.Revision < supported)
+		c.expect(Imports, e.Operation != "" || mayBeTooEarly, "revision %d of %s belongs to no operation", e.Revision, call)
 	}
 }
 
