@@ -71,8 +71,7 @@ func (c *cluster) calm(ctx context.Context, settling time.Duration) error {
 	if err := harness.Sleep(ctx, settling); err != nil {
 		return err
 	}
-	defer c.clients.Calm(c.clients.Now())
-	return harness.Sleep(ctx, calmTime)
+	return c.clients.Calm(ctx, calmTime)
 }
 
 func (e *episode) play(faults []fault) error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/grpc"
@@ -59,6 +60,7 @@ type Config struct {
 type Workload struct {
 	Config
 	watchers []*watcher
+	calm     atomic.Bool // a call of Calm is running
 
 	mu       sync.Mutex
 	record   judge.Record
@@ -200,11 +202,16 @@ func (w *Workload) Finish(ctx context.Context) (*judge.Record, error) {
 	return &w.record, nil
 }
 
-// Calm tells the judges that there was no fault from some time until now.
-func (w *Workload) Calm(from time.Duration) {
+// Calm waits, and tells the judges that there was no fault in that time.
+func (w *Workload) Calm(ctx context.Context, lasts time.Duration) error {
+	from := w.Now()
+	w.calm.Store(true)
+	err := harness.Sleep(ctx, lasts)
+	w.calm.Store(false)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.record.Calm = append(w.record.Calm, judge.Span{From: from, To: w.Now()})
+	return err
 }
 
 // Removing tells the judges that a node may be no member from now on, although it runs.

@@ -92,7 +92,9 @@ func (c *client) requestID() string {
 // facts draws different grants and memberships.
 func (w *writer) facts(count int) (all []judge.Fact) {
 	among := judge.Rows
-	if w.Contended {
+	// Writers change each fact about twice a second. While expiry is judged they leave most facts alone, or they would revoke
+	// overdue access before anyone saw it.
+	if w.Contended || w.calm.Load() {
 		among = contendedFacts
 	}
 	for _, f := range w.random.Perm(among)[:count] {
