@@ -155,6 +155,31 @@ func TestUndoBesideAWrite(t *testing.T) {
 	}
 }
 
+// An undo may leave a later extension that is about to be removed, but not one that still runs, nor its own target.
+func TestUndoOfOverdueAccess(t *testing.T) {
+	at := func(second time.Duration) Until { return At(began.Add(second * time.Second)) }
+	for name, c := range map[string]struct {
+		extendedTo Until
+		findings   int
+	}{
+		"the extension is overdue": {at(4), 0},
+		"the extension still runs": {at(9), 1},
+		"nothing extended it":      {at(3), 1},
+	} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Apply, Parts: [][]Change{{{Give, own, at(3)}}}})
+		s.add("extend", 2, 11, Call{Kind: Apply, Parts: [][]Change{{{Give, own, c.extendedTo}}}})
+		s.add("idle undo", 5, 11, Call{Kind: Undo, Target: 10})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, at(3)}}},
+			{Revision: 11, Label: "extend", Steps: []Step{{own, true, c.extendedTo}}},
+		}
+		if got := Judge(&s.Record).Findings; len(got) != c.findings {
+			t.Errorf("%s: found %q", name, got)
+		}
+	}
+}
+
 // Until an upgrade has raised the level far enough, each part of an import is undone separately.
 func TestImportDuringAnUpgrade(t *testing.T) {
 	onlyFirstPart := func(s *story) { s.event(15).Steps = s.event(15).Steps[1:] }
