@@ -125,6 +125,7 @@ func newNodeServer(api *server.Server) *grpc.Server {
 		grpc.StreamInterceptor(api.NodeStreamInterceptor),
 		grpc.MaxRecvMsgSize(server.MaxRequestBytes),
 		grpc.NumStreamWorkers(streamWorkers),
+		grpc.ConnectionTimeout(connectTimeout),
 		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: minPing, PermitWithoutStream: true}),
 	)
 	api.RegisterForNodes(s)

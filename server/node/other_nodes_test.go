@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/uuid"
 	"google.golang.org/grpc"
@@ -24,34 +25,37 @@ import (
 func callAsNode(t *testing.T, n *Node) *grpc.ClientConn {
 	t.Helper()
 	conn, err := grpc.NewClient("passthrough:///node", grpc.WithTransportCredentials(insecure.NewCredentials()),
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", n.cluster.RaftAddr())
-			if err != nil {
-				return nil, err
-			}
-			const kindAPI = 3
-			hello := append([]byte("RMIT\x02"), kindAPI)
-			cluster, _ := n.cluster.ClusterID()
-			for _, id := range []uuid.UUID{cluster, readUUID(t, n, "epoch"), uuid.New(), readUUID(t, n, "node-id")} {
-				hello = append(hello, id[:]...)
-			}
-			if _, err := conn.Write(hello); err != nil {
-				return nil, err
-			}
-			var reply [6]byte
-			if _, err := io.ReadFull(conn, reply[:]); err != nil {
-				return nil, err
-			}
-			if reply[5] != 0 {
-				t.Errorf("the handshake is refused with %d", reply[5])
-			}
-			return conn, nil
-		}))
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return dialAsNode(ctx, t, n) }))
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
 	return conn
+}
+
+// dialAsNode completes the handshake between nodes, and stops before that of gRPC.
+func dialAsNode(ctx context.Context, t *testing.T, n *Node) (net.Conn, error) {
+	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", n.cluster.RaftAddr())
+	if err != nil {
+		return nil, err
+	}
+	const kindAPI = 3
+	hello := append([]byte("RMIT\x02"), kindAPI)
+	cluster, _ := n.cluster.ClusterID()
+	for _, id := range []uuid.UUID{cluster, readUUID(t, n, "epoch"), uuid.New(), readUUID(t, n, "node-id")} {
+		hello = append(hello, id[:]...)
+	}
+	if _, err := conn.Write(hello); err != nil {
+		return nil, err
+	}
+	var reply [6]byte
+	if _, err := io.ReadFull(conn, reply[:]); err != nil {
+		return nil, err
+	}
+	if reply[5] != 0 {
+		t.Errorf("the handshake is refused with %d", reply[5])
+	}
+	return conn, nil
 }
 
 // readUUID reads an id from the node's data folder.
@@ -87,5 +91,29 @@ func TestNodeAPITakesMembersAlone(t *testing.T) {
 	}
 	if status.Code(err) != codes.PermissionDenied {
 		t.Errorf("Leave: %v", err)
+	}
+}
+
+// A node can lose its network between the two handshakes. gRPC's Stop waits for such a connection, by default for two minutes.
+func TestCloseWithAStalledPeer(t *testing.T) {
+	t.Parallel()
+	n := openNode(t, testConfig(t, t.TempDir()))
+	conn, err := dialAsNode(t.Context(), t, n)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if _, err := conn.Read(make([]byte, 1)); err != nil { // gRPC sends its settings once it has accepted the connection
+		t.Fatal(err)
+	}
+	closed := make(chan error, 1)
+	go func() { closed <- n.Close() }()
+	select {
+	case err := <-closed:
+		if err != nil {
+			t.Error(err)
+		}
+	case <-time.After(patience):
+		t.Error("Close waits for the peer")
 	}
 }

@@ -28,6 +28,7 @@ const drainTimeout = 4 * time.Second
 type servers struct {
 	httpListener, grpcListener net.Listener // nil if they could not be opened, like the next one
 	metricsListener            net.Listener // nil too if the node has none
+	nodesListener              net.Listener // nil until the node serves
 
 	http    *http.Server // this one and those below are nil until they serve; it serves first
 	grpc    *grpc.Server
@@ -123,7 +124,7 @@ func (l *lateHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (n *Node) serve(api *server.Server) {
 	s := n.servers
 	s.grpc = n.newClientServer(api)
-	s.nodes = newNodeServer(api)
+	s.nodes, s.nodesListener = newNodeServer(api), n.cluster.APIListener()
 	n.calls.set(n.httpHandler(api))
 	s.running.Go(func() {
 		if err := s.grpc.Serve(s.clients["grpc"]); err != nil {
@@ -139,7 +140,7 @@ func (n *Node) serve(api *server.Server) {
 			}
 		})
 	}
-	s.running.Go(func() { _ = s.nodes.Serve(n.cluster.APIListener()) }) // ends with the node
+	s.running.Go(func() { _ = s.nodes.Serve(s.nodesListener) }) // ends with the node
 }
 
 // encrypted adds TLS to a listener for HTTP, if the node has it.
@@ -177,6 +178,8 @@ func (s *servers) close() (err error) {
 func (s *servers) drain() error {
 	ctx, cancel := context.WithTimeout(context.Background(), drainTimeout)
 	defer cancel()
+	// Stop waits for unfinished handshakes. Accepting no more lets them time out within drainTimeout.
+	_ = s.nodesListener.Close()
 	graceful := make(chan struct{})
 	go func() {
 		defer close(graceful)
