@@ -79,6 +79,42 @@ func TestOldSnapshotIsNotInstalled(t *testing.T) {
 	holds("at the end")
 }
 
+// A follower's own snapshot can finish after it has installed a newer one from the leader. It must still accept the next entries.
+func TestOwnSnapshotFinishesAfterAnInstall(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(cfg *Config) { cfg.TrailingLogs = 1 })
+	leader, follower := c.leader(), c.follower()
+	c.waitApplied(mustApply(t, leader.Node, "before"))
+	begun, finish := make(chan struct{}), make(chan struct{})
+	var first sync.Once
+	follower.fsm.persist = func(sink raft.SnapshotSink) error {
+		first.Do(func() { close(begun); <-finish })
+		return sink.Close()
+	}
+	taken := make(chan error, 1)
+	go func() { taken <- follower.raft.Snapshot().Error() }()
+	<-begun
+
+	c.cut(follower)
+	var last uint64
+	for range 5 {
+		last = mustApply(t, c.leader().Node, "while it is away")
+	}
+	for _, other := range c.others(follower) {
+		clustertest.WaitFor(t, "the others have applied it", func() bool { return other.fsm.Revision() >= last })
+		if err := other.raft.Snapshot().Error(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	c.heal(follower)
+	clustertest.WaitFor(t, "the follower has installed the snapshot", func() bool { return follower.raft.LastIndex() >= last })
+	close(finish)
+	if err := <-taken; err != nil {
+		t.Fatal(err)
+	}
+	c.waitApplied(mustApply(t, c.leader().Node, "after"))
+}
+
 // An old leader may have entries, which nobody else has, beyond a snapshot that it is
 // sent. It takes what follows the snapshot in their place, and is sent no second one.
 func TestEntriesOfAnOldLeaderBeyondASnapshot(t *testing.T) {

@@ -282,6 +282,9 @@ func (t *raftTransport) receive() {
 func (t *raftTransport) pass(request raft.RPC) {
 	if install, ok := request.Command.(*raft.InstallSnapshotRequest); ok && t.hasAllOf(install) {
 		_, err := io.Copy(io.Discard, request.Reader) // the connection goes on behind it
+		if err == nil {
+			err = t.repairLastIndex()
+		}
 		request.Respond(&raft.InstallSnapshotResponse{
 			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(t.serverID()), Addr: []byte(t.serverID())},
 			Term:      install.Term, Success: true,
@@ -321,6 +324,16 @@ func (t *raftTransport) repairEntry(snapshot *raft.InstallSnapshotRequest) error
 	}
 	// It is applied, so nobody reads more of it than its term.
 	return t.storage.Log.StoreLog(&raft.Log{Index: snapshot.LastLogIndex, Term: snapshot.LastLogTerm, Type: raft.LogNoop})
+}
+
+// repairLastIndex takes a snapshot if Raft's last index is below what it has applied. That happens when a snapshot of this node
+// finishes after a newer one was installed, because Raft keeps the index of whichever finishes last (v1.7.3). Raft would then
+// reject the entries that follow the installed snapshot, and the leader would send that snapshot again and again.
+func (t *raftTransport) repairLastIndex() error {
+	if applied := t.raft.AppliedIndex(); t.raft.LastIndex() >= applied {
+		return nil
+	}
+	return t.raftNode.await(t.ctx, func() error { return t.raft.Snapshot().Error() })
 }
 
 // hasAllOf reports whether the node has all that a snapshot holds: it has applied that
