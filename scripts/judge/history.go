@@ -78,7 +78,9 @@ func (c *court) expected(call *Call, e Event, before, got *State) State {
 	if call.Kind == Undo {
 		want, late := c.undone(call, before, e.Revision)
 		for f := range want {
-			if got[f] == late[f] || got[f] != want[f] && got[f] == before[f] && c.wasNothingToUndo(call, Fact(f), e.Revision) {
+			isLeft := got[f] != want[f] && got[f] == before[f]
+			if got[f] == late[f] || isLeft && (c.wasNothingToUndo(call, Fact(f), e.Revision) ||
+				c.mayLeaveToExpire(call, Fact(f), got[f], late[f], c.latestTime(e.Revision))) {
 				want[f] = got[f]
 			}
 		}
@@ -107,6 +109,11 @@ func (c *court) wasNothingToUndo(call *Call, f Fact, revision uint64) bool {
 		return c.undo(call, &m.state, m.revision, max(c.endedBefore(call)-roughly, Absent))[f] == m.state[f] ||
 			c.undo(call, &m.state, m.revision, c.latestTime(revision))[f] == m.state[f]
 	})
+}
+
+// mayLeaveToExpire reports whether an undo need not take access back, because a later write gave it an expiry that has passed.
+func (c *court) mayLeaveToExpire(call *Call, f Fact, held, want, now Until) bool {
+	return want < held && held <= now && held != c.timeline.at(call.Target)[f]
 }
 
 // endedBefore returns the latest end that clients had seen to come before a call began.

@@ -180,6 +180,25 @@ func TestUndoOfOverdueAccess(t *testing.T) {
 	}
 }
 
+// An undo with other work to do may remove an overdue extension, or leave it.
+func TestUndoBesideOverdueAccess(t *testing.T) {
+	first, extended := At(began.Add(3*time.Second)), At(began.Add(4*time.Second))
+	for _, steps := range [][]Step{{{later, true, Absent}}, {{later, true, Absent}, {own, true, Absent}}} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Apply, Parts: [][]Change{{{Give, own, first}, {Give, later, ForEver}}}})
+		s.add("extend", 2, 11, Call{Kind: Apply, Parts: [][]Change{{{Give, own, extended}}}})
+		s.add("undo", 5, 12, Call{Kind: Undo, Target: 10})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, first}, {later, false, ForEver}}},
+			{Revision: 11, Label: "extend", Steps: []Step{{own, true, extended}}},
+			{Revision: 12, Label: "undo", Steps: steps},
+		}
+		if got := Judge(&s.Record).Findings; len(got) > 0 {
+			t.Errorf("with the steps %v, it finds %q", steps, got)
+		}
+	}
+}
+
 // Until an upgrade has raised the level far enough, each part of an import is undone separately.
 func TestImportDuringAnUpgrade(t *testing.T) {
 	onlyFirstPart := func(s *story) { s.event(15).Steps = s.event(15).Steps[1:] }

@@ -32,9 +32,6 @@ func (s *State) undone(from, to *State, now Until) State {
 			continue
 		}
 		gave := before < to[f]
-		if gave && next[f] != to[f] && next[f] <= now { // a later write gave it an end that has passed, so it is left to expire
-			continue
-		}
 		if before <= now {
 			before = Absent
 		}

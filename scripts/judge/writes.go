@@ -70,9 +70,11 @@ func (c *court) judgeAcknowledged(call *Call, events []Event) {
 		c.expect(Durable, made, "%s was acknowledged at revision %d, and is not there", call, revision)
 	case call.Kind == Undo:
 		want, _ := c.undone(call, state, revision)
-		late := c.undo(call, state, revision, c.wall(call.End)+1) // the revision may be older than the call
+		now := c.wall(call.End) + 1 // the revision may be older than the call
+		late := c.undo(call, state, revision, now)
 		for f := range want {
-			c.expect(Undone, state[f] == want[f] || state[f] == late[f], "%s was acknowledged at revision %d, but %s is %s and not %s%s",
+			kept := state[f] == want[f] || state[f] == late[f] || c.mayLeaveToExpire(call, Fact(f), state[f], late[f], now)
+			c.expect(Undone, kept, "%s was acknowledged at revision %d, but %s is %s and not %s%s",
 				call, revision, Fact(f), state[f], want[f], lazy(func() string { return c.trace(call, &want, state, revision) }))
 		}
 	default:
