@@ -22,6 +22,7 @@ import (
 	"github.com/remit-io/remit/cluster/wire"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // startAlone opens a node that gossips and forms a cluster of one.
@@ -355,5 +356,30 @@ func TestWipedVoterTakesNoPart(t *testing.T) {
 	_, _, err := leader.Add(t.Context(), &clusterv1.AddMemberRequest{Id: wiped.ID(), RaftAddress: wiped.RaftAddr(), New: true})
 	if !nodeIDInUse.Is(err) {
 		t.Errorf("a voter that begins anew: %v", err)
+	}
+}
+
+// A node that leaves before its join has finished must not ask to be added again.
+func TestLeaveDuringAJoin(t *testing.T) {
+	t.Parallel()
+	leader, n := startAlone(t, "leader"), openTest(t, gossipConfig(t, "new"), options{})
+	neverDone := func(ctx context.Context, _ grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (bool, error) {
+		node.Replica = true
+		_, _, err := leader.Add(ctx, node)
+		return false, err
+	}
+	joined := make(chan error, 1)
+	go func() { joined <- n.Join(t.Context(), leader.GossipAddr(), neverDone, func(string) {}) }()
+	clustertest.WaitFor(t, "the node has left", func() bool { return n.Leave(t.Context(), "", false, func(string) {}) == nil })
+	select {
+	case err := <-joined:
+		if !reason.NodeRemoved.Is(err) {
+			t.Errorf("the join ended with %v", err)
+		}
+	case <-time.After(clustertest.Patience):
+		t.Error("the join goes on")
+	}
+	if servers, err := leader.configuration(); err != nil || len(servers) != 1 {
+		t.Errorf("the members are %v, %v", servers, err)
 	}
 }

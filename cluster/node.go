@@ -184,7 +184,10 @@ func (n *Node) connect(opts options) error {
 		Insecure: n.cfg.Insecure,
 	})
 	n.peers = &peers{n.raftNode, wire.NewCalls(n.listener), n.status}
-	n.joiner = &joiner{peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, quiet: limit.Rate{Every: attemptsInterval}}
+	n.joiner = &joiner{
+		peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, quiet: limit.Rate{Every: attemptsInterval},
+		turn: make(chan struct{}, 1), left: n.left,
+	}
 	n.formation = &formation{peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, seeds: &n.joiner.seeds, step: opts.step}
 	n.callers = &callerCheck{peers: n.peers}
 	n.changes = &memberChanges{peers: n.peers, storage: n.storage, fsm: n.cfg.FSM, lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{}}

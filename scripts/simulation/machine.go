@@ -93,6 +93,15 @@ func serve(ctx context.Context, config node.Config, ready chan<- struct{}) error
 	if err != nil {
 		return unlessEnded(ctx, err)
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() { // a node can leave before it is ready
+		select {
+		case <-n.Left():
+			cancel()
+		case <-ctx.Done():
+		}
+	}()
 	if !n.Formed() {
 		err = n.Form(ctx)
 	}
@@ -100,7 +109,6 @@ func serve(ctx context.Context, config node.Config, ready chan<- struct{}) error
 		close(ready)
 		select {
 		case <-ctx.Done():
-		case <-n.Left():
 		case err = <-n.Failed():
 		}
 	}
