@@ -157,8 +157,9 @@ func (w *world) eachChange() []proto.Message {
 	}
 }
 
-// drawn finds what differs from one node to the next: ids, secrets, tokens and times.
-var drawn = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|remit_[\w-]+|token:"[^"]*"|(seconds|nanos):\d+|\s+`)
+// drawn finds what differs from one node to the next: ids, secrets, tokens and times. A time is one match, because on a whole second it
+// has no nanos.
+var drawn = regexp.MustCompile(`[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|remit_[\w-]+|token:"[^"]*"|seconds:\d+(\s+nanos:\d+)?|\s+`)
 
 // TestEveryChange makes each kind of change by a call of its own, by Apply alone, and by one Apply with all others. What is answered,
 // and what is there afterwards, is the same.
