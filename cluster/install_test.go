@@ -1,9 +1,11 @@
 package cluster
 
 import (
-	"context"
+	"errors"
 	"io"
 	"reflect"
+	"slices"
+	"strconv"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -79,10 +81,11 @@ func TestOldSnapshotIsNotInstalled(t *testing.T) {
 	holds("at the end")
 }
 
-// A follower's own snapshot can finish after it has installed a newer one from the leader. It must still accept the next entries.
-func TestOwnSnapshotFinishesAfterAnInstall(t *testing.T) {
+// A follower can be taking a snapshot when a newer one arrives from the leader. Raft must end up with the newer one.
+func TestInstallDuringOwnSnapshot(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t, 3, func(cfg *Config) { cfg.TrailingLogs = 1 })
+	var lines clustertest.Log
+	c := startCluster(t, 3, func(cfg *Config) { cfg.TrailingLogs, cfg.Logger = 1, lines.Logger() })
 	leader, follower := c.leader(), c.follower()
 	c.waitApplied(mustApply(t, leader.Node, "before"))
 	begun, finish := make(chan struct{}), make(chan struct{})
@@ -92,7 +95,7 @@ func TestOwnSnapshotFinishesAfterAnInstall(t *testing.T) {
 		return sink.Close()
 	}
 	taken := make(chan error, 1)
-	go func() { taken <- follower.raft.Snapshot().Error() }()
+	go func() { taken <- follower.snapshots.take() }()
 	<-begun
 
 	c.cut(follower)
@@ -107,56 +110,143 @@ func TestOwnSnapshotFinishesAfterAnInstall(t *testing.T) {
 		}
 	}
 	c.heal(follower)
-	clustertest.WaitFor(t, "the follower has installed the snapshot", func() bool { return follower.raft.LastIndex() >= last })
+	clustertest.WaitFor(t, "the snapshot has reached the follower", func() bool {
+		return lines.Count("finishing this node's snapshot") > 0 || follower.raft.LastIndex() >= last
+	})
 	close(finish)
 	if err := <-taken; err != nil {
 		t.Fatal(err)
 	}
 	c.waitApplied(mustApply(t, c.leader().Node, "after"))
+	if got, want := follower.raft.Stats()["last_snapshot_index"], strconv.FormatUint(last, 10); got != want {
+		t.Errorf("Raft's newest snapshot is at %s, want %s", got, want)
+	}
 }
 
-// An old leader may have entries, which nobody else has, beyond a snapshot that it is
-// sent. It takes what follows the snapshot in their place, and is sent no second one.
-func TestEntriesOfAnOldLeaderBeyondASnapshot(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 3, func(cfg *Config) { cfg.TrailingLogs = 1 })
+// depose cuts off the leader with so many uncommitted entries. The others commit entries of their own, and compact their logs behind a
+// snapshot whose index is that of the last uncommitted entry plus offset.
+func (c *testCluster) depose(uncommitted, offset int) *testMember {
+	c.t.Helper()
 	old := c.leader()
-	c.waitApplied(mustApply(t, old.Node, "before"))
+	base := mustApply(c.t, old.Node, "before")
+	c.waitApplied(base)
 	c.cut(old)
-	ctx, cancel := context.WithCancel(t.Context())
-	defer cancel()
-	var waiting sync.WaitGroup
-	defer waiting.Wait()
-	const more = 50
-	for range more {
-		waiting.Go(func() { _, _, _ = old.Apply(ctx, []byte("lost")) }) // nobody hears of them
+	for range uncommitted {
+		old.raft.Apply([]byte("uncommitted"), 0)
 	}
-	base := old.fsm.Revision()
-	clustertest.WaitFor(t, "the old leader has entries of its own", func() bool { return old.raft.LastIndex() >= base+more })
-	clustertest.WaitFor(t, "it leads no more", func() bool { return old.raft.State() != raft.Leader })
-	cancel()
+	clustertest.WaitFor(c.t, "the old leader has stepped down", func() bool { return old.raft.State() != raft.Leader })
+	last := old.raft.LastIndex()
+	if last != base+uint64(uncommitted) {
+		c.t.Fatalf("the old leader has entries %d to %d, want %d of its own", base, last, uncommitted)
+	}
+	index := uint64(int(last) + offset)
+	for leader := c.leader(); leader.raft.LastIndex() < index; {
+		mustApply(c.t, leader.Node, "committed")
+	}
+	for _, m := range c.others(old) {
+		clustertest.WaitFor(c.t, "the others have applied the entries", func() bool { return m.fsm.Revision() >= index })
+		if err := m.raft.Snapshot().Error(); err != nil {
+			c.t.Fatal(err)
+		}
+		if err := m.storage.Log.DeleteRange(1, index-1); err != nil {
+			c.t.Fatal(err)
+		}
+		if got := m.storage.Snapshots.Newest().Index; got != index {
+			c.t.Fatalf("the snapshot is at %d, want %d", got, index)
+		}
+	}
+	return old
+}
 
-	leader := c.leader()
-	for range 5 {
-		mustApply(t, leader.Node, "after")
+// A deposed leader installs a snapshot that supersedes its uncommitted entries. It must accept the entries that follow, and must not
+// replicate the superseded ones when it is the leader again.
+func TestDeposedLeaderInstallsASnapshot(t *testing.T) {
+	t.Parallel()
+	for name, offset := range map[string]int{"after its last entry": 5, "at its last entry": 0, "before its last entry": -5} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 3, func(cfg *Config) { cfg.MemoryLimit = 1 }) // which makes batches of minBatch entries
+			old := c.depose(3*minBatch+5, offset)
+			var restores atomic.Int32
+			old.fsm.mu.Lock()
+			old.fsm.restoring = func() { restores.Add(1) }
+			old.fsm.mu.Unlock()
+			c.heal(old)
+			leader := c.leader()
+			c.waitApplied(mustApply(t, leader.Node, "after"))
+			if got := restores.Load(); got != 1 {
+				t.Errorf("%d snapshots were loaded, want one", got)
+			}
+
+			clustertest.WaitFor(t, "the old leader is elected again", func() bool {
+				_ = c.leader().raft.LeadershipTransferToServer(old.serverID(), raft.ServerAddress(old.ID())).Error()
+				return c.leader() == old
+			})
+			added := c.add()
+			added.fsm.mu.Lock()
+			added.fsm.restoring = func() {
+				if got := added.fsm.list(); slices.Contains(got, "uncommitted") {
+					t.Errorf("before its snapshot, the new node has applied %q", got)
+				}
+			}
+			added.fsm.mu.Unlock()
+			if err := old.raft.AddNonvoter(added.serverID(), raft.ServerAddress(added.ID()), 0, 0).Error(); err != nil {
+				t.Fatal(err)
+			}
+			c.waitApplied(mustApply(t, old.Node, "at the end"))
+			for _, m := range c.members {
+				if got, want := m.fsm.list(), leader.fsm.list(); !reflect.DeepEqual(got, want) || slices.Contains(got, "uncommitted") {
+					t.Errorf("a node has applied %q, want %q", got, want)
+				}
+			}
+		})
 	}
-	if err := leader.raft.Snapshot().Error(); err != nil {
+}
+
+// The response to the first entries after a snapshot can be lost. The follower must accept them again, although its log does not have
+// the entry that precedes them.
+func TestEntriesAfterASnapshotAreSentAgain(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	follower := c.depose(0, 5)
+	c.heal(follower)
+	leader := c.leader()
+	c.waitApplied(mustApply(t, leader.Node, "after"))
+	index := follower.storage.Snapshots.Newest().Index
+	var previous, next raft.Log
+	if err := errors.Join(leader.storage.Log.GetLog(index, &previous), leader.storage.Log.GetLog(index+1, &next)); err != nil {
 		t.Fatal(err)
 	}
-	first, err := leader.storage.Log.FirstIndex()
-	if err != nil || first <= base+1 || leader.storage.Snapshots.Newest().Index >= old.raft.LastIndex() {
-		t.Fatalf("the log begins with %d, the snapshot is of %d, and the old leader has %d to %d: %v", first, leader.storage.Snapshots.Newest().Index, base, old.raft.LastIndex(), err)
+	for _, test := range []struct {
+		previousTerm uint64
+		accepted     bool
+	}{{previous.Term, true}, {previous.Term - 1, false}} {
+		self := []byte(leader.ID())
+		request := &raft.AppendEntriesRequest{
+			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self},
+			Term:      leader.raft.CurrentTerm(), PrevLogEntry: index, PrevLogTerm: test.previousTerm, Entries: []*raft.Log{&next},
+		}
+		var response raft.AppendEntriesResponse
+		err := leader.transport.network.AppendEntries(follower.serverID(), raft.ServerAddress(follower.ID()), request, &response)
+		if err != nil || response.Success != test.accepted {
+			t.Errorf("after term %d, with a snapshot of term %d: accepted is %t, %v", test.previousTerm, previous.Term, response.Success, err)
+		}
 	}
-	var restores atomic.Int32
-	old.fsm.mu.Lock()
-	old.fsm.restoring = func() { restores.Add(1) }
-	old.fsm.mu.Unlock()
-	c.heal(old)
-	c.waitApplied(mustApply(t, leader.Node, "at the end"))
-	if got, want := old.fsm.list(), leader.fsm.list(); !reflect.DeepEqual(got, want) {
-		t.Errorf("the old leader has %q, the new one %q", got, want)
+}
+
+// A crash during an install, or an earlier release, can leave superseded entries before a gap in the log.
+func TestSupersededEntriesAreDiscardedAtStartup(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 1)
+	m := c.leader()
+	gap := mustApply(t, m.Node, "missing from the log")
+	mustApply(t, m.Node, "after")
+	if err := errors.Join(m.snapshots.take(), m.storage.Log.DeleteRange(gap, gap)); err != nil {
+		t.Fatal(err)
 	}
-	if got := restores.Load(); got != 1 {
-		t.Errorf("%d snapshots were loaded, want one", got)
+	c.close(m)
+	c.open(m)
+	if first, err := m.storage.Log.FirstIndex(); err != nil || first != gap+1 {
+		t.Errorf("the log starts at %d, want %d: %v", first, gap+1, err)
 	}
 }

@@ -106,7 +106,8 @@ func open(cfg Config, opts options) (_ *Node, err error) {
 		return nil, err
 	}
 	n := &Node{
-		raftNode: &raftNode{}, cfg: cfg, applying: semaphore.NewWeighted(maxApplyingBytes), refusals: limit.Rate{Every: time.Second, Burst: 10},
+		raftNode: &raftNode{snapshotting: semaphore.NewWeighted(1)}, cfg: cfg,
+		applying: semaphore.NewWeighted(maxApplyingBytes), refusals: limit.Rate{Every: time.Second, Burst: 10},
 		started: make(chan struct{}), left: make(chan struct{}), failed: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
@@ -199,6 +200,9 @@ func (n *Node) connect(opts options) error {
 // startRaft starts Raft with what the folder holds.
 func (n *Node) startRaft(opts options) error {
 	err := n.storage.Read(func() (err error) {
+		if err := n.storage.DiscardSuperseded(); err != nil { // a crash or an earlier release may have left some
+			return err
+		}
 		log := n.storage.Log.ForRaft()
 		config := n.raftConfig()
 		config.LeaderLeaseTimeout = cmp.Or(opts.lease, config.LeaderLeaseTimeout)

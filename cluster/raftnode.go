@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/remit-io/remit/cluster/gossip"
 	"github.com/remit-io/remit/cluster/mismatch"
@@ -27,6 +28,10 @@ type raftNode struct {
 	leaders       leaderWatch
 	leaderChanges atomic.Uint64 // times that the node found a leader
 	barriers      termBarrier
+
+	// snapshotting is held while a snapshot is taken or installed. Of two that overlap, Raft would take the one that finishes last for
+	// the newest (v1.7.3).
+	snapshotting *semaphore.Weighted
 }
 
 // Err says why the node ended; nil while it runs.

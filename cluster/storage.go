@@ -55,15 +55,23 @@ func (s *snapshotter) run() {
 		if !due || s.storage.Transfers.Active() {
 			continue
 		}
-		err := s.await(s.ctx, func() error { return s.raft.Snapshot().Error() }) // Raft logs it
-		if err == nil {
-			err = s.storage.Log.CutTo(s.cfg.SnapshotBytes)
-		}
-		if err != nil {
+		if err := s.take(); err != nil { // Raft logs it
 			s.failed.Add(1)
 			notBefore = time.Now().Add(s.cfg.SnapshotInterval)
 		}
 	}
+}
+
+// take takes a snapshot and compacts the log, unless the leader's snapshot is being installed, which does the same.
+func (s *snapshotter) take() error {
+	if !s.snapshotting.TryAcquire(1) {
+		return nil
+	}
+	defer s.snapshotting.Release(1)
+	if err := s.await(s.ctx, func() error { return s.raft.Snapshot().Error() }); err != nil {
+		return err
+	}
+	return s.storage.Log.CutTo(s.cfg.SnapshotBytes)
 }
 
 // dueByCount reports whether enough entries beyond the newest snapshot are applied. Others, such as those of a node

@@ -103,7 +103,7 @@ func openLog(path string, cfg Config) (*Log, error) {
 		cfg.HungAfter = defaultHungAfter
 	}
 	s := &Log{bolt: bolt, path: path, cfg: cfg, size: newLogSize(cfg.SnapshotBytes)}
-	s.retain = func(cut func(uint64) error) error { return cut(math.MaxUint64) }
+	s.retain = retainNothing
 	s.watchdog = newWatchdog(cfg.HungAfter, func() {
 		_ = s.fail(fmt.Errorf("a write to the Raft log %s has been blocked for %s: check the disk, then restart the node",
 			path, cfg.HungAfter))
@@ -208,19 +208,21 @@ func (s *Log) DeleteRange(first, last uint64) error {
 		return err
 	}
 	if first <= begin && last < end {
-		return s.cutFront(last)
+		return s.cutFront(last, s.retain)
 	}
 	s.recent.remove(first, last)
 	s.size.cutEnd(first)
 	return s.write(func() error { return s.bolt.DeleteRange(first, last) })
 }
 
-// cutFront removes the entries to an index, except what has to stay. It goes in
+func retainNothing(cut func(lowest uint64) error) error { return cut(math.MaxUint64) }
+
+// cutFront removes the entries to an index, except those that retain keeps. It goes in
 // steps, so that no write waits for a hundred thousand of them; a crash in between
 // leaves entries that the snapshot holds too.
-func (s *Log) cutFront(last uint64) error {
+func (s *Log) cutFront(last uint64, retain func(cut func(lowest uint64) error) error) error {
 	for more := true; more; {
-		err := s.retain(func(lowest uint64) error {
+		err := retain(func(lowest uint64) error {
 			first, err := s.FirstIndex()
 			if err != nil {
 				return err
@@ -335,7 +337,7 @@ func (s *Log) BytesSince(index uint64) uint64 { return s.size.since(index) }
 
 // CutTo removes the oldest entries, so that the rest takes at most so many bytes. What the
 // newest snapshot does not hold stays, and so does what a follower still needs.
-func (s *Log) CutTo(bytes uint64) error { return s.cutFront(s.size.newest(bytes) - 1) }
+func (s *Log) CutTo(bytes uint64) error { return s.cutFront(s.size.newest(bytes)-1, s.retain) }
 
 // ForRaft is the log as Raft is given it.
 func (s *Log) ForRaft() interface {

@@ -49,6 +49,7 @@ type Snapshots struct {
 
 	completeMu sync.Mutex
 	newest     Snapshot // the newest
+	lastTerm   uint64   // of its last entry
 }
 
 // Snapshot is the log index of a snapshot and its size; zero if there is none.
@@ -82,7 +83,7 @@ func openSnapshots(ctx context.Context, base string, transfers *Transfers, first
 		return nil, err
 	}
 	for _, one := range taken {
-		s.completed(Snapshot{one.Index, uint64(one.Size)})
+		s.completed(Snapshot{one.Index, uint64(one.Size)}, one.Term)
 	}
 	return s, nil
 }
@@ -94,11 +95,18 @@ func (s *Snapshots) Newest() Snapshot {
 	return s.newest
 }
 
-func (s *Snapshots) completed(one Snapshot) {
+// LastEntry returns the index and term of the last entry that the newest snapshot holds, or zeros if there is no snapshot.
+func (s *Snapshots) LastEntry() (index, term uint64) {
+	s.completeMu.Lock()
+	defer s.completeMu.Unlock()
+	return s.newest.Index, s.lastTerm
+}
+
+func (s *Snapshots) completed(one Snapshot, term uint64) {
 	s.completeMu.Lock()
 	defer s.completeMu.Unlock()
 	if one.Index >= s.newest.Index {
-		s.newest = one
+		s.newest, s.lastTerm = one, term
 	}
 }
 
@@ -181,7 +189,7 @@ func (s *Snapshots) Create(version raft.SnapshotVersion, index, term uint64, con
 	if err != nil {
 		return nil, errors.Join(err, removeUnfinished(s.path, others))
 	}
-	sink := &snapshotSink{SnapshotSink: files, store: s, index: index}
+	sink := &snapshotSink{SnapshotSink: files, store: s, index: index, term: term}
 	sink.watchdog = newWatchdog(s.hungAfter, func() {
 		s.log.Error("a snapshot write is blocked: the disk is slow or unresponsive",
 			"snapshot", filepath.Join(s.path, files.ID()), "for", s.hungAfter.String())
@@ -224,6 +232,7 @@ type snapshotSink struct {
 	store    *Snapshots
 	watchdog *watchdog
 	index    uint64
+	term     uint64
 	size     uint64
 	state    *os.File // the file that is written, to sync it
 }
@@ -285,7 +294,7 @@ func (s *snapshotSink) Close() error {
 	if err := s.watchdog.watch(s.finish); err != nil {
 		return err
 	}
-	s.store.completed(Snapshot{s.index, s.size})
+	s.store.completed(Snapshot{s.index, s.size}, s.term)
 	if s.store.afterSnapshot != nil {
 		s.store.afterSnapshot(s.ID())
 	}

@@ -122,6 +122,25 @@ func (s *Storage) openSnapshots(ctx context.Context, cfg Config) error {
 	return err
 }
 
+// DiscardSuperseded removes the entries before the newest snapshot's index, except those that lead up to its last entry without a gap.
+// The others may be a deposed leader's, which were never committed. Raft keeps them when it installs a snapshot (v1.7.3), and would
+// replicate them as committed once the node is the leader.
+func (s *Storage) DiscardSuperseded() error {
+	last, term := s.Snapshots.LastEntry()
+	for index := last; index > 1; index-- {
+		var entry raft.Log
+		err := s.Log.GetLog(index, &entry)
+		if err != nil && !errors.Is(err, raft.ErrLogNotFound) {
+			return err
+		}
+		placeholder := entry.Type == raft.LogNoop && entry.AppendedAt.IsZero() // for the last entry of an installed snapshot
+		if err != nil || placeholder || index == last && entry.Term != term {
+			return s.Log.cutFront(index-1, retainNothing)
+		}
+	}
+	return nil
+}
+
 // Close closes the log. Raft must have ended.
 func (s *Storage) Close() error { return s.Log.close() }
 

@@ -170,10 +170,9 @@ func (t *Transfers) Matched(follower raft.ServerID, index uint64) {
 	}
 }
 
-// Rejected notes that a follower takes no entries. One that has loaded a snapshot does
-// so where its log ends with an old leader's entry at the very index of the snapshot
-// (Raft keeps that, v1.7.3): it is sent the same snapshot again and again, until there is
-// a newer one, which must not wait for this follower.
+// Rejected notes that a follower accepts no entries. After installing a snapshot, a follower of an earlier release does so if its log
+// ends with a deposed leader's entry at the snapshot's index. It is sent the same snapshot again and again until there is a newer one,
+// which therefore must not wait for it.
 func (t *Transfers) Rejected(follower raft.ServerID) {
 	if t.catching.Load() == 0 {
 		return

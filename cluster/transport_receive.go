@@ -1,0 +1,122 @@
+package cluster
+
+import (
+	"io"
+	"slices"
+
+	"github.com/hashicorp/raft"
+)
+
+// receive hands Raft the requests of other nodes, one at a time. It makes up for the ways in which Raft mishandles snapshots on a
+// follower (v1.7.3): see "Installing a snapshot" in DESIGN.md.
+func (t *raftTransport) receive() {
+	for {
+		select {
+		case request := <-t.NetworkTransport.Consumer():
+			answer := t.handle(request)
+			if t.Err() != nil {
+				return
+			}
+			request.RespChan <- answer
+		case <-t.ctx.Done():
+			return
+		}
+	}
+}
+
+func (t *raftTransport) handle(request raft.RPC) raft.RPCResponse {
+	switch command := request.Command.(type) {
+	case *raft.InstallSnapshotRequest:
+		return t.install(command, request.Reader)
+	case *raft.AppendEntriesRequest:
+		return t.pass(t.afterSnapshot(command), nil)
+	default:
+		t.letCampaign(command)
+		return t.pass(command, request.Reader)
+	}
+}
+
+// pass hands a request to Raft and waits for the response, so that Raft has finished it before the transport looks at the next one.
+func (t *raftTransport) pass(command any, data io.Reader) raft.RPCResponse {
+	answers := make(chan raft.RPCResponse, 1)
+	select {
+	case t.consumer <- raft.RPC{Command: command, Reader: data, RespChan: answers}:
+	case <-t.ctx.Done():
+	}
+	select {
+	case answer := <-answers:
+		return answer
+	case <-t.ctx.Done():
+		return raft.RPCResponse{Error: t.Err()}
+	}
+}
+
+// install installs the leader's snapshot, and discards the log entries that it supersedes.
+func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Reader) raft.RPCResponse {
+	select {
+	case <-t.started:
+	case <-t.ctx.Done():
+		return raft.RPCResponse{Error: t.Err()}
+	}
+	if t.hasAllOf(request) {
+		t.log.Debug("skipped a snapshot that this node has already applied", "snapshot_index", request.LastLogIndex)
+		_, err := io.Copy(io.Discard, data) // the connection goes on behind it
+		self := []byte(t.serverID())
+		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
+		return raft.RPCResponse{Response: &raft.InstallSnapshotResponse{RPCHeader: header, Term: request.Term, Success: true}, Error: err}
+	}
+	if !t.snapshotting.TryAcquire(1) {
+		t.log.Info("finishing this node's snapshot before installing the leader's", "snapshot_index", request.LastLogIndex)
+		if err := t.snapshotting.Acquire(t.ctx, 1); err != nil {
+			return raft.RPCResponse{Error: err}
+		}
+	}
+	defer t.snapshotting.Release(1)
+	answer := t.pass(request, data)
+	if response, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && response.Success {
+		answer.Error = t.storage.DiscardSuperseded()
+	}
+	return answer
+}
+
+// hasAllOf reports whether the node has applied all that a snapshot holds, or has its last entry in the log. Raft would install the
+// snapshot anyway, and roll back its state and configuration. One may come from the leader's last attempt to reach a node with the same
+// ID that was removed a moment ago.
+func (t *raftTransport) hasAllOf(snapshot *raft.InstallSnapshotRequest) bool {
+	if snapshot.Term < t.raft.CurrentTerm() {
+		return false // Raft says so
+	}
+	var entry raft.Log
+	return snapshot.LastLogIndex <= t.raft.AppliedIndex() ||
+		t.storage.Log.GetLog(snapshot.LastLogIndex, &entry) == nil && entry.Term == snapshot.LastLogTerm
+}
+
+// afterSnapshot matches a request against the last entry of the newest snapshot. If the request has that entry or directly follows it,
+// the result has only the later entries and no previous one. Raft would look for the previous entry in the log, where after an install
+// it is missing or a deposed leader's, and reject the request for ever.
+func (t *raftTransport) afterSnapshot(request *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
+	index, term := t.storage.Snapshots.LastEntry()
+	if index == 0 || request.PrevLogEntry > index || index-request.PrevLogEntry > uint64(len(request.Entries)) {
+		return request
+	}
+	covered, leadersTerm := index-request.PrevLogEntry, request.PrevLogTerm
+	if covered > 0 {
+		leadersTerm = request.Entries[covered-1].Term
+	}
+	select {
+	case <-t.started:
+	case <-t.ctx.Done():
+		return request
+	}
+	if leadersTerm != term || t.raft.AppliedIndex() < index { // the snapshot is stored even if restoring it failed
+		return request
+	}
+	rest := *request
+	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = 0, 0, request.Entries[covered:]
+	var stored raft.Log
+	if t.storage.Log.GetLog(index, &stored) == nil && stored.Term != term {
+		// The conflict makes Raft truncate its log here. The placeholder is never applied or replicated: no entry precedes it.
+		rest.Entries = slices.Concat([]*raft.Log{{Index: index, Term: term, Type: raft.LogNoop}}, rest.Entries)
+	}
+	return &rest
+}
