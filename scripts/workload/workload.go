@@ -202,7 +202,7 @@ func (w *Workload) Finish(ctx context.Context) (*judge.Record, error) {
 	return &w.record, nil
 }
 
-// Calm waits, and tells the judges that there was no fault in that time.
+// Calm waits, and tells the checkers that there was no fault in that time.
 func (w *Workload) Calm(ctx context.Context, lasts time.Duration) error {
 	from := w.Now()
 	w.calm.Store(true)

@@ -92,7 +92,7 @@ func (c *client) requestID() string {
 // facts draws different grants and memberships.
 func (w *writer) facts(count int) (all []judge.Fact) {
 	among := judge.Rows
-	// Writers change each fact about twice a second. While expiry is judged they leave most facts alone, or they would revoke
+	// Writers change each fact about twice a second. While expiry is checked they leave most facts alone, or they would revoke
 	// overdue access before anyone saw it.
 	if w.Contended || w.calm.Load() {
 		among = contendedFacts
