@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/raft"
 
@@ -81,7 +82,8 @@ func TestOldSnapshotIsNotInstalled(t *testing.T) {
 	holds("at the end")
 }
 
-// A follower can be taking a snapshot when a newer one arrives from the leader. Raft must end up with the newer one.
+// A follower can be taking a snapshot when a newer one arrives from the leader. It must keep voting, and Raft must end up with
+// the newer one.
 func TestInstallDuringOwnSnapshot(t *testing.T) {
 	t.Parallel()
 	var lines clustertest.Log
@@ -111,8 +113,10 @@ func TestInstallDuringOwnSnapshot(t *testing.T) {
 	}
 	c.heal(follower)
 	clustertest.WaitFor(t, "the snapshot has reached the follower", func() bool {
-		return lines.Count("finishing this node's snapshot") > 0 || follower.raft.LastIndex() >= last
+		return lines.Count("postponed the leader's snapshot") > 0 || follower.raft.LastIndex() >= last
 	})
+	c.close(c.leader()) // so that an election needs the follower's vote
+	clustertest.WaitFor(t, "the other node is elected", func() bool { return c.others(follower)[0].raft.State() == raft.Leader })
 	close(finish)
 	if err := <-taken; err != nil {
 		t.Fatal(err)
@@ -248,5 +252,70 @@ func TestSupersededEntriesAreDiscardedAtStartup(t *testing.T) {
 	c.open(m)
 	if first, err := m.storage.Log.FirstIndex(); err != nil || first != gap+1 {
 		t.Errorf("the log starts at %d, want %d: %v", first, gap+1, err)
+	}
+}
+
+// A deposed leader can lose its cluster right after an install, while its log still has uncommitted entries beyond the snapshot.
+func TestRecoverAfterAnInstall(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	old := c.depose(20, -5)
+	old.fsm.mu.Lock()
+	old.fsm.restoring = func() { c.cut(old) }
+	old.fsm.mu.Unlock()
+	leader := c.leader()
+	index, term := leader.storage.Snapshots.LastEntry()
+	want := leader.fsm.list()
+	c.heal(old)
+	clustertest.WaitFor(t, "the snapshot is installed", func() bool { return old.raft.AppliedIndex() >= index })
+	for _, m := range c.members {
+		c.close(m)
+	}
+	if s, err := Inspect(old.cfg.DataDir); err != nil || s.LastIndex != index || s.LastTerm != term {
+		t.Errorf("the last entry is %d of term %d, want %d of term %d: %v", s.LastIndex, s.LastTerm, index, term, err)
+	}
+	recovered := &listFSM{}
+	if err := Recover(RecoverConfig{DataDir: old.cfg.DataDir, FSM: recovered}); err != nil || !slices.Equal(recovered.list(), want) {
+		t.Errorf("recovered %q, want %q: %v", recovered.list(), want, err)
+	}
+	if c.open(old); !old.IsSoleVoter() {
+		t.Errorf("the members are %v", old.members())
+	}
+}
+
+// Close must not close the log while an install is still discarding entries, which would look like a disk failure.
+func TestCloseWhileDiscardingEntries(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	old := c.depose(0, 5)
+	c.close(old)
+	var restored atomic.Bool
+	discarding, stoppedEarly := make(chan struct{}), make(chan bool, 1)
+	old.opts.disk.BeforeCommit = func() {
+		if !restored.Swap(false) {
+			return
+		}
+		close(discarding)
+		<-old.ctx.Done()
+		select {
+		case <-old.stopped:
+			stoppedEarly <- true
+		case <-time.After(200 * time.Millisecond):
+			stoppedEarly <- false
+		}
+	}
+	c.open(old)
+	old.fsm.mu.Lock()
+	old.fsm.restoring = func() { restored.Store(true) }
+	old.fsm.mu.Unlock()
+	c.heal(old)
+	select {
+	case <-discarding:
+	case <-time.After(clustertest.Patience):
+		t.Fatal("no entries were discarded")
+	}
+	c.close(old)
+	if <-stoppedEarly {
+		t.Error("the node stopped during a commit")
 	}
 }

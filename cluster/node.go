@@ -373,6 +373,7 @@ func (n *Node) stopRaft() {
 	if err := errors.Join(n.transport.Close(), raftEnd.Error()); err != nil {
 		n.log.Error("failed to stop Raft", "error", err)
 	}
+	_ = n.snapshotting.Acquire(context.Background(), 1) // an install may still be discarding entries
 	close(n.stopped)
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"os"
 
 	"github.com/google/uuid"
@@ -57,22 +58,9 @@ func Inspect(dataDir string) (s Survivor, err error) {
 		s.ClusterID = *id
 	}
 	s.WrongState, _ = n.Difference()
-	taken, err := n.storage.Snapshots.List()
-	if err != nil {
-		return Survivor{}, fmt.Errorf("list the snapshots: %w", err)
+	if s.LastIndex, s.LastTerm, err = n.storage.LastEntry(); err != nil {
+		return Survivor{}, err
 	}
-	if len(taken) > 0 {
-		s.LastTerm, s.LastIndex = taken[0].Term, taken[0].Index
-	}
-	last, err := n.storage.Log.LastIndex()
-	if err != nil || last <= s.LastIndex {
-		return s, err
-	}
-	var entry raft.Log
-	if err := n.storage.Log.GetLog(last, &entry); err != nil {
-		return Survivor{}, fmt.Errorf("read log entry %d: %w", last, err)
-	}
-	s.LastTerm, s.LastIndex = entry.Term, entry.Index
 	return s, nil
 }
 
@@ -188,6 +176,13 @@ func (n *Node) openToRecover(log *slog.Logger) (err error) {
 // node alone, and drops the log. What the log holds beyond the last entry known to be
 // committed counts as committed: it may have been acknowledged.
 func (n *Node) startHistory(fsm raft.FSM) error {
+	last, _, err := n.storage.LastEntry()
+	if err != nil {
+		return err
+	}
+	if err := n.storage.Log.DeleteRange(last+1, math.MaxUint64); err != nil { // entries that conflict with the snapshot
+		return err
+	}
 	config := n.raftConfig()
 	address := raft.ServerAddress(n.serverID()) // addresses are no part of the configuration
 	_, transport := raft.NewInmemTransport(address)

@@ -60,16 +60,11 @@ func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Re
 	}
 	if t.hasAllOf(request) {
 		t.log.Debug("skipped a snapshot that this node has already applied", "snapshot_index", request.LastLogIndex)
-		_, err := io.Copy(io.Discard, data) // the connection goes on behind it
-		self := []byte(t.serverID())
-		header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
-		return raft.RPCResponse{Response: &raft.InstallSnapshotResponse{RPCHeader: header, Term: request.Term, Success: true}, Error: err}
+		return t.skip(request, data, true)
 	}
-	if !t.snapshotting.TryAcquire(1) {
-		t.log.Info("finishing this node's snapshot before installing the leader's", "snapshot_index", request.LastLogIndex)
-		if err := t.snapshotting.Acquire(t.ctx, 1); err != nil {
-			return raft.RPCResponse{Error: err}
-		}
+	if !t.snapshotting.TryAcquire(1) { // waiting would hold up votes, and the leader retries
+		t.log.Info("postponed the leader's snapshot until this node's own has finished", "snapshot_index", request.LastLogIndex)
+		return t.skip(request, data, false)
 	}
 	defer t.snapshotting.Release(1)
 	answer := t.pass(request, data)
@@ -77,6 +72,16 @@ func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Re
 		answer.Error = t.storage.DiscardSuperseded()
 	}
 	return answer
+}
+
+// skip responds to a snapshot without installing it.
+func (t *raftTransport) skip(request *raft.InstallSnapshotRequest, data io.Reader, success bool) raft.RPCResponse {
+	_, err := io.Copy(io.Discard, data) // the next request follows it on the connection
+	self := []byte(t.serverID())
+	return raft.RPCResponse{Error: err, Response: &raft.InstallSnapshotResponse{
+		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self},
+		Term:      max(request.Term, t.raft.CurrentTerm()), Success: success,
+	}}
 }
 
 // hasAllOf reports whether the node has applied all that a snapshot holds, or has its last entry in the log. Raft would install the

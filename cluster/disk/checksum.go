@@ -42,7 +42,7 @@ func sealEntry(entry *raft.Log) *raft.Log {
 	return &sealed
 }
 
-// entrySum covers all of an entry but when it was appended, which nothing rests on.
+// entrySum covers all of an entry but when it was appended, which the state does not depend on.
 func entrySum(entry *raft.Log, extensions []byte) uint32 {
 	header := binary.BigEndian.AppendUint64(make([]byte, 0, 25), entry.Index)
 	header = binary.BigEndian.AppendUint64(header, entry.Term)

@@ -141,6 +141,24 @@ func (s *Storage) DiscardSuperseded() error {
 	return nil
 }
 
+// LastEntry returns the index and term of the newest entry in the log or the newest snapshot. It ignores entries that conflict with the
+// snapshot: a deposed leader keeps those until it receives the next request after the install.
+func (s *Storage) LastEntry() (index, term uint64, err error) {
+	index, term = s.Snapshots.LastEntry()
+	last, err := s.Log.LastIndex()
+	if err != nil || last <= index {
+		return index, term, err
+	}
+	var newest, atSnapshot raft.Log
+	if err := s.Log.GetLog(last, &newest); err != nil {
+		return 0, 0, fmt.Errorf("read log entry %d: %w", last, err)
+	}
+	if newest.Term < term || s.Log.GetLog(index, &atSnapshot) == nil && atSnapshot.Term != term {
+		return index, term, nil
+	}
+	return newest.Index, newest.Term, nil
+}
+
 // Close closes the log. Raft must have ended.
 func (s *Storage) Close() error { return s.Log.close() }
 
