@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cluster/disk"
+	"github.com/remit-io/remit/cluster/gossip"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 )
@@ -21,6 +22,7 @@ import (
 type memberChanges struct {
 	*peers
 	storage *disk.Storage
+	gossip  *gossip.Gossip
 	fsm     FSM
 	lock    chan struct{} // full during one look at the members, and the change that follows
 

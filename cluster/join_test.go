@@ -383,3 +383,27 @@ func TestLeaveDuringAJoin(t *testing.T) {
 		t.Errorf("the members are %v, %v", servers, err)
 	}
 }
+
+// A node can become a member and lose its data before it announces its cluster. A later leader, which has only heard of it by gossip,
+// must still recognize its replacement.
+func TestPreviousMemberThatAnnouncedNoCluster(t *testing.T) {
+	t.Parallel()
+	leader := startAlone(t, "leader")
+	lost := openTest(t, gossipConfig(t, "lost", leader.GossipAddr()), options{})
+	replacement := &nodev1.StatusResponse{Name: "lost", RaftAddress: lost.RaftAddr()}
+	clustertest.WaitFor(t, "the leader sees the node", func() bool { return sees(leader, lost) })
+	if err := leader.raft.AddNonvoter(lost.serverID(), raft.ServerAddress(lost.ID()), 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	recognizes := func(when string) {
+		t.Helper()
+		servers, err := leader.configuration()
+		if old, found := leader.changes.previousMember(servers, uuid.New(), replacement, false); err != nil || !found || old != lost.id {
+			t.Errorf("%s: the previous member is %s, want %s: %v", when, old, lost.id, err)
+		}
+	}
+	recognizes("while gossip lists it")
+	closeTest(t, lost)
+	clustertest.WaitFor(t, "the node is gone", func() bool { return sees(leader) })
+	recognizes("after it is gone")
+}

@@ -191,7 +191,10 @@ func (n *Node) connect(opts options) error {
 	}
 	n.formation = &formation{peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, seeds: &n.joiner.seeds, step: opts.step}
 	n.callers = &callerCheck{peers: n.peers}
-	n.changes = &memberChanges{peers: n.peers, storage: n.storage, fsm: n.cfg.FSM, lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{}}
+	n.changes = &memberChanges{
+		peers: n.peers, storage: n.storage, gossip: n.gossip, fsm: n.cfg.FSM,
+		lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{},
+	}
 	n.serveNodes()
 	n.transport = newRaftTransport(n)
 	return nil

@@ -247,6 +247,9 @@ func (c *memberChanges) replaceSameID(ctx context.Context, servers []raft.Server
 func (c *memberChanges) previousMember(servers []raft.Server, id uuid.UUID, is *nodev1.StatusResponse, byItself bool) (old uuid.UUID, found bool) {
 	for _, member := range memberIDs(raft.Configuration{Servers: servers}) {
 		known, ok := c.addresses.Get(member)
+		if node, there := c.gossip.Find(member); there && known.Name == "" { // it has joined without announcing its cluster yet
+			known, ok = node.Address, true
+		}
 		sameAddress := known.RaftAddr == is.GetRaftAddress() || known.GossipAddr != "" && known.GossipAddr == is.GetGossipAddress()
 		if !ok || member == id || member == c.id || known.Name != is.GetName() || !sameAddress && !byItself {
 			continue

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -76,6 +77,9 @@ func (e events) NotifyLeave(node *memberlist.Node) {
 	}
 	e.update(func() {
 		if n, known := e.nodes[id]; known {
+			if !e.OfAnotherCluster(n) && slices.Contains(e.cfg.Members(), id) { // it may have joined without announcing its cluster yet
+				e.cfg.Addresses.Put(n.Address)
+			}
 			delete(e.nodes, id)
 			e.notify()
 			e.report("node is gone", "peer", n.Name, "peer_id", n.ID.String())
