@@ -57,6 +57,7 @@ func TestNodeAtTwoAddresses(t *testing.T) {
 func TestCallsMovedNode(t *testing.T) {
 	id := uuid.New()
 	g := events{Gossip: &Gossip{
+		cfg: Config{Cluster: func() *uuid.UUID { return nil }, Members: func() []uuid.UUID { return nil }},
 		log: slog.New(slog.DiscardHandler), conflicts: map[string]conflict{}, changed: make(chan struct{}),
 		nodes: map[uuid.UUID]Node{id: {}},
 	}}
