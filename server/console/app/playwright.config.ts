@@ -20,8 +20,8 @@ export default defineConfig({
   workers: 2,
   fullyParallel: true,
   forbidOnly: !!process.env.CI,
-  // On a busy machine a page can move under a click. What fails twice is wrong.
-  retries: 1,
+  // On a busy machine a page can move under a click, so CI retries once. That can hide a flaky test, so make nightly does not.
+  retries: process.env.REMIT_NIGHTLY ? 0 : 1,
   // Tests wait for conditions. These limits only end a hang, so they leave room for a busy machine.
   timeout: 180_000,
   expect: { timeout: 30_000 },

@@ -7,6 +7,7 @@ const checker = readFileSync(createRequire(import.meta.url).resolve('axe-core/ax
 const tags = ['wcag2a', 'wcag2aa', 'wcag21a', 'wcag21aa', 'wcag22aa', 'best-practice'];
 
 export async function expectAccessible(page: Page, what: string) {
+  await expect(page.locator('main')).toBeAttached(); // the page is empty until it knows whether there is a session
   await expect(page.locator('.loading')).toHaveCount(0);
   if (!(await page.evaluate(() => 'axe' in window))) await page.evaluate(checker);
   const found = await page.evaluate(async (tags) => {

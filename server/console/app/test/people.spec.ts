@@ -322,5 +322,5 @@ test('a sign-in that fails says so, and rights on one project lead there', async
   allowError(/status of 403/);
   await letAdminister(here, 'corp/anna', 'viewer', `/project/${project}`);
   await signInAs(page, here.url, 'anna');
-  await expect(page.getByText(`Project ${project}`)).toBeVisible();
+  await expect(page.getByText(`Project ${project}`, { exact: true })).toBeVisible();
 });
