@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/cluster/gossip"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 // memberChanges changes who is a member, who votes and who leads. The leader alone does so, one
@@ -73,6 +74,9 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 	if err != nil {
 		// A member that nobody reaches counts for the quorum all the same.
 		return nil, uuid.Nil, fmt.Errorf("add node %s at %s: %w", id, node.GetRaftAddress(), err)
+	}
+	if is.GetLeaving() { // the request may have been delayed past the node's removal; it retries if the leave fails
+		return nil, uuid.Nil, reason.NotApplied.With(fmt.Sprintf("node %s is leaving the cluster", id))
 	}
 	replaced, err = c.replace(ctx, servers, id, is, node)
 	if err != nil {

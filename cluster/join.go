@@ -71,23 +71,7 @@ type joiner struct {
 	busy   atomic.Bool
 	quiet  limit.Rate               // of lines about attempts that end without success
 	seeds  atomic.Pointer[seedView] // of a node that joins by itself
-	// turn is held during a request to be added and during a leave, so that no such request follows the node's removal.
-	turn chan struct{}
-	left <-chan struct{}
-}
-
-// takeTurn waits for the turn, which the caller releases by receiving from it. A node that has left never releases it.
-func (j *joiner) takeTurn(ctx context.Context) error {
-	select {
-	case j.turn <- struct{}{}:
-		return nil
-	case <-j.left:
-		return reason.NodeRemoved.With("it has left its cluster")
-	case <-ctx.Done():
-		return ctx.Err()
-	case <-j.ctx.Done():
-		return j.Err()
-	}
+	left   <-chan struct{}
 }
 
 func (j *joiner) join(ctx context.Context, address string, add addFunc, step func(string)) error {
@@ -256,14 +240,10 @@ func (j *joiner) ask(ctx context.Context, cluster uuid.UUID, add addFunc, step f
 		members := j.membersOf(cluster)
 		if len(members) > 0 {
 			member := members[turn%len(members)]
-			if err := j.takeTurn(ctx); err != nil {
-				return err
-			}
 			asking, cancel := context.WithTimeout(ctx, askTimeout)
 			self.New = j.joining.Load()
 			done, err := add(asking, j.apiConn(member.ID), self)
 			cancel()
-			<-j.turn
 			if err == nil {
 				if err := j.markAdmitted(); err != nil {
 					return fmt.Errorf("the cluster accepted the node, but the node cannot record that on disk: %w", err)
@@ -294,6 +274,8 @@ func (j *joiner) ask(ctx context.Context, cluster uuid.UUID, add addFunc, step f
 			return fmt.Errorf("the node has not finished joining cluster %s, and will resume when you run remit join again: %w", cluster, cmp.Or(last, ctx.Err()))
 		case <-j.ctx.Done():
 			return j.Err()
+		case <-j.left:
+			return reason.NodeRemoved.With("it has left its cluster")
 		case <-time.After(pause):
 		}
 		pause = min(2*pause, maxJoinPause)

@@ -50,9 +50,6 @@ func (n *Node) JoinSeeds(ctx context.Context, add func(ctx context.Context, conn
 // requireNotRemoved keeps a node that was taken in, and has no vote yet, from coming back after an operator has removed
 // it. It waits until a member says whether that is so.
 func (n *Node) requireNotRemoved(ctx context.Context) error {
-	if n.leaving.Load() {
-		return leaveUnderWay.With(n.id)
-	}
 	if takenIn, err := n.folder.Has(disk.CatchingUpFile); err != nil || !takenIn {
 		return err
 	}

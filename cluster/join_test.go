@@ -359,7 +359,7 @@ func TestWipedVoterTakesNoPart(t *testing.T) {
 	}
 }
 
-// A node that leaves before its join has finished must not ask to be added again.
+// A node that leaves before its join has finished stops asking to be added, and a request that arrives late does not add it again.
 func TestLeaveDuringAJoin(t *testing.T) {
 	t.Parallel()
 	leader, n := startAlone(t, "leader"), openTest(t, gossipConfig(t, "new"), options{})
@@ -378,6 +378,10 @@ func TestLeaveDuringAJoin(t *testing.T) {
 		}
 	case <-time.After(clustertest.Patience):
 		t.Error("the join goes on")
+	}
+	late := &clusterv1.AddMemberRequest{Id: n.ID(), RaftAddress: n.self().GetRaftAddress()}
+	if _, _, err := leader.Add(t.Context(), late); !reason.NotApplied.Is(err) {
+		t.Errorf("the late request ended with %v", err)
 	}
 	if servers, err := leader.configuration(); err != nil || len(servers) != 1 {
 		t.Errorf("the members are %v, %v", servers, err)

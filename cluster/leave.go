@@ -97,14 +97,6 @@ func (n *Node) leave(ctx context.Context, force bool, step func(string)) (err er
 	if !n.HasState() {
 		return withoutCluster.With(n.id)
 	}
-	if err := n.joiner.takeTurn(ctx); err != nil {
-		return fmt.Errorf("leave the cluster: wait for the join in progress: %w", err)
-	}
-	defer func() {
-		if err != nil {
-			<-n.joiner.turn
-		}
-	}()
 	if err := n.changes.mayLeave(ctx, force); err != nil {
 		return fmt.Errorf("leave the cluster: %w", err)
 	}

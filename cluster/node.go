@@ -186,8 +186,7 @@ func (n *Node) connect(opts options) error {
 	})
 	n.peers = &peers{n.raftNode, wire.NewCalls(n.listener), n.status}
 	n.joiner = &joiner{
-		peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, quiet: limit.Rate{Every: attemptsInterval},
-		turn: make(chan struct{}, 1), left: n.left,
+		peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, quiet: limit.Rate{Every: attemptsInterval}, left: n.left,
 	}
 	n.formation = &formation{peers: n.peers, identity: n.identity, gossip: n.gossip, cfg: &n.cfg, seeds: &n.joiner.seeds, step: opts.step}
 	n.callers = &callerCheck{peers: n.peers}

@@ -55,7 +55,7 @@ func (n *Node) status() *nodev1.StatusResponse {
 		s.Problem = strings.TrimPrefix(s.Problem+"; "+ended, "; ")
 	}
 	s.SnapshotIndex, _ = strconv.ParseUint(n.raft.Stats()["last_snapshot_index"], 10, 64)
-	s.WrongState = n.mismatch.Wrong()
+	s.WrongState, s.Leaving = n.mismatch.Wrong(), n.leaving.Load()
 	s.LowDisk, s.FreeDiskBytes, s.EnoughDiskBytes = n.storage.Space.Low(), n.storage.Space.Free(), n.storage.Space.Enough()
 	s.RefusesWrites = n.space.refusing.Load()
 	if info, err := os.Stat(n.folder.File(disk.LogFile)); err == nil {

@@ -405,7 +405,9 @@ type StatusResponse struct {
 	// What its clock says, in Unix milliseconds. 0 from earlier releases.
 	ClockMs int64 `protobuf:"varint,31,opt,name=clock_ms,json=clockMs,proto3" json:"clock_ms,omitempty"`
 	// Whether it has just written to its log, as it was asked to. Earlier releases never do.
-	DiskWorks     bool `protobuf:"varint,32,opt,name=disk_works,json=diskWorks,proto3" json:"disk_works,omitempty"`
+	DiskWorks bool `protobuf:"varint,32,opt,name=disk_works,json=diskWorks,proto3" json:"disk_works,omitempty"`
+	// Whether it is leaving the cluster, or has left. False from earlier releases.
+	Leaving       bool `protobuf:"varint,33,opt,name=leaving,proto3" json:"leaving,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -660,6 +662,13 @@ func (x *StatusResponse) GetClockMs() int64 {
 func (x *StatusResponse) GetDiskWorks() bool {
 	if x != nil {
 		return x.DiskWorks
+	}
+	return false
+}
+
+func (x *StatusResponse) GetLeaving() bool {
+	if x != nil {
+		return x.Leaving
 	}
 	return false
 }
@@ -1354,7 +1363,7 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\".\n" +
 	"\rStatusRequest\x12\x1d\n" +
 	"\n" +
-	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\x88\b\n" +
+	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\xa2\b\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1393,7 +1402,8 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\x05notes\x18\x1e \x03(\tR\x05notes\x12\x19\n" +
 	"\bclock_ms\x18\x1f \x01(\x03R\aclockMs\x12\x1d\n" +
 	"\n" +
-	"disk_works\x18  \x01(\bR\tdiskWorks\"\xa5\x01\n" +
+	"disk_works\x18  \x01(\bR\tdiskWorks\x12\x18\n" +
+	"\aleaving\x18! \x01(\bR\aleaving\"\xa5\x01\n" +
 	"\x17ConfirmBootstrapRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\fR\tclusterId\x12\x14\n" +
