@@ -411,3 +411,21 @@ func TestPreviousMemberThatAnnouncedNoCluster(t *testing.T) {
 	clustertest.WaitFor(t, "the node is gone", func() bool { return sees(leader) })
 	recognizes("after it is gone")
 }
+
+// Gossip can declare a member's old address dead after the member has joined again from a new one.
+func TestGoneNodeKeepsItsNewerAddress(t *testing.T) {
+	t.Parallel()
+	leader := startAlone(t, "leader")
+	moved := openTest(t, gossipConfig(t, "moved", leader.GossipAddr()), options{})
+	clustertest.WaitFor(t, "the leader sees the node", func() bool { return sees(leader, moved) })
+	if err := leader.raft.AddNonvoter(moved.serverID(), raft.ServerAddress(moved.ID()), 0, 0).Error(); err != nil {
+		t.Fatal(err)
+	}
+	const newer = "127.0.0.1:0"
+	leader.addresses.Put(gossip.Address{ID: moved.id, RaftAddr: newer}) // as Add does
+	closeTest(t, moved)
+	clustertest.WaitFor(t, "the node is gone", func() bool { return sees(leader) })
+	if got, _ := leader.addresses.Get(moved.id); got.RaftAddr != newer || got.Name != "moved" {
+		t.Errorf("the address is %#v", got)
+	}
+}

@@ -246,8 +246,9 @@ func (c *memberChanges) replaceSameID(ctx context.Context, servers []raft.Server
 // themselves get new addresses, and nobody is there who could remove the old member.
 func (c *memberChanges) previousMember(servers []raft.Server, id uuid.UUID, is *nodev1.StatusResponse, byItself bool) (old uuid.UUID, found bool) {
 	for _, member := range memberIDs(raft.Configuration{Servers: servers}) {
+		node, there := c.gossip.Find(member) // first, because a node that is gone moves from there to the address book
 		known, ok := c.addresses.Get(member)
-		if node, there := c.gossip.Find(member); there && known.Name == "" { // it has joined without announcing its cluster yet
+		if there && known.Name == "" { // it has joined without announcing its cluster yet
 			known, ok = node.Address, true
 		}
 		sameAddress := known.RaftAddr == is.GetRaftAddress() || known.GossipAddr != "" && known.GossipAddr == is.GetGossipAddress()

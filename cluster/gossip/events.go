@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -77,8 +78,12 @@ func (e events) NotifyLeave(node *memberlist.Node) {
 	}
 	e.update(func() {
 		if n, known := e.nodes[id]; known {
-			if !e.OfAnotherCluster(n) && slices.Contains(e.cfg.Members(), id) { // it may have joined without announcing its cluster yet
-				e.cfg.Addresses.Put(n.Address)
+			if !e.OfAnotherCluster(n) && slices.Contains(e.cfg.Members(), id) {
+				// It may have joined without announcing its cluster yet. The Raft address from its join request is newer than gossip's.
+				if saved, _ := e.cfg.Addresses.Get(id); saved.Name == "" {
+					n.RaftAddr = cmp.Or(saved.RaftAddr, n.RaftAddr)
+					e.cfg.Addresses.Put(n.Address)
+				}
 			}
 			delete(e.nodes, id)
 			e.notify()
