@@ -281,27 +281,22 @@ func TestRecoverAfterAnInstall(t *testing.T) {
 	if c.open(old); !old.IsSoleVoter() {
 		t.Errorf("the members are %v", old.members())
 	}
+	if got := old.storage.Snapshots.Newest().Index; got <= index {
+		t.Errorf("the recovered snapshot is at %d, so only the clock orders it after the one at %d", got, index)
+	}
 }
 
-// Close must not close the log while an install is still discarding entries, which would look like a disk failure.
-func TestCloseWhileDiscardingEntries(t *testing.T) {
-	t.Parallel()
-	c := startCluster(t, 3)
-	old := c.depose(0, 5)
+// duringDiscard lets a deposed leader install a snapshot, and calls f in the first commit that discards its entries. It returns when
+// that commit has begun.
+func (c *testCluster) duringDiscard(old *testMember, f func()) {
+	c.t.Helper()
 	c.close(old)
 	var restored atomic.Bool
-	discarding, stoppedEarly := make(chan struct{}), make(chan bool, 1)
+	discarding := make(chan struct{})
 	old.opts.disk.BeforeCommit = func() {
-		if !restored.Swap(false) {
-			return
-		}
-		close(discarding)
-		<-old.ctx.Done()
-		select {
-		case <-old.stopped:
-			stoppedEarly <- true
-		case <-time.After(200 * time.Millisecond):
-			stoppedEarly <- false
+		if restored.Swap(false) {
+			close(discarding)
+			f()
 		}
 	}
 	c.open(old)
@@ -312,10 +307,94 @@ func TestCloseWhileDiscardingEntries(t *testing.T) {
 	select {
 	case <-discarding:
 	case <-time.After(clustertest.Patience):
-		t.Fatal("no entries were discarded")
+		c.t.Fatal("no entries were discarded")
 	}
+}
+
+// Close must not close the log while an install is still discarding entries, which would look like a disk failure.
+func TestCloseWhileDiscardingEntries(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	old := c.depose(0, 5)
+	stoppedEarly := make(chan bool, 1)
+	c.duringDiscard(old, func() {
+		<-old.ctx.Done()
+		select {
+		case <-old.stopped:
+			stoppedEarly <- true
+		case <-time.After(200 * time.Millisecond):
+			stoppedEarly <- false
+		}
+	})
 	c.close(old)
 	if <-stoppedEarly {
 		t.Error("the node stopped during a commit")
+	}
+}
+
+// Raft is free to campaign while the transport discards entries. If it won, it would replicate those that are left.
+func TestNoCampaignWhileDiscardingEntries(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	old := c.depose(0, 5)
+	finish := make(chan struct{})
+	c.duringDiscard(old, func() { <-finish })
+	voter, self := c.others(old)[0], []byte(old.ID())
+	id, address := voter.serverID(), raft.ServerAddress(voter.ID())
+	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
+	campaign := func() (preVote, vote error) { // in term 0, which disturbs no leader
+		return old.transport.RequestPreVote(id, address, &raft.RequestPreVoteRequest{RPCHeader: header}, &raft.RequestPreVoteResponse{}),
+			old.transport.RequestVote(id, address, &raft.RequestVoteRequest{RPCHeader: header}, &raft.RequestVoteResponse{})
+	}
+	if preVote, vote := campaign(); !errors.Is(preVote, errInstalling) || !errors.Is(vote, errInstalling) {
+		t.Errorf("the pre-vote ended with %v, and the vote with %v", preVote, vote)
+	}
+	close(finish)
+	clustertest.WaitFor(t, "the node may campaign again", func() bool { return errors.Join(campaign()) == nil })
+}
+
+// A follower stores a snapshot, fails to restore it, and loads it after a restart. A new leader, whose own snapshot is older, then
+// sends entries that end before the follower's.
+func TestFollowersSnapshotIsAheadOfTheLeaders(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(cfg *Config) { cfg.MemoryLimit = 1 }) // which makes batches of minBatch entries
+	leader, follower := c.leader(), c.follower()
+	other := slices.DeleteFunc(c.others(leader), func(m *testMember) bool { return m == follower })[0]
+	write := func(count int) (last uint64) {
+		for range count {
+			last = mustApply(t, leader.Node, "committed")
+		}
+		return last
+	}
+	c.waitApplied(write(20))
+	c.cut(follower)
+	write(1)
+	if err := errors.Join(leader.raft.Snapshot().Error(), leader.storage.Log.DeleteRange(1, 10)); err != nil {
+		t.Fatal(err)
+	}
+	last := write(3 * minBatch)
+	clustertest.WaitFor(t, "the other node has applied the entries", func() bool { return other.fsm.Revision() >= last })
+	taken := other.raft.Snapshot()
+	if err := taken.Error(); err != nil {
+		t.Fatal(err)
+	}
+	meta, content, err := taken.Open()
+	if err != nil {
+		t.Fatal(err)
+	}
+	sink, err := follower.storage.Snapshots.Create(meta.Version, meta.Index, meta.Term, meta.Configuration, meta.ConfigurationIndex, follower.transport)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = io.Copy(sink, content)
+	if err := errors.Join(err, content.Close(), sink.Close()); err != nil {
+		t.Fatal(err)
+	}
+	c.close(follower)
+	c.open(follower)
+	c.heal(follower)
+	c.waitApplied(mustApply(t, c.leader().Node, "after"))
+	if got, want := follower.fsm.list(), leader.fsm.list(); !slices.Equal(got, want) {
+		t.Errorf("the follower has %d entries, want %d", len(got), len(want))
 	}
 }

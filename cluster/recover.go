@@ -176,12 +176,18 @@ func (n *Node) openToRecover(log *slog.Logger) (err error) {
 // node alone, and drops the log. What the log holds beyond the last entry known to be
 // committed counts as committed: it may have been acknowledged.
 func (n *Node) startHistory(fsm raft.FSM) error {
-	last, _, err := n.storage.LastEntry()
+	last, term, err := n.storage.LastEntry()
 	if err != nil {
 		return err
 	}
 	if err := n.storage.Log.DeleteRange(last+1, math.MaxUint64); err != nil { // entries that conflict with the snapshot
 		return err
+	}
+	// Snapshots with the same index are ordered by the time in their names, and the clock may have been set back.
+	if last == n.storage.Snapshots.Newest().Index {
+		if err := n.storage.Log.StoreLog(&raft.Log{Index: last + 1, Term: term, Type: raft.LogNoop}); err != nil {
+			return err
+		}
 	}
 	config := n.raftConfig()
 	address := raft.ServerAddress(n.serverID()) // addresses are no part of the configuration

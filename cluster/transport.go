@@ -8,6 +8,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
@@ -49,6 +50,8 @@ type raftTransport struct {
 	commits  *commitNews
 	started  <-chan struct{} // closed when the node has started
 	consumer chan raft.RPC   // what came in and is for Raft
+
+	installing atomic.Bool // until the entries that a snapshot supersedes are discarded
 }
 
 var (
@@ -83,18 +86,31 @@ func (t *raftTransport) Consumer() <-chan raft.RPC { return t.consumer }
 // the cluster would be one failure nearer to its end.
 var errWrongState = errors.New("this node's state has diverged, so it cannot be the leader")
 
+var errInstalling = errors.New("this node is installing a snapshot, so it cannot be the leader yet")
+
+// mayCampaign returns why the node must not ask for votes.
+func (t *raftTransport) mayCampaign() error {
+	switch {
+	case t.mismatch.Wrong():
+		return errWrongState
+	case t.installing.Load():
+		return errInstalling
+	}
+	return nil
+}
+
 // RequestPreVote asks whether a vote would be given.
 func (t *raftTransport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestPreVoteRequest, response *raft.RequestPreVoteResponse) error {
-	if t.mismatch.Wrong() {
-		return errWrongState
+	if err := t.mayCampaign(); err != nil {
+		return err
 	}
 	return t.network.RequestPreVote(id, target, request, response)
 }
 
 // RequestVote asks for a vote.
 func (t *raftTransport) RequestVote(id raft.ServerID, target raft.ServerAddress, request *raft.RequestVoteRequest, response *raft.RequestVoteResponse) error {
-	if t.mismatch.Wrong() {
-		return errWrongState
+	if err := t.mayCampaign(); err != nil {
+		return err
 	}
 	return t.network.RequestVote(id, target, request, response)
 }

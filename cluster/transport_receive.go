@@ -67,6 +67,8 @@ func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Re
 		return t.skip(request, data, false)
 	}
 	defer t.snapshotting.Release(1)
+	t.installing.Store(true)
+	defer t.installing.Store(false)
 	answer := t.pass(request, data)
 	if response, ok := answer.Response.(*raft.InstallSnapshotResponse); ok && response.Success {
 		answer.Error = t.storage.DiscardSuperseded()
@@ -96,28 +98,37 @@ func (t *raftTransport) hasAllOf(snapshot *raft.InstallSnapshotRequest) bool {
 		t.storage.Log.GetLog(snapshot.LastLogIndex, &entry) == nil && entry.Term == snapshot.LastLogTerm
 }
 
-// afterSnapshot matches a request against the last entry of the newest snapshot. If the request has that entry or directly follows it,
-// the result has only the later entries and no previous one. Raft would look for the previous entry in the log, where after an install
-// it is missing or a deposed leader's, and reject the request for ever.
+// afterSnapshot matches a request against the last entry of the newest snapshot. Unless the request starts beyond that entry, the result
+// has only the later entries and no previous one. Raft would look for the previous entry in the log, where after an install it is missing
+// or a deposed leader's, and reject the request for ever.
 func (t *raftTransport) afterSnapshot(request *raft.AppendEntriesRequest) *raft.AppendEntriesRequest {
 	index, term := t.storage.Snapshots.LastEntry()
-	if index == 0 || request.PrevLogEntry > index || index-request.PrevLogEntry > uint64(len(request.Entries)) {
+	if index == 0 || request.PrevLogEntry > index {
 		return request
-	}
-	covered, leadersTerm := index-request.PrevLogEntry, request.PrevLogTerm
-	if covered > 0 {
-		leadersTerm = request.Entries[covered-1].Term
 	}
 	select {
 	case <-t.started:
 	case <-t.ctx.Done():
 		return request
 	}
-	if leadersTerm != term || t.raft.AppliedIndex() < index { // the snapshot is stored even if restoring it failed
+	if t.raft.AppliedIndex() < index { // the snapshot is stored even if restoring it failed
 		return request
 	}
 	rest := *request
-	rest.PrevLogEntry, rest.PrevLogTerm, rest.Entries = 0, 0, request.Entries[covered:]
+	rest.PrevLogEntry, rest.PrevLogTerm = 0, 0
+	covered, leadersTerm := index-request.PrevLogEntry, request.PrevLogTerm
+	if covered > uint64(len(request.Entries)) {
+		// The node has applied all of these entries. The request says nothing about later ones, so it must not commit them.
+		rest.Entries, rest.LeaderCommitIndex = nil, 0
+		return &rest
+	}
+	if covered > 0 {
+		leadersTerm = request.Entries[covered-1].Term
+	}
+	if leadersTerm != term {
+		return request
+	}
+	rest.Entries = request.Entries[covered:]
 	var stored raft.Log
 	if t.storage.Log.GetLog(index, &stored) == nil && stored.Term != term {
 		// The conflict makes Raft truncate its log here. The placeholder is never applied or replicated: no entry precedes it.
