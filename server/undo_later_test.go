@@ -116,6 +116,9 @@ func (s *story) make(words []string) *changesv1.Change {
 		request = &changesv1.RemovePrincipalFromResourceRequest{PrincipalId: a, ResourceUri: b}
 	case "add-in":
 		s.apply(changeWith(&accessv1.CreateScopedGroupRequest{Name: "group:g", Scope: b}), changeWith(&accessv1.AddGroupMembersRequest{Name: "group:g@" + b, Members: []string{a}}))
+	case "grant-in": // the reader role and one with a scope, in one change
+		s.apply(changeWith(&accessv1.CreateScopedRoleRequest{Name: "own", Scope: words[3], Permissions: []string{"read"}}),
+			changeWith(&permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: a, ResourceUri: b, Roles: []string{"reader", "own@" + words[3]}}))
 	case "drop-in":
 		request = &accessv1.RemoveGroupMembersRequest{Name: "group:g@" + b, Members: []string{a}}
 	case "provision":
@@ -315,6 +318,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move, with a revocation at its target undone", "grant a /z; grant b /x; *revoke a /z; *move /x /z; undo 3", "", "a /z, b /x"},
 		{"a move, closed and undone", "grant a /x; *move /x /z; close /z; undo 3", "", "a /x"},
 		{"a move, and a group deleted there", "grant a /x; grant group:g /z; *move /x /z; delete-group", "MOVED_SINCE", "a /z"},
+		{"one of two roles, moved out of its scope", "grant b /t/x; grant-in a /t/x /t; *remove a; move /t/x /z", "CHANGED_SINCE", "a /z, b /z, role own@/t"},
 		{"a move, and a scoped group deleted there", "add-in b /t; grant a /t/x; grant group:g@/t /t/z; *move /t/x /t/z; delete-group @/t", "MOVED_SINCE", "a /t/z"},
 		{"a move, renamed since", "provision u; grant corp/u /x; *move /x /z; rename u v", "", "corp/v /x"},
 		{"a grant before a blocked move", "grant b /x; *grant a /x; *move /x /z; close /z", "MOVED_SINCE", "b /z, closed /z"},

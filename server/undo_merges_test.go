@@ -48,6 +48,9 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"restored as one after two renames", "provision u; add corp/u; *add corp/v; delete-group; rename u w; rename w v; undo 4", "CHANGED_SINCE", "member corp/v"},
 		{"restored as one after a move", "grant b /x; grant a /x/d; *grant a /z/d; remove a; move /x /z; undo 4", "CHANGED_SINCE", "a /z/d, b /z"},
 		{"restored as one, and both are new", "provision u; *add corp/u; *add corp/v; delete-group; rename u v; undo 4", "", ""},
+		{"restored as one, and one of the new ones expires", "provision u; *add corp/u - 1d; *add corp/v; delete-group; rename u v; undo 4", "", ""},
+		{"restored as one, and the other new one expires", "provision u; *add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 4", "", ""},
+		{"restored as one with an older one that lasts longer", "provision u; add corp/v; *add corp/u - 1d; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
 		{"restored as one, and deleted again", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4; undo 6", "", ""},
 		{"restored beside another", "provision u; add a; *add corp/u; delete-group; rename u v; undo 4", "", "member a"},
 
@@ -58,6 +61,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"not carried, onto a grant that is revoked too", gone + "; grant a /z; move /x /z; *revoke a /z", "", "a /z, b /z"},
 		{"not carried, and granted at the target", gone + "; move /x /z; *grant a /z", "", "a /z~, b /z"},
 		{"not carried, onto a grant that is undone", gone + "; grant a /z; move /x /z; undo 5", "", "a /z~, b /z"},
+		{"revoked and not carried, and all is undone", "grant b /x; *grant a /x; revoke a /x; grant a /z; move /x /z; undo 4; undo 3", "", "b /z"},
 		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
 		{"changed again, onto another grant", "grant b /x; grant a /x; *revoke a /x; grant a /x 1d; *revoke a /x; grant a /z; move /x /z", "", "a /z, b /z"},
 		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "CHANGED_SINCE", "closed /z"},

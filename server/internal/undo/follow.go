@@ -114,6 +114,9 @@ func (t *tracker) note(e *fsm.Entry, before, after value, reverts attribution) {
 		}
 		return
 	}
+	if t.isExtendedByOrigin(e, before, after) {
+		return
+	}
 	// An undo that overlaps an earlier one can give an item back only to take it again.
 	for i := top; i >= 0 && len(e.Undoes) > 0 && t.later[i].revision == e.Revision; i-- {
 		if t.later[i].from == after {

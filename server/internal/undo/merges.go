@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
@@ -35,6 +37,13 @@ func (ts *trackers) mergeRestored(r *Request, e *fsm.Entry, later *timeline) {
 			}
 		}
 	}
+}
+
+// isExtendedByOrigin reports whether an undo that has just restored a merged item now extends it, because another origin lasted longer.
+// That is no later change: mergeRestored decides whether the other origin conflicts.
+func (t *tracker) isExtendedByOrigin(e *fsm.Entry, before, after value) bool {
+	return t.isOrigin && before.exists && after.outlasts(before) && len(e.Undoes) == 1 &&
+		slices.ContainsFunc(t.popped, func(c laterChange) bool { return c.removes() && slices.Contains(c.undone, e.Revision) })
 }
 
 func countOrigins(same []*tracker) (count int) {

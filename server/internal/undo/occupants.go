@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -48,7 +49,8 @@ func (o *occupant) observe(e *fsm.Entry, before, after value, isUndo bool) {
 
 // isOccupantUndoneBy reports whether an entry undoes what happened at the destination between the step and the move.
 func (t *tracker) isOccupantUndoneBy(reverts attribution) bool {
-	return t.occupant != nil && !t.isChangedLater() && t.revision < reverts.first && reverts.first < t.occupant.moved
+	return t.occupant != nil && t.revision < reverts.first && reverts.first < t.occupant.moved &&
+		!slices.ContainsFunc(t.later, func(c laterChange) bool { return c.revision >= t.occupant.moved })
 }
 
 func (ts *trackers) occupantOf(r *Request, t *tracker) value {

@@ -113,27 +113,33 @@ func (ts *trackers) isUndone(t *tracker) bool {
 }
 
 // remainder returns what remains of a resolved step.
-func (ts *trackers) remainder(i int, step Step) (steps []Step) {
-	var places []item // where its items are now: nearly always in one place
-	rebased, kept := map[item][]fsm.ID{}, 0
+func (ts *trackers) remainder(r *Request, i int, step Step) (steps []Step) {
+	if !slices.ContainsFunc(ts.ofStep[i], func(t *tracker) bool { return !t.applies || t.hasMoved(step.Change) }) {
+		return []Step{step}
+	}
+	scopes := map[fsm.ID]string{}
+	for _, role := range step.Change.Roles {
+		scopes[idOf(role.Id)] = r.Project.ScopeOf(role.Name)
+	}
+	type part struct {
+		place      item // where the items are now: nearly always in one place
+		outOfScope bool // the inverse will fail, which must not hold back the other roles and permissions
+	}
+	var parts []part
+	rebased := map[part][]fsm.ID{}
 	for _, t := range ts.ofStep[i] {
 		if !t.applies {
 			continue
 		}
-		place := item{principal: t.principal, on: t.on}
-		if rebased[place] == nil {
-			places = append(places, place)
+		scope := scopes[t.granted]
+		p := part{item{principal: t.principal, on: t.on}, scope != "" && !isWithin(t.on, scope)}
+		if rebased[p] == nil {
+			parts = append(parts, p)
 		}
-		rebased[place] = append(rebased[place], t.granted)
-		if !t.hasMoved(step.Change) {
-			kept++
-		}
+		rebased[p] = append(rebased[p], t.granted)
 	}
-	if kept == len(ts.ofStep[i]) {
-		return []Step{step}
-	}
-	for _, place := range places {
-		steps = append(steps, step.at(place, rebased[place]...))
+	for _, p := range parts {
+		steps = append(steps, step.at(p.place, rebased[p]...))
 	}
 	return steps
 }

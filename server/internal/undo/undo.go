@@ -108,7 +108,7 @@ func (r *Request) Rebase(steps []Step) (plan Plan) {
 	items.spareOccupants(r, steps, after, results)
 	items.restoreMerged(r, steps, after, results)
 	for i, step := range steps {
-		results[i].steps = append(items.remainder(i, step), results[i].steps...)
+		results[i].steps = append(items.remainder(r, i, step), results[i].steps...)
 	}
 	r.keepDeleted(later, steps, results)
 	created.resolve(r, steps, after, results)
