@@ -14,6 +14,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 	t.Parallel()
 	const swapped = "provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v"
 	const gone = "grant b /x; grant a /x 1d; *grant a /x; *revoke a /x"
+	const restored = "; remove a; move /x /z; undo 5"
 	for _, c := range []undoCase{
 		{"members of a deleted group", "provision u; add corp/u; *add corp/v; *delete-group; rename u v", "", "member corp/v"},
 		{"members of a deleted group, the other way", "provision u; add corp/v; *add corp/u; *delete-group; rename u v", "", "member corp/v"},
@@ -51,6 +52,12 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"restored as one, and one of the new ones expires", "provision u; *add corp/u - 1d; *add corp/v; delete-group; rename u v; undo 4", "", ""},
 		{"restored as one, and the other new one expires", "provision u; *add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 4", "", ""},
 		{"restored as one with an older one that lasts longer", "provision u; add corp/v; *add corp/u - 1d; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one, and one was extended since", "provision u; *add corp/u - 2d; add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 5", "CHANGED_SINCE CHANGED_SINCE", "member corp/v"},
+		{"restored as one, and one was extended to the other's expiry", "grant b /x; *grant a /x/d 2d; grant a /x/d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and one is older", "grant b /x; grant a /x/d 1d; *grant a /x/d 2d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and one is older with the other's expiry", "grant b /x; grant a /x/d 1d; *grant a /x/d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and one was granted again", "grant b /x; grant a /x/d; *revoke a /x/d; grant a /x/d 1d; *grant a /z/d; remove a; move /x /z; undo 6", "CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and one is undone with that", "grant b /x; *grant a /x/d; *grant a /z/d; remove a; move /x /z; undo 3 4", "", "b /z"},
 		{"restored as one, and deleted again", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4; undo 6", "", ""},
 		{"restored beside another", "provision u; add a; *add corp/u; delete-group; rename u v; undo 4", "", "member a"},
 
@@ -62,6 +69,8 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"not carried, and granted at the target", gone + "; move /x /z; *grant a /z", "", "a /z~, b /z"},
 		{"not carried, onto a grant that is undone", gone + "; grant a /z; move /x /z; undo 5", "", "a /z~, b /z"},
 		{"revoked and not carried, and all is undone", "grant b /x; *grant a /x; revoke a /x; grant a /z; move /x /z; undo 4; undo 3", "", "b /z"},
+		{"revoked and not carried, and all is undone twice", "grant b /x; *grant a /x; revoke a /x; grant a /z; move /x /z; undo 3 4; undo 6; undo 7", "", "b /z"},
+		{"the same with an expiring grant", "grant b /x; *grant a /x; revoke a /x; grant a /z 1d; move /x /z; undo 3 4; undo 6; undo 7", "", "b /z"},
 		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
 		{"changed again, onto another grant", "grant b /x; grant a /x; *revoke a /x; grant a /x 1d; *revoke a /x; grant a /z; move /x /z", "", "a /z, b /z"},
 		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "CHANGED_SINCE", "closed /z"},

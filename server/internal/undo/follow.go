@@ -73,7 +73,9 @@ func (ts *trackers) noteItem(r *Request, e *fsm.Entry, c itemTransition, reverts
 		if !r.Budget.Spend(1 + len(t.popped) + len(t.ignored)) {
 			return
 		}
-		t.occupant.observe(e, c.before, c.after, reverts.lastOwn != 0 || t.isOccupantUndoneBy(reverts))
+		if t.occupant != nil && (t.occupant.seen == 0 || !t.togglesLater(e, c.after.outlasts(c.before))) {
+			t.occupant.observe(e, c.before, c.after, reverts.lastOwn != 0 || t.isOccupantUndoneBy(reverts))
+		}
 		t.note(e, c.before, c.after, reverts)
 	}
 }

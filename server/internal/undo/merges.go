@@ -28,7 +28,8 @@ func (ts *trackers) mergeRestored(r *Request, e *fsm.Entry, later *timeline) {
 			seen[c.item] = true
 		}
 		for it, count := range origins {
-			if same := ts.of(it, revision); count > 1 && r.Budget.Spend(len(same)) && count > countOrigins(same) {
+			if same := ts.of(it, revision); count > 1 && r.Budget.Spend(len(same)) &&
+				(count > countOrigins(same) || slices.ContainsFunc(same, func(t *tracker) bool { return t.hasOtherSource(e) })) {
 				for _, t := range same {
 					if t.after.exists && t.current().exists {
 						t.later = append(t.later, laterChange{revision: e.Revision, value: t.current()})
@@ -37,6 +38,12 @@ func (ts *trackers) mergeRestored(r *Request, e *fsm.Entry, later *timeline) {
 			}
 		}
 	}
+}
+
+// hasOtherSource reports whether an item that an entry has restored also stands for a change that is not to be undone.
+func (t *tracker) hasOtherSource(e *fsm.Entry) bool {
+	isBetween := func(c laterChange) bool { return c.revision != 0 && c.revision < e.Revision }
+	return t.current().exists && (t.isOrigin && t.before.exists || slices.ContainsFunc(t.later, isBetween))
 }
 
 // isExtendedByOrigin reports whether an undo that has just restored a merged item now extends it, because another origin lasted longer.

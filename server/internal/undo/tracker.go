@@ -92,6 +92,13 @@ func undoesAny(e *fsm.Entry, revisions []uint64) bool {
 	})
 }
 
+// togglesLater reports whether a change of an entry undoes or redoes a later change of the item itself, as opposed to its occupant.
+func (t *tracker) togglesLater(e *fsm.Entry, gives bool) bool {
+	top := len(t.later) - 1
+	return top >= 0 && gives != t.later[top].gives && undoesAny(e, t.later[top].made) ||
+		slices.ContainsFunc(t.popped, func(c laterChange) bool { return gives == c.gives && undoesAny(e, c.undone) })
+}
+
 // current returns the value that the step and the later changes leave.
 func (t *tracker) current() value {
 	if n := len(t.later); n > 0 {
