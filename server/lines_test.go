@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/gzip"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"runtime"
 	"runtime/metrics"
 	"slices"
@@ -235,11 +237,34 @@ func TestImportLinesStall(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			start := time.Now()
 			status, body := newNodeForLines(t).overConnection(1000, text)
-			if took := time.Since(start); took > 2*maxQuiet || status != http.StatusGatewayTimeout || !strings.Contains(body, "IMPORT_QUIET") {
+			if took := time.Since(start); took > 2*maxQuiet || status != http.StatusGatewayTimeout ||
+				!strings.Contains(body, "IMPORT_QUIET") || !strings.Contains(body, "without pausing; 0 rows were imported") {
 				t.Errorf("%s: after %s, status %d, %s", name, took, status, body)
 			}
 		})
 	}
+}
+
+// net/http cancels the request when a read times out, and the import can see that first.
+func TestImportLinesStallCancelsFirst(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		stall := readerFunc(func([]byte) (int, error) {
+			synctest.Wait()
+			cancel()
+			synctest.Wait()
+			return 0, os.ErrDeadlineExceeded
+		})
+		row := strings.NewReader(`{"principal":"zoe","role":"reader","resource":"/new"}` + "\n")
+		request, answer := httptest.NewRequestWithContext(ctx, http.MethodPost, importPath, io.MultiReader(row, stall)), httptest.NewRecorder()
+		request.Header.Set("Authorization", "Bearer "+rootKey)
+		request.Header.Set("Content-Type", httpcall.JSONLines)
+		newRESTConn(newNodeForLines(t).node).handler.ServeHTTP(answer, request)
+		body := answer.Body.String()
+		if answer.Code != http.StatusGatewayTimeout || !strings.Contains(body, "IMPORT_QUIET") || !strings.Contains(body, "without pausing; 0 rows were imported") {
+			t.Errorf("status %d, %s", answer.Code, body)
+		}
+	})
 }
 
 // An import may wait for longer than a client may be silent, also once all lines are there.

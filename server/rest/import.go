@@ -6,10 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
+	"strings"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
@@ -56,14 +59,29 @@ func importLines(conn grpc.ClientConnInterface) lineMethod {
 		if err != nil {
 			return nil, err
 		}
-		if err := sendLines(stream, request, text); err != nil {
-			_ = stream.(stoppable).CloseWithError(err)
+		unread := sendLines(stream, request, text)
+		if unread != nil {
+			_ = stream.(stoppable).CloseWithError(unread)
 		} else {
 			_ = stream.CloseSend()
 		}
 		answer := &changesv1.ImportResponse{}
-		return answer, stream.RecvMsg(answer)
+		err = stream.RecvMsg(answer)
+		if unread != nil && status.Code(err) == codes.Canceled {
+			err = withCause(err, unread)
+		}
+		return answer, err
 	}
+}
+
+// withCause replaces the cancellation in an import's error by its cause, and keeps how far the import came. net/http cancels a request
+// when a read of its body fails, and the handler may see that before the read's own error.
+func withCause(cancelled, cause error) error {
+	values := map[string]string{}
+	maps.Copy(values, reason.Metadata(cause))
+	maps.Copy(values, reason.Metadata(cancelled))
+	progress := strings.TrimPrefix(status.Convert(cancelled).Message(), context.Canceled.Error())
+	return reason.Error(status.Code(cause), reason.Of(cause), status.Convert(cause).Message()+progress, values)
 }
 
 // sendLines sends rows as they come, together what has come together. It returns what is wrong with the text: the answer says if the
