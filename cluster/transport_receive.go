@@ -8,7 +8,7 @@ import (
 )
 
 // receive hands Raft the requests of other nodes, one at a time. It makes up for the ways in which Raft mishandles snapshots on a
-// follower (v1.7.3): see "Installing a snapshot" in DESIGN.md.
+// follower (v1.7.3): see "Workarounds for hashicorp/raft" in DESIGN.md.
 func (t *raftTransport) receive() {
 	for {
 		select {
@@ -29,6 +29,8 @@ func (t *raftTransport) handle(request raft.RPC) raft.RPCResponse {
 	case *raft.InstallSnapshotRequest:
 		return t.install(command, request.Reader)
 	case *raft.AppendEntriesRequest:
+		// Raft commits up to its own last entry, but those beyond the request may be a deposed leader's (v1.7.3).
+		command.LeaderCommitIndex = min(command.LeaderCommitIndex, command.PrevLogEntry+uint64(len(command.Entries)))
 		return t.pass(t.afterSnapshot(command), nil)
 	default:
 		t.letCampaign(command)

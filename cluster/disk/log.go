@@ -344,7 +344,7 @@ func (s *Log) ForRaft() interface {
 	raft.LogStore
 	raft.StableStore
 } {
-	return raftLog{s}
+	return &raftLog{Log: s}
 }
 
 func (s *Log) close() error {
