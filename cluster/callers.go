@@ -272,7 +272,7 @@ func (n *Node) watchMembers() {
 		case leader != "":
 			heard = time.Now()
 			n.removed.Store(false)
-		case time.Since(heard) >= leaderlessTimeout && n.HasState() && !n.leaving.Load():
+		case time.Since(heard) >= n.scaled(leaderlessTimeout) && n.HasState() && !n.leaving.Load():
 			heard = time.Now() // as long again until others are asked again
 			if removed, known := n.callers.askMembership(members); known {
 				n.removed.Store(removed)
@@ -288,7 +288,7 @@ func (n *Node) watchMembers() {
 // askMembership asks the other members whether this node was removed. A member that knows of
 // the removal refuses the call. If no member answers that knows the leader, nothing is known.
 func (c *callerCheck) askMembership(members []uuid.UUID) (removed, known bool) {
-	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
+	ctx, cancel := context.WithTimeout(c.ctx, c.scaled(statusTimeout))
 	defer cancel()
 	answers := c.statuses(ctx, c.allBut(members, c.id))
 	if newest := newestOf(answers); newest.GetLeaderId() != "" {

@@ -128,10 +128,8 @@ func (c *commitNews) tell(id raft.ServerID, term, committed uint64) {
 	var entry raft.Log
 	told := false
 	if err := c.store.GetLog(committed, &entry); err == nil {
-		self := []byte(c.serverID())
 		request := &raft.AppendEntriesRequest{
-			RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self},
-			Term:      term, PrevLogEntry: committed, PrevLogTerm: entry.Term, LeaderCommitIndex: committed,
+			RPCHeader: c.header(), Term: term, PrevLogEntry: committed, PrevLogTerm: entry.Term, LeaderCommitIndex: committed,
 		}
 		var response raft.AppendEntriesResponse
 		err = c.network.AppendEntries(id, raft.ServerAddress(id), request, &response)

@@ -106,6 +106,9 @@ type Config struct {
 	// TrailingLogs is how many log entries stay behind a snapshot (default 10240), or
 	// as many as take SnapshotBytes if those are fewer.
 	TrailingLogs uint64
+	// RaftMultiplier scales Raft's heartbeat, election and leader lease timeouts, and those for reaching other
+	// nodes: from 1, the default, to MaxRaftMultiplier.
+	RaftMultiplier int
 	// HungStoreTimeout is how long a write to the log may take (default 10 s). After
 	// that the disk counts as hung, and the node fails as if the write had.
 	HungStoreTimeout time.Duration
@@ -133,6 +136,9 @@ type Description struct {
 	StateBytes uint64
 }
 
+// MaxRaftMultiplier is the largest Config.RaftMultiplier.
+const MaxRaftMultiplier = 10
+
 const (
 	defaultSnapshotThreshold = 8192
 	defaultSnapshotInterval  = 30 * time.Second
@@ -152,6 +158,8 @@ func (c *Config) complete() error {
 		return errors.New("cluster: a listen address for other nodes is required")
 	case c.FSM == nil:
 		return errors.New("cluster: a state machine is required")
+	case c.RaftMultiplier < 0 || c.RaftMultiplier > MaxRaftMultiplier:
+		return fmt.Errorf("cluster: invalid Raft multiplier %d: expected 1 to %d", c.RaftMultiplier, MaxRaftMultiplier)
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

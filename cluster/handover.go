@@ -96,7 +96,7 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 // tryHandover has Raft hand leadership to a voter, and returns when it has tried.
 func (c *memberChanges) tryHandover(to uuid.UUID) error {
 	c.handovers.Add(1)
-	time.AfterFunc(handoverTime, func() { c.handovers.Add(-1) })
+	time.AfterFunc(c.handoverTime(), func() { c.handovers.Add(-1) })
 	return c.raft.LeadershipTransferToServer(raft.ServerID(to.String()), raft.ServerAddress(to.String())).Error()
 }
 
@@ -139,7 +139,7 @@ func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, ta
 			bad++
 		case is.GetLowDisk():
 			low++
-		case !c.follows(id, is), time.Since(c.missed[id]) < handoverTime:
+		case !c.follows(id, is), time.Since(c.missed[id]) < c.handoverTime():
 			// Raft waits for such a one, and takes no writes meanwhile. If it still waits since the last
 			// time, and this node then loses the lead, it would not take any until the node starts again (v1.7.3).
 			behind++
@@ -152,8 +152,8 @@ func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, ta
 		switch {
 		case low > 0:
 			why = "is low on disk space: " + shortage(answers[target].GetFreeDiskBytes(), answers[target].GetEnoughDiskBytes())
-		case time.Since(c.missed[target]) < handoverTime:
-			why = "failed to take over a moment ago: try again in " + handoverTime.String()
+		case time.Since(c.missed[target]) < c.handoverTime():
+			why = "failed to take over a moment ago: try again in " + c.handoverTime().String()
 		case behind > 0:
 			why = "has not caught up"
 		case bad > 0:

@@ -162,6 +162,10 @@ func TestLeaderStalls_Long(t *testing.T) {
 			return revision > 0
 		})
 	})
+	clustertest.WaitFor(t, "the old leader stops acting as one, although it cannot store the new term", func() bool {
+		_, leads := old.leaderTerm()
+		return !leads
+	})
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if index, err := old.ReadIndex(ctx); err == nil && index < revision {

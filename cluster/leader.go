@@ -104,7 +104,17 @@ func (r *raftNode) sayLeader(said raft.ServerID) raft.ServerID {
 func (r *raftNode) leaderTerm() (uint64, bool) {
 	term := r.raft.CurrentTerm()
 	leads := r.raft.State() == raft.Leader
-	return term, leads && r.raft.CurrentTerm() == term && !r.mismatch.Wrong()
+	return term, leads && r.raft.CurrentTerm() == term && r.heardTerm.Load() <= term && !r.mismatch.Wrong()
+}
+
+// heardOfTerm notes that another node leads in a term. A leader of an earlier one then stops acting as such, even if a stalled disk keeps
+// Raft from stepping down.
+func (r *raftNode) heardOfTerm(term uint64) {
+	for known := r.heardTerm.Load(); known < term; known = r.heardTerm.Load() {
+		if r.heardTerm.CompareAndSwap(known, term) {
+			r.leaders.notify()
+		}
+	}
 }
 
 // otherLeader is the node that Raft follows; false if it knows none, or itself.

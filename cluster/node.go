@@ -28,10 +28,12 @@ const (
 	// closeTimeout is how long Close waits for Raft, counted in ticks of closeTick. After a slow commit, Raft gets closeGrace at least.
 	closeTimeout, closeTick, closeGrace = 5 * time.Second, 100 * time.Millisecond, time.Second
 
+	// Config.RaftMultiplier scales these three.
 	heartbeatTimeout   = time.Second
 	electionTimeout    = time.Second
 	leaderLeaseTimeout = 500 * time.Millisecond
-	commitTimeout      = 500 * time.Millisecond
+
+	commitTimeout = 500 * time.Millisecond
 
 	// One commit serves between minBatch and maxBatch entries at most, by the memory of the node.
 	minBatch, maxBatch = 64, 256
@@ -106,7 +108,7 @@ func open(cfg Config, opts options) (_ *Node, err error) {
 		return nil, err
 	}
 	n := &Node{
-		raftNode: &raftNode{snapshotting: semaphore.NewWeighted(1)}, cfg: cfg,
+		raftNode: &raftNode{multiplier: cfg.RaftMultiplier, snapshotting: semaphore.NewWeighted(1)}, cfg: cfg,
 		applying: semaphore.NewWeighted(maxApplyingBytes), refusals: limit.Rate{Every: time.Second, Burst: 10},
 		started: make(chan struct{}), left: make(chan struct{}), failed: make(chan struct{}), stopped: make(chan struct{}),
 	}
@@ -182,7 +184,8 @@ func (n *Node) connect(opts options) error {
 		TLS:     n.cfg.TLS,
 		Network: n.cfg.Network,
 
-		Insecure: n.cfg.Insecure,
+		Insecure:          n.cfg.Insecure,
+		TimeoutMultiplier: n.multiplier,
 	})
 	n.peers = &peers{n.raftNode, wire.NewCalls(n.listener), n.status}
 	n.joiner = &joiner{
@@ -283,9 +286,9 @@ func (n *Node) nodeID() (uuid.UUID, error) {
 func (n *Node) raftConfig() *raft.Config {
 	c := raft.DefaultConfig()
 	c.ProtocolVersion = raft.ProtocolVersionMax
-	c.HeartbeatTimeout = heartbeatTimeout
-	c.ElectionTimeout = electionTimeout
-	c.LeaderLeaseTimeout = leaderLeaseTimeout
+	c.HeartbeatTimeout = n.scaled(heartbeatTimeout)
+	c.ElectionTimeout = n.scaled(electionTimeout)
+	c.LeaderLeaseTimeout = n.scaled(leaderLeaseTimeout)
 	c.CommitTimeout = commitTimeout
 	c.BatchApplyCh = true
 	// Raft reads as many entries at a time for each follower that is behind, however large they are.

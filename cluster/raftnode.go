@@ -25,8 +25,11 @@ type raftNode struct {
 	mismatch  *mismatch.Detector
 	addresses *gossip.AddressBook
 
+	multiplier int // of timeouts: see Config.RaftMultiplier
+
 	leaders       leaderWatch
 	leaderChanges atomic.Uint64 // times that the node found a leader
+	heardTerm     atomic.Uint64 // the newest in which another node has led; Raft may not have stored it yet
 	barriers      termBarrier
 
 	// snapshotting is held while a snapshot is taken or installed. Of two that overlap, Raft would take the one that finishes last for
@@ -38,6 +41,17 @@ type raftNode struct {
 func (r *raftNode) Err() error { return context.Cause(r.ctx) }
 
 func (r *raftNode) serverID() raft.ServerID { return raft.ServerID(r.id.String()) }
+
+// header identifies this node in a Raft message.
+func (r *raftNode) header() raft.RPCHeader {
+	self := []byte(r.serverID())
+	return raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}
+}
+
+// scaled applies the multiplier to a timeout for other nodes.
+func (r *raftNode) scaled(timeout time.Duration) time.Duration {
+	return timeout * time.Duration(max(r.multiplier, 1))
+}
 
 // voters are the voters of the latest configuration.
 func (r *raftNode) voters() ([]raft.Server, error) {
@@ -64,10 +78,10 @@ func (r *raftNode) IsSoleVoter() bool {
 // instead of after a heartbeat timeout: Raft looks at its timer at once when the
 // timeout becomes shorter. A node that does hear of a leader does nothing.
 func (r *raftNode) campaign() {
-	c := r.raft.ReloadableConfig()
-	c.HeartbeatTimeout, c.ElectionTimeout = heartbeatTimeout+time.Millisecond, electionTimeout+time.Millisecond
+	c, heartbeat, election := r.raft.ReloadableConfig(), r.scaled(heartbeatTimeout), r.scaled(electionTimeout)
+	c.HeartbeatTimeout, c.ElectionTimeout = heartbeat+time.Millisecond, election+time.Millisecond
 	err := r.raft.ReloadConfig(c)
-	c.HeartbeatTimeout, c.ElectionTimeout = heartbeatTimeout, electionTimeout
+	c.HeartbeatTimeout, c.ElectionTimeout = heartbeat, election
 	if err = errors.Join(err, r.raft.ReloadConfig(c)); err != nil {
 		r.log.Warn("cannot start the election early; it will start after the usual timeout", "error", err)
 	}

@@ -52,8 +52,7 @@ func (w *stallWatch) run() {
 			continue
 		}
 		// The voter campaigns at once, and others vote although they hear of a leader. It is an election like any other.
-		self := []byte(w.serverID())
-		request := &raft.TimeoutNowRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self}}
+		request := &raft.TimeoutNowRequest{RPCHeader: w.header()}
 		err := w.network.TimeoutNow(raft.ServerID(to.String()), raft.ServerAddress(to.String()), request, new(raft.TimeoutNowResponse))
 		if err == nil {
 			w.heard.Store(new(time.Now()))
@@ -68,7 +67,7 @@ func (w *stallWatch) run() {
 func (w *stallWatch) successor(term uint64) (best uuid.UUID, ok bool) {
 	voters, _ := w.voters()
 	others := slices.DeleteFunc(voterIDs(voters), func(id uuid.UUID) bool { return id == w.id })
-	ctx, cancel := context.WithTimeout(w.ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(w.ctx, w.scaled(probeTimeout))
 	defer cancel()
 	answers := w.ask(ctx, others, &nodev1.StatusRequest{ProbeDisk: true})
 	var logs []uint64 // the last index of each who can vote

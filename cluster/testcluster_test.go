@@ -129,7 +129,7 @@ func (c *testCluster) open(m *testMember) {
 	opts := m.opts
 	opts.address = c.net.relayed
 	opts.disk.NoSync = !c.synced
-	opts.lease = cmp.Or(opts.lease, heartbeatTimeout) // the longest that Raft allows: a leader outlasts a pause of a busy machine
+	opts.lease = cmp.Or(opts.lease, heartbeatTimeout*time.Duration(max(m.cfg.RaftMultiplier, 1))) // the longest that Raft allows: a leader outlasts a pause of a busy machine
 	n, err := open(m.cfg, opts)
 	if err != nil {
 		c.t.Fatalf("open: %v", err)

@@ -31,12 +31,13 @@ const (
 	appendTime = 500 * time.Millisecond
 	// retryPause is the wait before a follower that does not answer is asked again.
 	retryPause = 100 * time.Millisecond
-	// handoverTime is how long a handover of leadership may wait for a follower: no request
-	// that is under way at its begin takes longer.
-	handoverTime = transportTimeout + electionTimeout
 	// snapshotConn follows the id of a node where a connection for a snapshot is asked for.
 	snapshotConn = "/snapshot"
 )
+
+// handoverTime is how long a handover of leadership may wait for a follower: no request
+// that is under way at its begin takes longer.
+func (r *raftNode) handoverTime() time.Duration { return transportTimeout + r.scaled(electionTimeout) }
 
 // raftTransport is Raft's transport: the network's, which the leader helps in two ways. A
 // follower gets no more bytes at once than a slow connection carries in time, and one that
@@ -50,6 +51,8 @@ type raftTransport struct {
 	commits  *commitNews
 	started  <-chan struct{} // closed when the node has started
 	consumer chan raft.RPC   // what came in and is for Raft
+
+	heartbeats chan *raft.AppendEntriesRequest // acknowledged, but not yet seen by Raft
 
 	installing atomic.Bool // until the entries that a snapshot supersedes are discarded
 }
@@ -72,9 +75,10 @@ func newRaftTransport(n *Node) *raftTransport {
 	t := &raftTransport{
 		network: overNetwork, raftNode: n.raftNode, changes: n.changes, storage: n.storage,
 		commits: newCommitNews(n.raftNode, n.storage.Log, overNetwork),
-		started: n.started, consumer: make(chan raft.RPC),
+		started: n.started, consumer: make(chan raft.RPC), heartbeats: make(chan *raft.AppendEntriesRequest, 1),
 	}
 	go t.receive()
+	go t.passHeartbeats()
 	return t
 }
 

@@ -81,10 +81,8 @@ func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Re
 // skip responds to a snapshot without installing it.
 func (t *raftTransport) skip(request *raft.InstallSnapshotRequest, data io.Reader, success bool) raft.RPCResponse {
 	_, err := io.Copy(io.Discard, data) // the next request follows it on the connection
-	self := []byte(t.serverID())
 	return raft.RPCResponse{Error: err, Response: &raft.InstallSnapshotResponse{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: self, Addr: self},
-		Term:      max(request.Term, t.raft.CurrentTerm()), Success: success,
+		RPCHeader: t.header(), Term: max(request.Term, t.raft.CurrentTerm()), Success: success,
 	}}
 }
 

@@ -82,7 +82,11 @@ type nodeKind struct {
 }
 
 // NewCalls returns connections that the listener's node opens.
-func NewCalls(l *Listener) *Calls { return newCalls(l.Dial, redial) }
+func NewCalls(l *Listener) *Calls {
+	params := redial
+	params.MinConnectTimeout = l.node.scaled(params.MinConnectTimeout)
+	return newCalls(l.Dial, params)
+}
 
 func newCalls(dial func(context.Context, Kind, uuid.UUID) (net.Conn, error), redial grpc.ConnectParams) *Calls {
 	return &Calls{dial: dial, redial: redial, conns: make(map[nodeKind]*outgoing)}

@@ -19,7 +19,7 @@ var errPlaintext = errors.New("the node is on another machine, and the connectio
 
 // Dial opens a connection of a kind to a node.
 func (l *Listener) Dial(ctx context.Context, kind Kind, target uuid.UUID) (net.Conn, error) {
-	return l.open(ctx, kind, target, maxUnacknowledged)
+	return l.open(ctx, kind, target, l.node.scaled(maxUnacknowledged))
 }
 
 // DialSlow is dial for what a node may take half a minute to read, such as a snapshot that
@@ -45,7 +45,7 @@ func (l *Listener) open(ctx context.Context, kind Kind, target uuid.UUID, silenc
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, l.node.scaled(handshakeTimeout))
 	defer cancel()
 	open, err := l.greet(ctx, tracked, hello{kind: kind, cluster: *cluster, epoch: l.node.Epoch(), caller: l.node.Self, target: target})
 	if err != nil {
@@ -81,11 +81,11 @@ func (l *Listener) dial(ctx context.Context, address string, silence time.Durati
 		if err := l.allow(address); err != nil {
 			return nil, err
 		}
-		ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+		ctx, cancel := context.WithTimeout(ctx, l.node.scaled(connectTimeout))
 		defer cancel()
 		return network.Dial(ctx, address, silence)
 	}
-	dialer := net.Dialer{Timeout: connectTimeout, Control: func(_, address string, conn syscall.RawConn) error {
+	dialer := net.Dialer{Timeout: l.node.scaled(connectTimeout), Control: func(_, address string, conn syscall.RawConn) error {
 		if err := l.allow(address); err != nil {
 			return err
 		}

@@ -56,6 +56,12 @@ type Config struct {
 	Insecure bool // lets connections without TLS leave the machine
 
 	Network Network // on which it calls others; nil for that of the machine
+
+	TimeoutMultiplier int // scales the timeouts for connecting, handshakes and unacknowledged data; 0 counts as 1
+}
+
+func (c *Config) scaled(timeout time.Duration) time.Duration {
+	return timeout * time.Duration(max(c.TimeoutMultiplier, 1))
 }
 
 // A Listener takes all connections between nodes. After its handshake it gives each to whoever
@@ -238,7 +244,7 @@ func refusalOf(err error) string {
 // admit runs the handshake of the node that is called. The connection that it returns is
 // encrypted if the node has TLS.
 func (l *Listener) admit(conn net.Conn) (net.Conn, Kind, error) {
-	if err := conn.SetDeadline(time.Now().Add(handshakeTimeout)); err != nil {
+	if err := conn.SetDeadline(time.Now().Add(l.node.scaled(handshakeTimeout))); err != nil {
 		return nil, 0, err
 	}
 	conn, certified, err := l.answerTLS(conn)

@@ -32,6 +32,8 @@ func TestServeRefuses(t *testing.T) {
 		{"--dev --tls-cert a.pem --tls-key b.pem", "remit: --tls-cert, --tls-key and --tls-ca must be used together" + hint},
 		{"--dev --gossip-key short", "remit: invalid --gossip-key: expected 32 bytes in base64; generate one with openssl rand -base64 32" + hint},
 		{"--dev --staleness-bound 1s", "remit: --staleness-bound 1s: must be at least 2s" + hint},
+		{"--dev --raft-multiplier 0", "remit: --raft-multiplier 0: must be from 1 to 10" + hint},
+		{"--dev --raft-multiplier 11", "remit: --raft-multiplier 11: must be from 1 to 10" + hint},
 		{"--dev --hung-store-timeout 1ms", "remit: --hung-store-timeout 1ms: must be at least 1s" + hint},
 		{"--dev --min-free-disk 0", "remit: --min-free-disk 0: must be at least 1" + hint},
 		{"--dev --memory-limit 4", "remit: --memory-limit 4: must be at least 64 (MiB)" + hint},

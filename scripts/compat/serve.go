@@ -27,7 +27,7 @@ var examples = map[string]string{
 	"config": "$dir/remit.yaml", "drain": "0s", "issuer-ca": "$authority", "issuer-proxy": "http://127.0.0.1:$port", "join-key": rootKey,
 	"log-format": "json", "max-connection-age": "10m", "otlp-endpoint": "http://127.0.0.1:$port", "private-issuers": "127.0.0.1",
 	"tls-ca-key": "$certificates/ca-key.pem", "tls-hosts": "remit.example.com", "trusted-proxies": "127.0.0.1",
-	"forward-auth-routes": "$dir/routes.yaml",
+	"forward-auth-routes": "$dir/routes.yaml", "raft-multiplier": "2",
 }
 
 // exclusive are groups of flags that cannot be combined: a node is given its certificate, or makes its own.

@@ -80,6 +80,8 @@ type Config struct {
 	HungStoreTimeout time.Duration
 	MinFreeDisk      uint64
 	StalenessBound   time.Duration
+	// RaftMultiplier scales Raft's timeouts, from 1 to cluster.MaxRaftMultiplier; 1 if zero.
+	RaftMultiplier int
 	// DrainDelay is how long a node that closes still takes new connections and calls. It says at once
 	// that it is not ready, but load balancers ask only now and then. A node without other members, or
 	// one that was not ready, does not wait.

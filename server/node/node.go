@@ -152,7 +152,7 @@ func (n *Node) openCluster() (err error) {
 		SnapshotThreshold: cfg.SnapshotThreshold, SnapshotInterval: cfg.SnapshotInterval, SnapshotBytes: cfg.SnapshotBytes,
 		TrailingLogs: cfg.TrailingLogs, MinFreeDisk: cfg.MinFreeDisk, HungStoreTimeout: cfg.HungStoreTimeout, MemoryLimit: cfg.MemoryLimit,
 		Describe: n.describe, Digest: n.digest, Await: n.await, Sums: n.sums, ApplyNoop: n.applyNoop, OnLeave: n.onLeave,
-		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied,
+		OnCommit: n.metrics.Committed, OnApply: n.metrics.Applied, RaftMultiplier: cfg.RaftMultiplier,
 	}
 	if cfg.JoinKey != "" {
 		own.Expect = cfg.Expect

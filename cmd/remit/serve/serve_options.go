@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cluster/wire"
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/auditlog"
@@ -80,6 +81,9 @@ func (o *serveOptions) validate() error {
 		if atLeast.value < atLeast.least {
 			return cli.Usagef("--%s %s: must be at least %s", atLeast.flag, atLeast.value, atLeast.least)
 		}
+	}
+	if factor := o.node.RaftMultiplier; factor < 1 || factor > cluster.MaxRaftMultiplier {
+		return cli.Usagef("--raft-multiplier %d: must be from 1 to %d", factor, cluster.MaxRaftMultiplier)
 	}
 	if age := o.node.MaxConnectionAge; age != 0 && age < minConnectionAge {
 		return cli.Usagef("--max-connection-age %s: must be at least %s, or 0 for no limit", age, minConnectionAge)
