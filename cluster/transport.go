@@ -100,7 +100,7 @@ func (t *raftTransport) mayCampaign() error {
 	case t.installing.Load():
 		return errInstalling
 	}
-	return nil
+	return t.requireVote()
 }
 
 // RequestPreVote asks whether a vote would be given.

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/hashicorp/raft"
@@ -26,4 +27,21 @@ func (t *raftTransport) letCampaign(command any) {
 	if len(voters) > 0 && !slices.ContainsFunc(voters, func(s raft.Server) bool { return string(s.ID) == string(header.ID) }) {
 		header.ID = []byte(voters[0].ID)
 	}
+}
+
+var errNonvoter = errors.New("this node is not a voter, so it cannot be the leader")
+
+// requireVote returns an error unless the node's own log makes it a voter. Raft does not check that when it is told to campaign (v1.7.3),
+// and a TimeoutNow can arrive after the node's demotion.
+func (t *raftTransport) requireVote() error {
+	select {
+	case <-t.started:
+	case <-t.ctx.Done():
+		return t.Err()
+	}
+	voters, err := t.voters()
+	if _, votes := find(voters, t.id); err == nil && !votes {
+		return errNonvoter
+	}
+	return err
 }

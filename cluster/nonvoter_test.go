@@ -1,0 +1,38 @@
+package cluster
+
+import (
+	"testing"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/remit-io/remit/cluster/clustertest"
+)
+
+// TimeoutNow has no term, so Raft obeys it however late it arrives. That may cost an election, but a node that has been demoted
+// meanwhile must not win it.
+func TestLateTimeoutNow_Long(t *testing.T) {
+	t.Parallel()
+	for _, role := range []string{"leader", "nonvoter"} {
+		t.Run(role, func(t *testing.T) {
+			t.Parallel()
+			c := startCluster(t, 3)
+			leader, demoted := c.leader(), c.follower()
+			if err := leader.Demote(t.Context(), demoted.ID(), false); err != nil {
+				t.Fatal(err)
+			}
+			c.waitApplied(mustApply(t, leader.Node, "before"))
+			target := map[string]*testMember{"leader": leader, "nonvoter": demoted}[role]
+			term := target.raft.CurrentTerm()
+			deliver[raft.TimeoutNowResponse](t, target.Node, &raft.TimeoutNowRequest{RPCHeader: peerHeader()})
+			clustertest.WaitFor(t, "a leader of a later term is elected", func() bool {
+				leader = c.leader()
+				now, leads := leader.leaderTerm()
+				return leads && now > term
+			})
+			if leader == demoted {
+				t.Fatal("a nonvoter is the leader")
+			}
+			c.waitApplied(mustApply(t, leader.Node, "after"))
+		})
+	}
+}
