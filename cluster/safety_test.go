@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"os"
 	"sync/atomic"
 	"testing"
@@ -105,5 +106,17 @@ func TestCrashWhileVoting(t *testing.T) {
 		if !granted(upToDate) {
 			t.Errorf("after commit %d, the node denied the vote that it was about to grant", i+1)
 		}
+	}
+}
+
+// Raft's pipeline can deadlock when a follower rejects a request, which then gets heartbeats but no entries (hashicorp/raft#612). It
+// would also bypass the transport's AppendEntries.
+func TestReplicationIsNotPipelined(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 2)
+	follower := c.follower()
+	_, err := c.leader().transport.AppendEntriesPipeline(follower.serverID(), raft.ServerAddress(follower.ID()))
+	if !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
+		t.Errorf("opening a pipeline returned %v", err)
 	}
 }
