@@ -36,3 +36,24 @@ func TestLateTimeoutNow_Long(t *testing.T) {
 		})
 	}
 }
+
+// Raft's VerifyLeader would count the nonvoter, although the voters could have elected another leader.
+func TestNonvoterConfirmsNoRead(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3)
+	leader := c.leader()
+	demoted, voter := c.others(leader)[0], c.others(leader)[1]
+	if err := leader.Demote(t.Context(), demoted.ID(), false); err != nil {
+		t.Fatal(err)
+	}
+	c.waitApplied(mustApply(t, leader.Node, "before"))
+	term, _ := leader.leaderTerm()
+	voters, err := leader.voters()
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.close(voter)
+	if err := (termConfirmer{leader.peers}).confirm(t.Context(), term, voters); err == nil {
+		t.Error("one of two voters confirmed a read")
+	}
+}

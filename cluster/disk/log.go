@@ -250,10 +250,9 @@ func (s *Log) Set(key, value []byte) error {
 	return s.write(func() error { return s.bolt.Set(key, sealValue(key, value)) })
 }
 
-// SetUint64 stores a term or a vote. A term never becomes an older one: Raft handles
-// heartbeats beside all else, and one that was overtaken by a vote would take the term
-// back (v1.7.3), and with it what the read index rests on. Zero takes back a bootstrap,
-// before Raft runs.
+// SetUint64 stores a term or a vote. The term never decreases, because the read index relies
+// on it. Raft would store an older one if its heartbeat fast path raced with a vote (v1.7.3).
+// Zero takes back a bootstrap, before Raft runs.
 func (s *Log) SetUint64(key []byte, value uint64) error {
 	isTerm := bytes.Equal(key, keyCurrentTerm)
 	return s.write(func() error {
