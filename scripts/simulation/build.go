@@ -4,12 +4,13 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/remit-io/remit/scripts/harness"
 	"github.com/remit-io/remit/scripts/mutant"
 )
 
-// A worker is the program that runs one schedule: this one, with a steady runtime.
+// A worker is the program that runs one schedule: this one, with a steady runtime and a probe in Raft.
 type worker struct {
 	program string
 	folder  string // for the data of nodes
@@ -31,7 +32,7 @@ func buildWorker(ctx context.Context, mistakes ...mutant.Edit) (_ *worker, err e
 		return nil, err
 	}
 	w := &worker{program: filepath.Join(dir, "worker"), folder: dir}
-	flags, err := mutant.Flags(ctx, root, dir, append(steadyRuntime(goroot), mistakes...)...)
+	flags, err := mutant.Flags(ctx, root, dir, slices.Concat(steadyRuntime(goroot), []mutant.Edit{withProbe}, mistakes)...)
 	if err == nil {
 		_, err = harness.Go(ctx, root, append(append([]string{"build", "-buildvcs=false", "-o", w.program}, flags...), "./scripts/simulation")...)
 	}

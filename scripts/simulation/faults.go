@@ -21,8 +21,8 @@ type faults struct {
 
 // kinds are the faults. Each is given a node that runs.
 var kinds = []func(*faults, *machine){
-	(*faults).isolate, (*faults).split, (*faults).cutOneWay, (*faults).cutAtRandom, (*faults).spoil,
-	(*faults).breakConnections, (*faults).loseAnswers,
+	(*faults).isolate, (*faults).split, (*faults).cutOneWay, (*faults).cutLink, (*faults).cutAtRandom, (*faults).spoil,
+	(*faults).breakConnections, (*faults).loseAnswers, (*faults).holdMessages,
 	(*faults).stop, (*faults).kill, (*faults).powerOff, (*faults).restart, (*faults).powerOffAll, (*faults).wipe,
 	(*faults).handOver, (*faults).cutHandover, (*faults).leave, (*faults).remove, (*faults).demote,
 }
@@ -103,6 +103,12 @@ func (f *faults) cutOneWay(m *machine) {
 	} else {
 		f.cut(f.others(m), []*machine{m})
 	}
+}
+
+// cutLink cuts one direction of one link.
+func (f *faults) cutLink(m *machine) {
+	ends, from := []*machine{m, oneOf(f.random, f.others(m)...)}, f.random.IntN(2)
+	f.cut([]*machine{ends[from]}, []*machine{ends[1-from]})
 }
 
 // cutAtRandom can make any shape, such as a bridge, a ring or a star.

@@ -75,7 +75,11 @@ func (m *machine) start() {
 		}
 	}
 	config := m.config
-	config.Network, config.Logger = p.Process, m.nodeLogger(m.name, p.killed)
+	config.Logger = m.nodeLogger(m.name, p.killed)
+	config.Network = &probe{
+		Process: p.Process, member: member{name: m.name}, invariants: m.invariants, killed: p.killed,
+		fail: func(violation error) { m.fail("%v", violation) }, announce: m.announce,
+	}
 	config.Halt = func(err error) {
 		fail(err)
 		runtime.Goexit() // of a node that was killed

@@ -31,13 +31,17 @@ func main() {
 	workIfAsked()
 	var o options
 	flag.Uint64Var(&o.first, "seed", 0, "run this schedule; with -minutes, search from it on (default: search from a random one)")
-	minutes := flag.Float64("minutes", 0, "how long to search (default 1)")
+	minutes := flag.Float64("minutes", 0, "how long to search (default 1; with -broken, up to 10 for each mistake)")
 	flag.IntVar(&o.workers, "workers", runtime.GOMAXPROCS(0), "how many schedules run at a time")
 	flag.BoolVar(&o.goesOn, "go-on", false, "search on after a failure")
 	flag.StringVar(&o.broken, "broken", "", "use a build with a mistake: all, or one of "+script.Names(mistakes, mistakeName))
 	flag.StringVar(&o.profile, "profile", "", "write a profile of one schedule to this `file`")
 	flag.Parse()
-	o.one, o.time = o.first != 0 && *minutes == 0, time.Duration(cmp.Or(*minutes, 1)*float64(time.Minute))
+	usual := 1.0
+	if o.broken != "" { // that search ends at its first failure, and must not miss by bad luck
+		usual = 10
+	}
+	o.one, o.time = o.first != 0 && *minutes == 0, time.Duration(cmp.Or(*minutes, usual)*float64(time.Minute))
 	if o.first == 0 {
 		o.first = 1 + rand.Uint64N(1e12)
 	}

@@ -19,6 +19,9 @@ var mistakes = []mistake{
 		"out.requests(&s.requests)", "")},
 	{"outcome", "a leader that loses its lead says that a write was not applied", replace("cluster/apply.go",
 		"case errors.Is(err, raft.ErrNotLeader):", "case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost):")},
+	{"heartbeat", "heartbeats change the term outside of Raft's main loop", replace("cluster/heartbeats.go",
+		"(func(raft.RPC)) {\n\tt.NetworkTransport.SetHeartbeatHandler(t.heartbeat)",
+		"(fastPath func(raft.RPC)) {\n\tt.NetworkTransport.SetHeartbeatHandler(fastPath)")},
 }
 
 func replace(file, old, new string) []mutant.Edit {

@@ -14,6 +14,8 @@ import (
 const (
 	// faultTime is how long new rounds of faults begin.
 	faultTime = 5 * time.Second
+	// electionRounds is how many elections are disturbed in a schedule that has only such faults.
+	electionRounds = 6
 	// callPause is the mean time between two calls of a client, and callTimeout how long it waits for a node.
 	callPause, callTimeout = 150 * time.Millisecond, 700 * time.Millisecond
 )
@@ -25,11 +27,15 @@ func runSchedule(seed uint64, end func(outcome)) {
 	w := newWorld(seed, d)
 	var o outcome
 	d.end = func(problem string) {
-		o.Problem, o.Virtual = problem, time.Since(d.began)
+		o.Problem, o.Virtual, o.Checked = problem, time.Since(d.began), w.invariants.checked
 		o.Messages, o.Trace = w.network.Trace()
 		end(o)
 	}
-	clients := w.newClients(seed)
+	pause, harm := callPause, func(f *faults) { f.run(faultTime) }
+	if w.random.IntN(3) == 0 { // elections take long, so fewer calls keep the cost of a schedule the same
+		pause, harm = 4*callPause, func(f *faults) { f.disturbElections(electionRounds) }
+	}
+	clients := w.newClients(seed, pause)
 
 	w.startAll()
 	d.withPatience("the cluster does not form", w.awaitReady)
@@ -38,7 +44,7 @@ func runSchedule(seed uint64, end func(outcome)) {
 	calling, stop := context.WithCancel(context.Background())
 	go func() {
 		defer stop()
-		(&faults{world: w, clients: clients}).run(faultTime)
+		harm(&faults{world: w, clients: clients})
 		d.withPatience("the cluster is not well again after the last fault", w.awaitHealth)
 	}()
 	clients.Run(calling)
@@ -61,10 +67,10 @@ func runSchedule(seed uint64, end func(outcome)) {
 }
 
 // newClients makes clients that call all nodes, also those that have yet to join.
-func (w *world) newClients(seed uint64) *workload.Workload {
+func (w *world) newClients(seed uint64, pause time.Duration) *workload.Workload {
 	config := workload.Config{
 		Seed: seed, Key: rootKey, StalenessBound: w.settings.StalenessBound,
-		Writers: 3, Readers: 3, Watchers: 1, Pause: callPause, Timeout: callTimeout,
+		Writers: 3, Readers: 3, Watchers: 1, Pause: pause, Timeout: callTimeout,
 	}
 	process := w.network.Start(clientsAddress)
 	web := &http.Client{Transport: &http.Transport{

@@ -78,6 +78,7 @@ type tally struct {
 	failures                 []result // by seed
 	schedules                int
 	calls, messages          int
+	checked                  checkCounts
 	judged                   map[judge.Promise]int
 	wall, processor, virtual time.Duration
 }
@@ -109,6 +110,9 @@ func (t *tally) add(r result) {
 	t.schedules++
 	t.calls += r.Calls
 	t.messages += r.Messages
+	t.checked.Elections += r.Checked.Elections
+	t.checked.Terms += r.Checked.Terms
+	t.checked.Entries += r.Checked.Entries
 	t.processor += r.processor
 	t.virtual += r.Virtual
 	for promise, times := range r.Judged {
@@ -126,7 +130,9 @@ func (t tally) String() string {
 	}
 	n := float64(t.schedules)
 	return fmt.Sprintf("%d schedules in %s, %d failed: %.0f in a minute, and %.0f in a minute of processor time\n"+
-		"each had %.1f virtual seconds, %.0f calls and %.0f messages on average\njudged: %s",
+		"each had %.1f virtual seconds, %.0f calls and %.0f messages on average\njudged: %s\n"+
+		"checked in Raft: %d elections, %d terms, %d applied entries",
 		t.schedules, t.wall.Round(time.Second), len(t.failures), n/t.wall.Minutes(), n/t.processor.Minutes(),
-		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, strings.Join(judged, ", "))
+		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, strings.Join(judged, ", "),
+		t.checked.Elections, t.checked.Terms, t.checked.Entries)
 }

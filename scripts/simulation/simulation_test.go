@@ -47,6 +47,9 @@ func TestSchedules(t *testing.T) {
 			}
 		}
 	}
+	if c := all.checked; c.Elections == 0 || c.Terms == 0 || c.Entries == 0 {
+		t.Errorf("the probe has missed steps of Raft: %+v", c)
+	}
 	for _, promise := range []judge.Promise{judge.Linearizable, judge.Tokens, judge.Staleness, judge.Durable, judge.Once, judge.Checks, judge.Watchers} {
 		if all.judged[promise] == 0 {
 			t.Errorf("nothing has put %q to the test", promise)
@@ -56,6 +59,9 @@ func TestSchedules(t *testing.T) {
 
 // TestMistakesFit finds a mistake that has not followed the code, without a build.
 func TestMistakesFit(t *testing.T) {
+	if err := mutant.Fit("../..", withProbe); err != nil {
+		t.Errorf("the probe: %v", err)
+	}
 	for _, m := range mistakes {
 		if err := mutant.Fit("../..", m.edits...); err != nil {
 			t.Errorf("%s: %v", m.name, err)

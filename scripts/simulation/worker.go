@@ -39,6 +39,7 @@ type outcome struct {
 	Virtual  time.Duration
 	Calls    int
 	Judged   map[judge.Promise]int
+	Checked  checkCounts
 	Messages int
 	Trace    uint64 // the same in two runs that went the same way
 }

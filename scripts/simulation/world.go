@@ -31,11 +31,14 @@ type world struct {
 	operator *network.Process
 	settings node.Config // that all nodes have
 	machines []*machine
+
+	invariants *invariants
+	waiter     *waiter // nil if no fault waits for an event
 }
 
 // newWorld draws the settings of a cluster, and its machines.
 func newWorld(seed uint64, d *diary) *world {
-	w := &world{diary: d, random: rand.New(rand.NewPCG(seed, 0))}
+	w := &world{diary: d, random: rand.New(rand.NewPCG(seed, 0)), invariants: newInvariants()}
 	w.latency = oneOf(w.random, 200*time.Microsecond, 2*time.Millisecond, 10*time.Millisecond)
 	w.network = network.New(seed, w.latency)
 	w.operator = w.network.Start(operatorAddress)

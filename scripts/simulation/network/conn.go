@@ -34,6 +34,8 @@ type segment struct {
 	arrives time.Time
 	data    []byte
 	err     error
+	offered bool // to Hold
+	held    bool
 }
 
 func newConn(owner *Process, local, remote netip.AddrPort) *conn {
@@ -65,7 +67,7 @@ func (c *conn) take(b []byte) (n int, err error) {
 	if isOver(c.readBy) {
 		return 0, c.problem("read", os.ErrDeadlineExceeded)
 	}
-	for n < len(b) && !c.in.cut && len(c.incoming) > 0 && isOver(c.incoming[0].arrives) {
+	for n < len(b) && !c.in.cut && len(c.incoming) > 0 && isOver(c.incoming[0].arrives) && !c.holds() {
 		first := &c.incoming[0]
 		switch {
 		case first.err == nil:
@@ -93,7 +95,7 @@ func isOver(t time.Time) bool { return !t.IsZero() && !time.Now().Before(t) }
 // plan sets the timer to the next arrival or to the deadline, whichever comes first.
 func (c *conn) plan() {
 	next := c.readBy
-	if len(c.incoming) > 0 && !c.in.cut && (next.IsZero() || c.incoming[0].arrives.Before(next)) {
+	if len(c.incoming) > 0 && !c.in.cut && !c.incoming[0].held && (next.IsZero() || c.incoming[0].arrives.Before(next)) {
 		next = c.incoming[0].arrives
 	}
 	if c.err != nil {
@@ -164,7 +166,7 @@ func (c *conn) Close() error {
 
 // vanish ends this end without a word. What it has sent, and has not arrived, gets lost.
 func (c *conn) vanish(err error) {
-	if late := slices.IndexFunc(c.peer.incoming, func(s segment) bool { return c.out.cut || !isOver(s.arrives) }); late >= 0 {
+	if late := slices.IndexFunc(c.peer.incoming, func(s segment) bool { return c.out.cut || s.held || !isOver(s.arrives) }); late >= 0 {
 		c.peer.incoming = c.peer.incoming[:late]
 	}
 	c.end(err)

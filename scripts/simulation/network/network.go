@@ -23,6 +23,8 @@ type Network struct {
 	ports     map[netip.AddrPort]*port
 	off       map[netip.Addr]bool // machines without power
 	conns     []*conn             // that are open, the oldest first
+	pick      func(Message) bool  // which messages to hold back; nil for none
+	held      []*conn             // whose first incoming segment is held back, the oldest first
 	messages  int
 	trace     uint64
 }
@@ -101,11 +103,12 @@ func (n *Network) Spoil(from, to netip.Addr, slow time.Duration, loss float64) {
 	l.slow, l.loss = slow, loss
 }
 
-// Heal takes back every Cut and Spoil. What connections have held back arrives when they send it again, each at its
+// Heal takes back every Cut, Spoil and Hold. What connections have held back arrives when they send it again, each at its
 // own time: so old messages meet new ones.
 func (n *Network) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.release(false)
 	for _, c := range n.conns {
 		if c.in.cut && len(c.incoming) > 0 {
 			c.incoming[0].arrives = time.Now().Add(n.latency + time.Duration(c.in.random.Int64N(int64(2*resendTime))))

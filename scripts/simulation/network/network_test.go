@@ -52,6 +52,15 @@ func wantRead(t *testing.T, c net.Conn, within time.Duration, text string, end e
 	}
 }
 
+func write(t *testing.T, c net.Conn, messages ...string) {
+	t.Helper()
+	for _, message := range messages {
+		if _, err := io.WriteString(c, message); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
 func TestConnections(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, pair){
 		"bytes keep their order on a bad link": func(t *testing.T, p pair) {
@@ -71,6 +80,33 @@ func TestConnections(t *testing.T) {
 			p.Heal()
 			wantRead(t, p.called, time.Minute, "held", os.ErrDeadlineExceeded)
 			wantRead(t, p.caller, time.Minute, "", os.ErrDeadlineExceeded)
+		},
+		"a held message holds up what follows it, in one direction": func(t *testing.T, p pair) {
+			p.Hold(func(m Message) bool { return m.From == here && m.To == there && string(m.Data) == "held" })
+			write(t, p.caller, "first ", "held", " behind")
+			write(t, p.called, "held")
+			wantRead(t, p.caller, time.Minute, "held", os.ErrDeadlineExceeded)
+			wantRead(t, p.called, time.Minute, "first ", os.ErrDeadlineExceeded)
+			if held := p.Release(false); held != 1 {
+				t.Errorf("%d messages were held", held)
+			}
+			write(t, p.caller, " ", "held")
+			wantRead(t, p.called, time.Minute, "held behind held", os.ErrDeadlineExceeded)
+		},
+		"healing releases a held message": func(t *testing.T, p pair) {
+			p.Hold(func(Message) bool { return true })
+			write(t, p.caller, "held")
+			wantRead(t, p.called, time.Minute, "", os.ErrDeadlineExceeded)
+			p.Heal()
+			wantRead(t, p.called, time.Minute, "held", os.ErrDeadlineExceeded)
+		},
+		"a break loses a held message": func(t *testing.T, p pair) {
+			p.Hold(func(Message) bool { return true })
+			write(t, p.caller, "lost")
+			wantRead(t, p.called, time.Minute, "", os.ErrDeadlineExceeded)
+			p.Break(here, there)
+			p.Heal()
+			wantRead(t, p.called, time.Minute, "", syscall.ECONNRESET)
 		},
 		"a long cut ends it for the one who sent": func(t *testing.T, p pair) {
 			io.WriteString(p.caller, "lost")
