@@ -24,6 +24,7 @@ type memberChanges struct {
 	*peers
 	storage *disk.Storage
 	gossip  *gossip.Gossip
+	bounds  *boundsRegister
 	fsm     FSM
 	lock    chan struct{} // full during one look at the members, and the change that follows
 
@@ -87,6 +88,8 @@ func (c *memberChanges) add(ctx context.Context, node *clusterv1.AddMemberReques
 		if err := c.change(ctx, c.raft.AddNonvoter, id); err != nil {
 			return nil, uuid.Nil, err
 		}
+		// So that the bound is known even if the node fails before its first read index. Until it is recorded, it counts as unknown.
+		_ = c.bounds.grant(ctx, id, is.GetStalenessBound())
 		c.log.Info("node added as a nonvoter", "member", id, "replica", node.GetReplica())
 		server = raft.Server{ID: raft.ServerID(id.String()), Suffrage: raft.Nonvoter}
 	case server.Suffrage != raft.Voter && !node.GetReplica() && c.hasCaughtUp(is):
@@ -177,6 +180,9 @@ func (c *memberChanges) addVoter(id raft.ServerID, address raft.ServerAddress, p
 // log takes the change only after the end of the context, it is not made any more, since the
 // next change has begun by then.
 func (c *memberChanges) change(ctx context.Context, f func(raft.ServerID, raft.ServerAddress, uint64, time.Duration) raft.IndexFuture, id uuid.UUID) error {
+	if err := c.bounds.sync(ctx); err != nil {
+		return err
+	}
 	deadline, ok := ctx.Deadline()
 	left := time.Until(deadline)
 	if !ok || left <= 0 {

@@ -67,11 +67,17 @@ func callerOf(ctx context.Context) (uuid.UUID, error) {
 
 // Term answers the newest term that the node has stored. Raft stores a term before it
 // answers with it, or votes in it.
-func (s nodeService) Term(context.Context, *nodev1.TermRequest) (*nodev1.TermResponse, error) {
+func (s nodeService) Term(_ context.Context, request *nodev1.TermRequest) (*nodev1.TermResponse, error) {
 	if err := s.running(); err != nil {
 		return nil, err
 	}
-	return &nodev1.TermResponse{Term: max(s.node.raft.CurrentTerm(), s.node.storage.Log.Term())}, nil
+	term := max(s.node.raft.CurrentTerm(), s.node.storage.Log.Term())
+	if !request.GetRecordsBounds() {
+		if err := s.node.reads.bounds.local.invalidate(term); err != nil {
+			return nil, err
+		}
+	}
+	return &nodev1.TermResponse{Term: term}, nil
 }
 
 // ReadIndex answers the leader's read index. It joins the rounds of the leader's own reads. The caller
@@ -86,6 +92,9 @@ func (s nodeService) ReadIndex(ctx context.Context, request *nodev1.ReadIndexReq
 	}
 	follower := raft.ServerID(caller.String())
 	s.node.transport.commits.followerAsked(follower, request.GetCommitIndex())
+	if err := s.node.reads.bounds.grant(ctx, caller, request.GetStalenessBound()); err != nil {
+		return nil, err
+	}
 	revision, err := s.node.reads.leader.read(ctx)
 	if err != nil {
 		return nil, err
@@ -101,7 +110,7 @@ func (s nodeService) Status(_ context.Context, request *nodev1.StatusRequest) (*
 	}
 	works := request.GetProbeDisk() && s.node.stalls.probe()
 	is := s.node.status()
-	is.DiskWorks = works
+	is.DiskWorks, is.StalenessBound = works, s.node.reads.bounds.own.Load()
 	return is, nil
 }
 

@@ -49,6 +49,7 @@ type readIndex struct {
 	store     *disk.Log
 	fsm       FSM
 	confirmer voterConfirmer
+	bounds    *boundsRegister
 	cannotAsk func() error // why no leader takes calls of this node
 
 	leader *readRounds   // of the leader, for itself and all others
@@ -62,6 +63,9 @@ func newReadIndex(n *Node, confirmer voterConfirmer) *readIndex {
 	}
 	r := &readIndex{peers: n.peers, store: n.storage.Log, fsm: n.cfg.FSM, confirmer: confirmer, cannotAsk: n.cannotCall}
 	r.leader, r.others = newReadRounds(n.ctx, r.leaderRound), newReadRounds(n.ctx, r.askedRound)
+	r.bounds = newBoundsRegister(n)
+	n.changes.bounds = r.bounds
+	go r.bounds.run()
 	return r
 }
 
@@ -144,6 +148,9 @@ func (r *readIndex) leaderRound(ctx context.Context) (uint64, error) {
 	if err := r.barrier(ctx, term); err != nil {
 		return 0, readError(err)
 	}
+	if err := r.bounds.grant(ctx, r.id, r.bounds.own.Load()); err != nil {
+		return 0, err
+	}
 	revision, err := r.newestCommand(r.raft.CommitIndex())
 	if err != nil {
 		return 0, readError(err)
@@ -200,7 +207,8 @@ func (r *readIndex) askLeader(ctx context.Context, leader uuid.UUID, changed <-c
 		case <-answered:
 		}
 	}()
-	answer, err := r.nodeClient(leader).ReadIndex(ctx, &nodev1.ReadIndexRequest{CommitIndex: r.raft.CommitIndex()})
+	request := &nodev1.ReadIndexRequest{CommitIndex: r.raft.CommitIndex(), StalenessBound: r.bounds.own.Load()}
+	answer, err := r.nodeClient(leader).ReadIndex(ctx, request)
 	if cause := context.Cause(ctx); err != nil && cause != nil {
 		err = cause
 	}
@@ -319,7 +327,7 @@ func (c termConfirmer) whileLeader(ctx context.Context, term uint64) (context.Co
 
 // ask returns nil if the voter is at the term.
 func (c termConfirmer) ask(ctx context.Context, voter uuid.UUID, term uint64) error {
-	answer, err := c.nodeClient(voter).Term(ctx, &nodev1.TermRequest{})
+	answer, err := c.nodeClient(voter).Term(ctx, &nodev1.TermRequest{RecordsBounds: true})
 	if err != nil {
 		return fmt.Errorf("voter %s: %s", voter, wire.Reason(err))
 	}

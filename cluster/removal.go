@@ -100,6 +100,8 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 	defer end()
 	server, isMember := find(servers, id)
 	switch {
+	case request.GetShutDown():
+		return c.releaseLease(ctx, id, isMember)
 	case !isMember:
 		c.addresses.Remove(id)
 		return nil
@@ -197,6 +199,12 @@ func (s nodeService) Remove(ctx context.Context, request *nodev1.RemoveRequest) 
 	defer cancel()
 	if err := s.node.changes.remove(ctx, request); err != nil {
 		return nil, err
+	}
+	// A node of an earlier release exits after it has left, but never reports that, and its lease would never expire.
+	if bound := s.node.reads.bounds.committed.Load().GetBounds()[caller.String()]; bound != nil && bound.GetBoundNs() == 0 && !request.GetVoteOnly() {
+		if err := s.node.reads.bounds.release(ctx, caller); err != nil {
+			return nil, err
+		}
 	}
 	return &nodev1.RemoveResponse{}, nil
 }

@@ -46,8 +46,9 @@ func OnBehalfOf(person string) WriteOption { return func(w *write) { w.onBehalfO
 // attempt.
 func RequestID(id string) WriteOption { return func(w *write) { w.requestID = id } }
 
-// Everywhere waits until no node can serve data from before the write. This takes 10 seconds if a node is
-// unreachable. It does not wait for the caches of other clients.
+// Everywhere waits until no node can serve data from before the write. An unreachable node takes its staleness
+// bound, 10 seconds by default. If the wait fails with NOT_EVERYWHERE, the write is still committed. It does not
+// wait for local replicas or the caches of other clients.
 func Everywhere() WriteOption { return func(w *write) { w.everywhere = true } }
 
 func writeOf(options []WriteOption) *write {

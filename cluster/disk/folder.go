@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync"
 	"syscall"
 
 	"github.com/google/uuid"
@@ -33,6 +34,9 @@ const (
 type Folder struct {
 	path string
 	lock *os.File
+
+	closing sync.Mutex // held by WriteIfOpen
+	closed  bool
 }
 
 // OpenFolder makes the folder where it is missing and locks it. The lock ends with the
@@ -108,6 +112,9 @@ func (f *Folder) File(name string) string { return filepath.Join(f.path, name) }
 // Close gives the folder back. The lock file stays: if it were removed, two processes could
 // lock two different files of the same name. Closing it would not unlock it while a child process that is starting has a copy.
 func (f *Folder) Close() error {
+	f.closing.Lock()
+	defer f.closing.Unlock()
+	f.closed = true
 	return errors.Join(f.giveToOwner(), syscall.Flock(int(f.lock.Fd()), syscall.LOCK_UN), f.lock.Close())
 }
 
@@ -125,6 +132,16 @@ func (f *Folder) Read(name string) ([]byte, error) { return os.ReadFile(f.File(n
 
 // Write writes a file durably. After a crash it has either the old content or the new one.
 func (f *Folder) Write(name string, content []byte) error { return writeFile(f.File(name), content) }
+
+// WriteIfOpen is Write for callers that may run concurrently with Close. Close waits for it, and it fails afterwards.
+func (f *Folder) WriteIfOpen(name string, content []byte) error {
+	f.closing.Lock()
+	defer f.closing.Unlock()
+	if f.closed {
+		return os.ErrClosed
+	}
+	return f.Write(name, content)
+}
 
 // ReadID reads a file that holds one id. Its error is os.ErrNotExist if there is none.
 func (f *Folder) ReadID(name string) (uuid.UUID, error) { return readID(f.File(name)) }

@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"google.golang.org/grpc/codes"
 
@@ -256,7 +257,22 @@ func (n *Node) Close() error {
 	}
 	n.running.Wait()
 	if n.cluster != nil {
+		n.releaseLease()
 		errs = append(errs, n.cluster.Close())
 	}
 	return errors.Join(errs...)
+}
+
+// releaseLease reports that a node which has left its cluster serves no more. If that fails, stops wait until its staleness bound has passed.
+func (n *Node) releaseLease() {
+	select {
+	case <-n.cluster.Left():
+	default:
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if err := n.cluster.ReleaseLease(ctx, n.cluster.ID()); err != nil {
+		n.logger.Info("cannot tell the leader that this node has shut down", "error", err)
+	}
 }

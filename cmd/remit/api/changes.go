@@ -21,12 +21,12 @@ const (
 	maxChangedNames = 10_000
 )
 
-// everywhereTime is more than it takes until no node answers without a change.
+// everywhereTime is more than it takes until no node answers without a change, with the default staleness bound.
 const everywhereTime = 20 * time.Second
 
 // AddEverywhereFlag gives a command that takes access away the flag that waits until it is gone on all nodes.
 func (c *Connection) AddEverywhereFlag(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&c.Everywhere, "everywhere", false, "wait until no node can still allow the removed access; takes at most ten seconds with the default staleness bound")
+	cmd.Flags().BoolVar(&c.Everywhere, "everywhere", false, "wait until no node can still allow the removed access; an unreachable node takes its staleness bound, ten seconds by default")
 }
 
 // ApplyUntil makes one change that ends by itself, or that holds until then if it takes something away. Nodes that do not know ends

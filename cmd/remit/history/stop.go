@@ -1,6 +1,7 @@
 package history
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -38,9 +39,11 @@ key, name it as key:ID or key:NAME.
 
 With --project remit, a user from an identity provider can no longer call the API with any token.
 
-The command returns once no node can still allow the principal. As evidence, it prints when each
+The command succeeds once no node can still allow the principal. As evidence, it prints when each
 node applied the stop, by that node's clock. A node that has lost contact with the cluster stops
-serving checks on its own, after ten seconds with the default staleness bound.
+serving checks after its own staleness bound, ten seconds by default. If that bound is unknown or
+exceeds --timeout, the command fails and names the node, but the stop remains committed. It does
+not wait for local replicas or SDK caches.
 
 The command then shows the changes made with the principal's keys, and how to undo them. Nothing is
 undone automatically. Use remit start to lift the stop.`,
@@ -209,7 +212,8 @@ func (s suspect) printReceipt(cmd *cobra.Command, receipt *accessv1.StopPrincipa
 	}
 	var rows [][]string
 	for _, node := range receipt.Nodes {
-		since := fmt.Sprintf("unreachable for %s, so it no longer serves checks", time.Duration(receipt.StalenessBoundMs)*time.Millisecond)
+		bound := cmp.Or(node.GetStalenessBoundMs(), receipt.StalenessBoundMs)
+		since := fmt.Sprintf("unreachable for %s, so it no longer serves checks", time.Duration(bound)*time.Millisecond)
 		if node.AppliedAt != nil {
 			since = node.AppliedAt.AsTime().Format("2006-01-02T15:04:05.000Z")
 		}

@@ -29,6 +29,8 @@ type leaving struct {
 	*api.Connection
 	nodes []string // all that --addr names
 	force bool
+	// shutDown is the operator's word that an unreachable node no longer runs.
+	shutDown bool
 	// missingIsFine says that a node which is no member needs no removal.
 	missingIsFine bool
 	tell          *cli.Progress
@@ -48,6 +50,9 @@ reuse a removed node, delete its data directory first.
 
 A removal that would cost the cluster its quorum is rejected unless you use --force.
 
+An unreachable node may keep serving checks until its staleness bound has passed, so remit stop and
+--everywhere wait for it even after its removal. If you know that it no longer runs, use --shut-down.
+
 With --ignore-not-found, you can rerun the command after an interruption. Progress is printed to
 standard error. Requires a cluster key.`,
 		Example: `  remit leave
@@ -59,6 +64,7 @@ standard error. Requires a cluster key.`,
 	}
 	c.AddNodeFlags(cmd)
 	cmd.Flags().BoolVar(&l.force, "force", false, "proceed even if the cluster loses quorum and can no longer accept writes")
+	cmd.Flags().BoolVar(&l.shutDown, "shut-down", false, "confirm that an unreachable or already removed NODE is shut down for good")
 	cmd.Flags().BoolVar(&l.missingIsFine, "ignore-not-found", false, "ignore a NODE that is not a member of the cluster")
 	return cmd
 }
@@ -150,7 +156,7 @@ func (l *leaving) remove(cmd *cobra.Command, node string) error {
 		l.Addr = strings.Join(l.nodes, ",") // the first that can be reached may be another one now
 		var last *clusterv1.LeaveResponse
 		err := l.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, _ []string) (err error) {
-			stream, err := client.Leave(cmd.Context(), &clusterv1.LeaveRequest{Node: node, Force: l.force})
+			stream, err := client.Leave(cmd.Context(), &clusterv1.LeaveRequest{Node: node, Force: l.force, ShutDown: l.shutDown})
 			last, err = follow(stream, err, func(step *clusterv1.LeaveResponse) {
 				begun = true
 				l.tell.Step("%s", step.GetStep())

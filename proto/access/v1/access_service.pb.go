@@ -4865,10 +4865,10 @@ type StopPrincipalResponse struct {
 	// Any node at this revision or later denies access. It is the revision of this request, even if
 	// the principal was already stopped.
 	Revision uint64 `protobuf:"varint,3,opt,name=revision,proto3" json:"revision,omitempty"`
-	// The status of each node.
+	// The status of each member, and of each removed node that could still have been serving.
 	Nodes []*StopReceipt `protobuf:"bytes,4,rep,name=nodes,proto3" json:"nodes,omitempty"`
 	// The minimum time for which an out-of-touch node has been unreachable, in milliseconds. This is
-	// the --staleness-bound of the responding node.
+	// the shortest --staleness-bound of those nodes, or that of the responding node if there are none.
 	StalenessBoundMs int64 `protobuf:"varint,5,opt,name=staleness_bound_ms,json=stalenessBoundMs,proto3" json:"staleness_bound_ms,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
@@ -4948,11 +4948,14 @@ type StopReceipt struct {
 	// A time by which the node had applied the stop, according to its own clock. Unset if the node
 	// was out of touch.
 	AppliedAt *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=applied_at,json=appliedAt,proto3,oneof" json:"applied_at,omitempty"`
-	// Whether the node failed to acknowledge the stop within the staleness bound. Until it catches
+	// Whether the node failed to acknowledge the stop within its staleness bound. Until it catches
 	// up, it serves only requests that read at an older revision token.
-	OutOfTouch    bool `protobuf:"varint,3,opt,name=out_of_touch,json=outOfTouch,proto3" json:"out_of_touch,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	OutOfTouch bool `protobuf:"varint,3,opt,name=out_of_touch,json=outOfTouch,proto3" json:"out_of_touch,omitempty"`
+	// The staleness bound of an out-of-touch node, in milliseconds. Unset for other nodes, and in
+	// responses from earlier releases.
+	StalenessBoundMs *int64 `protobuf:"varint,4,opt,name=staleness_bound_ms,json=stalenessBoundMs,proto3,oneof" json:"staleness_bound_ms,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *StopReceipt) Reset() {
@@ -5004,6 +5007,13 @@ func (x *StopReceipt) GetOutOfTouch() bool {
 		return x.OutOfTouch
 	}
 	return false
+}
+
+func (x *StopReceipt) GetStalenessBoundMs() int64 {
+	if x != nil && x.StalenessBoundMs != nil {
+		return *x.StalenessBoundMs
+	}
+	return 0
 }
 
 // StartPrincipalRequest identifies the principal whose stop is lifted.
@@ -7085,14 +7095,16 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x05nodes\x18\x04 \x03(\v2\x16.access.v1.StopReceiptR\x05nodes\x12,\n" +
 	"\x12staleness_bound_ms\x18\x05 \x01(\x03R\x10stalenessBoundMsB\n" +
 	"\n" +
-	"\b_changed\"\x97\x01\n" +
+	"\b_changed\"\xe1\x01\n" +
 	"\vStopReceipt\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12>\n" +
 	"\n" +
 	"applied_at\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampH\x00R\tappliedAt\x88\x01\x01\x12 \n" +
 	"\fout_of_touch\x18\x03 \x01(\bR\n" +
-	"outOfTouchB\r\n" +
-	"\v_applied_at\"\x97\x01\n" +
+	"outOfTouch\x121\n" +
+	"\x12staleness_bound_ms\x18\x04 \x01(\x03H\x01R\x10stalenessBoundMs\x88\x01\x01B\r\n" +
+	"\v_applied_atB\x15\n" +
+	"\x13_staleness_bound_ms\"\x97\x01\n" +
 	"\x15StartPrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x16\n" +

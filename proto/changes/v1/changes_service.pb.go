@@ -47,8 +47,9 @@ type ApplyRequest struct {
 	// With dry_run, the page of differences to return. The counts cover all pages.
 	Pagination *v1.PaginationRequest `protobuf:"bytes,6,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
 	// Wait until no node can serve data from before the changes: every node has either applied them
-	// or been unreachable for longer than the staleness bound. This takes at most 10 seconds, unless
-	// operators have raised the bound. Checks that read at an older revision token can still see the
+	// or been unreachable for longer than its own staleness bound, 10 seconds by default. If that
+	// cannot be confirmed, the call fails with NOT_EVERYWHERE, and the changes remain committed. Local
+	// replicas, client caches and checks that read at an older revision token can still see the
 	// earlier state.
 	Everywhere bool `protobuf:"varint,7,opt,name=everywhere,proto3" json:"everywhere,omitempty"`
 	// A name, up to 256 bytes, that groups the changes of several calls into one operation. Use the

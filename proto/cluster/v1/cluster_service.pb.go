@@ -820,7 +820,11 @@ type LeaveRequest struct {
 	// The node's ID or name. Defaults to the node that receives the request.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// Proceed even if the cluster would lose quorum.
-	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	// Confirm that the node, if it is unreachable, is shut down for good. Stops and writes with
+	// everywhere then no longer wait for its staleness bound. A node that was removed earlier can be
+	// named by its ID.
+	ShutDown      bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -865,6 +869,13 @@ func (x *LeaveRequest) GetNode() string {
 func (x *LeaveRequest) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *LeaveRequest) GetShutDown() bool {
+	if x != nil {
+		return x.ShutDown
 	}
 	return false
 }
@@ -921,7 +932,11 @@ type RemoveMemberRequest struct {
 	// The node's ID or name.
 	Node string `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
 	// Proceed even if the cluster would lose quorum.
-	Force         bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
+	// Confirm that the node is shut down for good. Stops and writes with
+	// everywhere then no longer wait for its staleness bound. A node that was removed earlier can be
+	// named by its ID.
+	ShutDown      bool `protobuf:"varint,3,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -966,6 +981,13 @@ func (x *RemoveMemberRequest) GetNode() string {
 func (x *RemoveMemberRequest) GetForce() bool {
 	if x != nil {
 		return x.Force
+	}
+	return false
+}
+
+func (x *RemoveMemberRequest) GetShutDown() bool {
+	if x != nil {
+		return x.ShutDown
 	}
 	return false
 }
@@ -2384,15 +2406,17 @@ const file_proto_cluster_v1_cluster_service_proto_rawDesc = "" +
 	"\x10applied_revision\x18\x02 \x01(\x04R\x0fappliedRevision\x12'\n" +
 	"\x0fleader_revision\x18\x03 \x01(\x04R\x0eleaderRevision\x12\x12\n" +
 	"\x04done\x18\x04 \x01(\bR\x04done\x12\x14\n" +
-	"\x05notes\x18\x05 \x03(\tR\x05notes\"8\n" +
+	"\x05notes\x18\x05 \x03(\tR\x05notes\"U\n" +
 	"\fLeaveRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"#\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
+	"\tshut_down\x18\x03 \x01(\bR\bshutDown\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"?\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"\\\n" +
 	"\x13RemoveMemberRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x14\n" +
-	"\x05force\x18\x02 \x01(\bR\x05force\"\x16\n" +
+	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
+	"\tshut_down\x18\x03 \x01(\bR\bshutDown\"\x16\n" +
 	"\x14RemoveMemberResponse\"/\n" +
 	"\x19TransferLeadershipRequest\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\"Z\n" +

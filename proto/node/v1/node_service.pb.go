@@ -26,7 +26,9 @@ const (
 
 // TermRequest asks for the node's term.
 type TermRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Whether the leader records staleness bounds. False from earlier releases.
+	RecordsBounds bool `protobuf:"varint,1,opt,name=records_bounds,json=recordsBounds,proto3" json:"records_bounds,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -59,6 +61,13 @@ func (x *TermRequest) ProtoReflect() protoreflect.Message {
 // Deprecated: Use TermRequest.ProtoReflect.Descriptor instead.
 func (*TermRequest) Descriptor() ([]byte, []int) {
 	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TermRequest) GetRecordsBounds() bool {
+	if x != nil {
+		return x.RecordsBounds
+	}
+	return false
 }
 
 // TermResponse is the node's term.
@@ -111,9 +120,11 @@ func (x *TermResponse) GetTerm() uint64 {
 type ReadIndexRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Up to where the caller knows the log to be committed. The leader tells it if there is more.
-	CommitIndex   uint64 `protobuf:"varint,1,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	CommitIndex uint64 `protobuf:"varint,1,opt,name=commit_index,json=commitIndex,proto3" json:"commit_index,omitempty"`
+	// For how long the caller may serve reads on the basis of the response. Unset from earlier releases.
+	StalenessBound *StalenessBound `protobuf:"bytes,2,opt,name=staleness_bound,json=stalenessBound,proto3" json:"staleness_bound,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReadIndexRequest) Reset() {
@@ -151,6 +162,13 @@ func (x *ReadIndexRequest) GetCommitIndex() uint64 {
 		return x.CommitIndex
 	}
 	return 0
+}
+
+func (x *ReadIndexRequest) GetStalenessBound() *StalenessBound {
+	if x != nil {
+		return x.StalenessBound
+	}
+	return nil
 }
 
 // ReadIndexResponse is a read index.
@@ -407,9 +425,11 @@ type StatusResponse struct {
 	// Whether it has just written to its log, as it was asked to. Earlier releases never do.
 	DiskWorks bool `protobuf:"varint,32,opt,name=disk_works,json=diskWorks,proto3" json:"disk_works,omitempty"`
 	// Whether it is leaving the cluster, or has left. False from earlier releases.
-	Leaving       bool `protobuf:"varint,33,opt,name=leaving,proto3" json:"leaving,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Leaving bool `protobuf:"varint,33,opt,name=leaving,proto3" json:"leaving,omitempty"`
+	// Its staleness bound. Unset from earlier releases.
+	StalenessBound *StalenessBound `protobuf:"bytes,34,opt,name=staleness_bound,json=stalenessBound,proto3" json:"staleness_bound,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *StatusResponse) Reset() {
@@ -671,6 +691,13 @@ func (x *StatusResponse) GetLeaving() bool {
 		return x.Leaving
 	}
 	return false
+}
+
+func (x *StatusResponse) GetStalenessBound() *StalenessBound {
+	if x != nil {
+		return x.StalenessBound
+	}
+	return nil
 }
 
 // ConfirmBootstrapRequest names the nodes of a new cluster.
@@ -1252,7 +1279,9 @@ type RemoveRequest struct {
 	// Whether to do it even if the cluster loses its quorum.
 	Force bool `protobuf:"varint,2,opt,name=force,proto3" json:"force,omitempty"`
 	// Whether it only becomes a replica, and stays a member.
-	VoteOnly      bool `protobuf:"varint,3,opt,name=vote_only,json=voteOnly,proto3" json:"vote_only,omitempty"`
+	VoteOnly bool `protobuf:"varint,3,opt,name=vote_only,json=voteOnly,proto3" json:"vote_only,omitempty"`
+	// Whether it has stopped serving for good, so that its staleness bound no longer matters.
+	ShutDown      bool `protobuf:"varint,4,opt,name=shut_down,json=shutDown,proto3" json:"shut_down,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1308,6 +1337,13 @@ func (x *RemoveRequest) GetVoteOnly() bool {
 	return false
 }
 
+func (x *RemoveRequest) GetShutDown() bool {
+	if x != nil {
+		return x.ShutDown
+	}
+	return false
+}
+
 // RemoveResponse says that it is done.
 type RemoveResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1345,16 +1381,469 @@ func (*RemoveResponse) Descriptor() ([]byte, []int) {
 	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{20}
 }
 
+// StalenessBound is how long a node serves reads after it has requested a read index.
+type StalenessBound struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The bound, in nanoseconds. In a request, 0 means that the node does not serve such reads
+	// yet. In a record, it means that the bound is unknown.
+	BoundNs int64 `protobuf:"varint,1,opt,name=bound_ns,json=boundNs,proto3" json:"bound_ns,omitempty"`
+	// When the node's process declared it, in Unix nanoseconds. It orders a node's restarts.
+	DeclaredNs    int64 `protobuf:"varint,2,opt,name=declared_ns,json=declaredNs,proto3" json:"declared_ns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StalenessBound) Reset() {
+	*x = StalenessBound{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StalenessBound) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StalenessBound) ProtoMessage() {}
+
+func (x *StalenessBound) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StalenessBound.ProtoReflect.Descriptor instead.
+func (*StalenessBound) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *StalenessBound) GetBoundNs() int64 {
+	if x != nil {
+		return x.BoundNs
+	}
+	return 0
+}
+
+func (x *StalenessBound) GetDeclaredNs() int64 {
+	if x != nil {
+		return x.DeclaredNs
+	}
+	return 0
+}
+
+// BoundsRecord has the staleness bounds of all nodes that may be serving reads.
+type BoundsRecord struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The term of the leader that wrote it.
+	Term uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	// Orders the records of one term.
+	Sequence uint64 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	// The bounds, by node id.
+	Bounds        map[string]*StalenessBound `protobuf:"bytes,3,rep,name=bounds,proto3" json:"bounds,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BoundsRecord) Reset() {
+	*x = BoundsRecord{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BoundsRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BoundsRecord) ProtoMessage() {}
+
+func (x *BoundsRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BoundsRecord.ProtoReflect.Descriptor instead.
+func (*BoundsRecord) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *BoundsRecord) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+func (x *BoundsRecord) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *BoundsRecord) GetBounds() map[string]*StalenessBound {
+	if x != nil {
+		return x.Bounds
+	}
+	return nil
+}
+
+// LoadBoundsRequest asks for a node's record.
+type LoadBoundsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The leader's term. A node that is in another one returns UNAVAILABLE.
+	Term          uint64 `protobuf:"varint,1,opt,name=term,proto3" json:"term,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadBoundsRequest) Reset() {
+	*x = LoadBoundsRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadBoundsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadBoundsRequest) ProtoMessage() {}
+
+func (x *LoadBoundsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[23]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadBoundsRequest.ProtoReflect.Descriptor instead.
+func (*LoadBoundsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{23}
+}
+
+func (x *LoadBoundsRequest) GetTerm() uint64 {
+	if x != nil {
+		return x.Term
+	}
+	return 0
+}
+
+// LoadBoundsResponse has a node's record.
+type LoadBoundsResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Unset if the node has never stored one.
+	Record        *BoundsRecord `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LoadBoundsResponse) Reset() {
+	*x = LoadBoundsResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LoadBoundsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LoadBoundsResponse) ProtoMessage() {}
+
+func (x *LoadBoundsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LoadBoundsResponse.ProtoReflect.Descriptor instead.
+func (*LoadBoundsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *LoadBoundsResponse) GetRecord() *BoundsRecord {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+// StoreBoundsRequest has a new record.
+type StoreBoundsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The record. A node that is in another term returns UNAVAILABLE.
+	Record        *BoundsRecord `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreBoundsRequest) Reset() {
+	*x = StoreBoundsRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreBoundsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreBoundsRequest) ProtoMessage() {}
+
+func (x *StoreBoundsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreBoundsRequest.ProtoReflect.Descriptor instead.
+func (*StoreBoundsRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *StoreBoundsRequest) GetRecord() *BoundsRecord {
+	if x != nil {
+		return x.Record
+	}
+	return nil
+}
+
+// StoreBoundsResponse says that the record, or a newer one, is on disk.
+type StoreBoundsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StoreBoundsResponse) Reset() {
+	*x = StoreBoundsResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StoreBoundsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StoreBoundsResponse) ProtoMessage() {}
+
+func (x *StoreBoundsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StoreBoundsResponse.ProtoReflect.Descriptor instead.
+func (*StoreBoundsResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{26}
+}
+
+// LeasesRequest asks which nodes may be serving stale reads.
+type LeasesRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeasesRequest) Reset() {
+	*x = LeasesRequest{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeasesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeasesRequest) ProtoMessage() {}
+
+func (x *LeasesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeasesRequest.ProtoReflect.Descriptor instead.
+func (*LeasesRequest) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{27}
+}
+
+// LeasesResponse lists all members, and the removed nodes that may still be serving reads.
+type LeasesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The nodes.
+	Leases        []*Lease `protobuf:"bytes,1,rep,name=leases,proto3" json:"leases,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LeasesResponse) Reset() {
+	*x = LeasesResponse{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LeasesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LeasesResponse) ProtoMessage() {}
+
+func (x *LeasesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LeasesResponse.ProtoReflect.Descriptor instead.
+func (*LeasesResponse) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *LeasesResponse) GetLeases() []*Lease {
+	if x != nil {
+		return x.Leases
+	}
+	return nil
+}
+
+// Lease says for how long a node can serve reads without hearing from the leader.
+type Lease struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The node's id.
+	NodeId string `protobuf:"bytes,1,opt,name=node_id,json=nodeId,proto3" json:"node_id,omitempty"`
+	// Its staleness bound, in nanoseconds. 0 if it is unknown.
+	BoundNs int64 `protobuf:"varint,2,opt,name=bound_ns,json=boundNs,proto3" json:"bound_ns,omitempty"`
+	// How much of the bound is left at most, in nanoseconds, with a margin for clock drift.
+	RemainingNs int64 `protobuf:"varint,3,opt,name=remaining_ns,json=remainingNs,proto3" json:"remaining_ns,omitempty"`
+	// Whether the node is no longer a member.
+	Removed       bool `protobuf:"varint,4,opt,name=removed,proto3" json:"removed,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Lease) Reset() {
+	*x = Lease{}
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Lease) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Lease) ProtoMessage() {}
+
+func (x *Lease) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_node_v1_node_service_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Lease.ProtoReflect.Descriptor instead.
+func (*Lease) Descriptor() ([]byte, []int) {
+	return file_proto_node_v1_node_service_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *Lease) GetNodeId() string {
+	if x != nil {
+		return x.NodeId
+	}
+	return ""
+}
+
+func (x *Lease) GetBoundNs() int64 {
+	if x != nil {
+		return x.BoundNs
+	}
+	return 0
+}
+
+func (x *Lease) GetRemainingNs() int64 {
+	if x != nil {
+		return x.RemainingNs
+	}
+	return 0
+}
+
+func (x *Lease) GetRemoved() bool {
+	if x != nil {
+		return x.Removed
+	}
+	return false
+}
+
 var File_proto_node_v1_node_service_proto protoreflect.FileDescriptor
 
 const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\n" +
-	" proto/node/v1/node_service.proto\x12\anode.v1\"\r\n" +
-	"\vTermRequest\"\"\n" +
+	" proto/node/v1/node_service.proto\x12\anode.v1\"4\n" +
+	"\vTermRequest\x12%\n" +
+	"\x0erecords_bounds\x18\x01 \x01(\bR\rrecordsBounds\"\"\n" +
 	"\fTermResponse\x12\x12\n" +
-	"\x04term\x18\x01 \x01(\x04R\x04term\"5\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\"w\n" +
 	"\x10ReadIndexRequest\x12!\n" +
-	"\fcommit_index\x18\x01 \x01(\x04R\vcommitIndex\"/\n" +
+	"\fcommit_index\x18\x01 \x01(\x04R\vcommitIndex\x12@\n" +
+	"\x0fstaleness_bound\x18\x02 \x01(\v2\x17.node.v1.StalenessBoundR\x0estalenessBound\"/\n" +
 	"\x11ReadIndexResponse\x12\x1a\n" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\"*\n" +
 	"\x0eProposeRequest\x12\x18\n" +
@@ -1363,7 +1852,7 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\brevision\x18\x01 \x01(\x04R\brevision\".\n" +
 	"\rStatusRequest\x12\x1d\n" +
 	"\n" +
-	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\xa2\b\n" +
+	"probe_disk\x18\x01 \x01(\bR\tprobeDisk\"\xe4\b\n" +
 	"\x0eStatusResponse\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
@@ -1403,7 +1892,8 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\bclock_ms\x18\x1f \x01(\x03R\aclockMs\x12\x1d\n" +
 	"\n" +
 	"disk_works\x18  \x01(\bR\tdiskWorks\x12\x18\n" +
-	"\aleaving\x18! \x01(\bR\aleaving\"\xa5\x01\n" +
+	"\aleaving\x18! \x01(\bR\aleaving\x12@\n" +
+	"\x0fstaleness_bound\x18\" \x01(\v2\x17.node.v1.StalenessBoundR\x0estalenessBound\"\xa5\x01\n" +
 	"\x17ConfirmBootstrapRequest\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\x01 \x01(\fR\tclusterId\x12\x14\n" +
@@ -1434,12 +1924,39 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\fLeaveRequest\x12\x14\n" +
 	"\x05force\x18\x01 \x01(\bR\x05force\"#\n" +
 	"\rLeaveResponse\x12\x12\n" +
-	"\x04step\x18\x01 \x01(\tR\x04step\"R\n" +
+	"\x04step\x18\x01 \x01(\tR\x04step\"o\n" +
 	"\rRemoveRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05force\x18\x02 \x01(\bR\x05force\x12\x1b\n" +
-	"\tvote_only\x18\x03 \x01(\bR\bvoteOnly\"\x10\n" +
-	"\x0eRemoveResponse2\xf5\x04\n" +
+	"\tvote_only\x18\x03 \x01(\bR\bvoteOnly\x12\x1b\n" +
+	"\tshut_down\x18\x04 \x01(\bR\bshutDown\"\x10\n" +
+	"\x0eRemoveResponse\"L\n" +
+	"\x0eStalenessBound\x12\x19\n" +
+	"\bbound_ns\x18\x01 \x01(\x03R\aboundNs\x12\x1f\n" +
+	"\vdeclared_ns\x18\x02 \x01(\x03R\n" +
+	"declaredNs\"\xcd\x01\n" +
+	"\fBoundsRecord\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x129\n" +
+	"\x06bounds\x18\x03 \x03(\v2!.node.v1.BoundsRecord.BoundsEntryR\x06bounds\x1aR\n" +
+	"\vBoundsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12-\n" +
+	"\x05value\x18\x02 \x01(\v2\x17.node.v1.StalenessBoundR\x05value:\x028\x01\"'\n" +
+	"\x11LoadBoundsRequest\x12\x12\n" +
+	"\x04term\x18\x01 \x01(\x04R\x04term\"C\n" +
+	"\x12LoadBoundsResponse\x12-\n" +
+	"\x06record\x18\x01 \x01(\v2\x15.node.v1.BoundsRecordR\x06record\"C\n" +
+	"\x12StoreBoundsRequest\x12-\n" +
+	"\x06record\x18\x01 \x01(\v2\x15.node.v1.BoundsRecordR\x06record\"\x15\n" +
+	"\x13StoreBoundsResponse\"\x0f\n" +
+	"\rLeasesRequest\"8\n" +
+	"\x0eLeasesResponse\x12&\n" +
+	"\x06leases\x18\x01 \x03(\v2\x0e.node.v1.LeaseR\x06leases\"x\n" +
+	"\x05Lease\x12\x17\n" +
+	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x19\n" +
+	"\bbound_ns\x18\x02 \x01(\x03R\aboundNs\x12!\n" +
+	"\fremaining_ns\x18\x03 \x01(\x03R\vremainingNs\x12\x18\n" +
+	"\aremoved\x18\x04 \x01(\bR\aremoved2\xc1\x06\n" +
 	"\vNodeService\x123\n" +
 	"\x04Term\x12\x14.node.v1.TermRequest\x1a\x15.node.v1.TermResponse\x12B\n" +
 	"\tReadIndex\x12\x19.node.v1.ReadIndexRequest\x1a\x1a.node.v1.ReadIndexResponse\x12<\n" +
@@ -1450,7 +1967,11 @@ const file_proto_node_v1_node_service_proto_rawDesc = "" +
 	"\x05Await\x12\x15.node.v1.AwaitRequest\x1a\x16.node.v1.AwaitResponse\x123\n" +
 	"\x04Sums\x12\x14.node.v1.SumsRequest\x1a\x15.node.v1.SumsResponse\x128\n" +
 	"\x05Leave\x12\x15.node.v1.LeaveRequest\x1a\x16.node.v1.LeaveResponse0\x01\x129\n" +
-	"\x06Remove\x12\x16.node.v1.RemoveRequest\x1a\x17.node.v1.RemoveResponseB0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
+	"\x06Remove\x12\x16.node.v1.RemoveRequest\x1a\x17.node.v1.RemoveResponse\x12E\n" +
+	"\n" +
+	"LoadBounds\x12\x1a.node.v1.LoadBoundsRequest\x1a\x1b.node.v1.LoadBoundsResponse\x12H\n" +
+	"\vStoreBounds\x12\x1b.node.v1.StoreBoundsRequest\x1a\x1c.node.v1.StoreBoundsResponse\x129\n" +
+	"\x06Leases\x12\x16.node.v1.LeasesRequest\x1a\x17.node.v1.LeasesResponseB0Z.github.com/remit-io/remit/proto/node/v1;nodev1b\x06proto3"
 
 var (
 	file_proto_node_v1_node_service_proto_rawDescOnce sync.Once
@@ -1464,7 +1985,7 @@ func file_proto_node_v1_node_service_proto_rawDescGZIP() []byte {
 	return file_proto_node_v1_node_service_proto_rawDescData
 }
 
-var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
+var file_proto_node_v1_node_service_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*TermRequest)(nil),              // 0: node.v1.TermRequest
 	(*TermResponse)(nil),             // 1: node.v1.TermResponse
@@ -1487,34 +2008,57 @@ var file_proto_node_v1_node_service_proto_goTypes = []any{
 	(*LeaveResponse)(nil),            // 18: node.v1.LeaveResponse
 	(*RemoveRequest)(nil),            // 19: node.v1.RemoveRequest
 	(*RemoveResponse)(nil),           // 20: node.v1.RemoveResponse
+	(*StalenessBound)(nil),           // 21: node.v1.StalenessBound
+	(*BoundsRecord)(nil),             // 22: node.v1.BoundsRecord
+	(*LoadBoundsRequest)(nil),        // 23: node.v1.LoadBoundsRequest
+	(*LoadBoundsResponse)(nil),       // 24: node.v1.LoadBoundsResponse
+	(*StoreBoundsRequest)(nil),       // 25: node.v1.StoreBoundsRequest
+	(*StoreBoundsResponse)(nil),      // 26: node.v1.StoreBoundsResponse
+	(*LeasesRequest)(nil),            // 27: node.v1.LeasesRequest
+	(*LeasesResponse)(nil),           // 28: node.v1.LeasesResponse
+	(*Lease)(nil),                    // 29: node.v1.Lease
+	nil,                              // 30: node.v1.BoundsRecord.BoundsEntry
 }
 var file_proto_node_v1_node_service_proto_depIdxs = []int32{
-	16, // 0: node.v1.SumsResponse.sums:type_name -> node.v1.Sum
-	0,  // 1: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
-	2,  // 2: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
-	4,  // 3: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
-	6,  // 4: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
-	8,  // 5: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
-	10, // 6: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
-	12, // 7: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
-	14, // 8: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
-	17, // 9: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
-	19, // 10: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
-	1,  // 11: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
-	3,  // 12: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
-	5,  // 13: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
-	7,  // 14: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
-	9,  // 15: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
-	11, // 16: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
-	13, // 17: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
-	15, // 18: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
-	18, // 19: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
-	20, // 20: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
-	11, // [11:21] is the sub-list for method output_type
-	1,  // [1:11] is the sub-list for method input_type
-	1,  // [1:1] is the sub-list for extension type_name
-	1,  // [1:1] is the sub-list for extension extendee
-	0,  // [0:1] is the sub-list for field type_name
+	21, // 0: node.v1.ReadIndexRequest.staleness_bound:type_name -> node.v1.StalenessBound
+	21, // 1: node.v1.StatusResponse.staleness_bound:type_name -> node.v1.StalenessBound
+	16, // 2: node.v1.SumsResponse.sums:type_name -> node.v1.Sum
+	30, // 3: node.v1.BoundsRecord.bounds:type_name -> node.v1.BoundsRecord.BoundsEntry
+	22, // 4: node.v1.LoadBoundsResponse.record:type_name -> node.v1.BoundsRecord
+	22, // 5: node.v1.StoreBoundsRequest.record:type_name -> node.v1.BoundsRecord
+	29, // 6: node.v1.LeasesResponse.leases:type_name -> node.v1.Lease
+	21, // 7: node.v1.BoundsRecord.BoundsEntry.value:type_name -> node.v1.StalenessBound
+	0,  // 8: node.v1.NodeService.Term:input_type -> node.v1.TermRequest
+	2,  // 9: node.v1.NodeService.ReadIndex:input_type -> node.v1.ReadIndexRequest
+	4,  // 10: node.v1.NodeService.Propose:input_type -> node.v1.ProposeRequest
+	6,  // 11: node.v1.NodeService.Status:input_type -> node.v1.StatusRequest
+	8,  // 12: node.v1.NodeService.ConfirmBootstrap:input_type -> node.v1.ConfirmBootstrapRequest
+	10, // 13: node.v1.NodeService.Digest:input_type -> node.v1.DigestRequest
+	12, // 14: node.v1.NodeService.Await:input_type -> node.v1.AwaitRequest
+	14, // 15: node.v1.NodeService.Sums:input_type -> node.v1.SumsRequest
+	17, // 16: node.v1.NodeService.Leave:input_type -> node.v1.LeaveRequest
+	19, // 17: node.v1.NodeService.Remove:input_type -> node.v1.RemoveRequest
+	23, // 18: node.v1.NodeService.LoadBounds:input_type -> node.v1.LoadBoundsRequest
+	25, // 19: node.v1.NodeService.StoreBounds:input_type -> node.v1.StoreBoundsRequest
+	27, // 20: node.v1.NodeService.Leases:input_type -> node.v1.LeasesRequest
+	1,  // 21: node.v1.NodeService.Term:output_type -> node.v1.TermResponse
+	3,  // 22: node.v1.NodeService.ReadIndex:output_type -> node.v1.ReadIndexResponse
+	5,  // 23: node.v1.NodeService.Propose:output_type -> node.v1.ProposeResponse
+	7,  // 24: node.v1.NodeService.Status:output_type -> node.v1.StatusResponse
+	9,  // 25: node.v1.NodeService.ConfirmBootstrap:output_type -> node.v1.ConfirmBootstrapResponse
+	11, // 26: node.v1.NodeService.Digest:output_type -> node.v1.DigestResponse
+	13, // 27: node.v1.NodeService.Await:output_type -> node.v1.AwaitResponse
+	15, // 28: node.v1.NodeService.Sums:output_type -> node.v1.SumsResponse
+	18, // 29: node.v1.NodeService.Leave:output_type -> node.v1.LeaveResponse
+	20, // 30: node.v1.NodeService.Remove:output_type -> node.v1.RemoveResponse
+	24, // 31: node.v1.NodeService.LoadBounds:output_type -> node.v1.LoadBoundsResponse
+	26, // 32: node.v1.NodeService.StoreBounds:output_type -> node.v1.StoreBoundsResponse
+	28, // 33: node.v1.NodeService.Leases:output_type -> node.v1.LeasesResponse
+	21, // [21:34] is the sub-list for method output_type
+	8,  // [8:21] is the sub-list for method input_type
+	8,  // [8:8] is the sub-list for extension type_name
+	8,  // [8:8] is the sub-list for extension extendee
+	0,  // [0:8] is the sub-list for field type_name
 }
 
 func init() { file_proto_node_v1_node_service_proto_init() }
@@ -1528,7 +2072,7 @@ func file_proto_node_v1_node_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_node_v1_node_service_proto_rawDesc), len(file_proto_node_v1_node_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   21,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -32,6 +32,9 @@ const (
 	NodeService_Sums_FullMethodName             = "/node.v1.NodeService/Sums"
 	NodeService_Leave_FullMethodName            = "/node.v1.NodeService/Leave"
 	NodeService_Remove_FullMethodName           = "/node.v1.NodeService/Remove"
+	NodeService_LoadBounds_FullMethodName       = "/node.v1.NodeService/LoadBounds"
+	NodeService_StoreBounds_FullMethodName      = "/node.v1.NodeService/StoreBounds"
+	NodeService_Leases_FullMethodName           = "/node.v1.NodeService/Leases"
 )
 
 // NodeServiceClient is the client API for NodeService service.
@@ -69,6 +72,13 @@ type NodeServiceClient interface {
 	// member it returns PERMISSION_DENIED. Only the leader can do it. Other nodes return
 	// UNAVAILABLE. FAILED_PRECONDITION says why it is not possible.
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*RemoveResponse, error)
+	// LoadBounds returns the node's copy of the staleness bounds. A new leader asks the voters.
+	LoadBounds(ctx context.Context, in *LoadBoundsRequest, opts ...grpc.CallOption) (*LoadBoundsResponse, error)
+	// StoreBounds durably replaces that copy with a newer one from the leader.
+	StoreBounds(ctx context.Context, in *StoreBoundsRequest, opts ...grpc.CallOption) (*StoreBoundsResponse, error)
+	// Leases returns the nodes that may be serving stale reads. Only the leader knows them.
+	// Other nodes return UNAVAILABLE.
+	Leases(ctx context.Context, in *LeasesRequest, opts ...grpc.CallOption) (*LeasesResponse, error)
 }
 
 type nodeServiceClient struct {
@@ -188,6 +198,36 @@ func (c *nodeServiceClient) Remove(ctx context.Context, in *RemoveRequest, opts 
 	return out, nil
 }
 
+func (c *nodeServiceClient) LoadBounds(ctx context.Context, in *LoadBoundsRequest, opts ...grpc.CallOption) (*LoadBoundsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LoadBoundsResponse)
+	err := c.cc.Invoke(ctx, NodeService_LoadBounds_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) StoreBounds(ctx context.Context, in *StoreBoundsRequest, opts ...grpc.CallOption) (*StoreBoundsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(StoreBoundsResponse)
+	err := c.cc.Invoke(ctx, NodeService_StoreBounds_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *nodeServiceClient) Leases(ctx context.Context, in *LeasesRequest, opts ...grpc.CallOption) (*LeasesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LeasesResponse)
+	err := c.cc.Invoke(ctx, NodeService_Leases_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // NodeServiceServer is the server API for NodeService service.
 // All implementations should embed UnimplementedNodeServiceServer
 // for forward compatibility.
@@ -223,6 +263,13 @@ type NodeServiceServer interface {
 	// member it returns PERMISSION_DENIED. Only the leader can do it. Other nodes return
 	// UNAVAILABLE. FAILED_PRECONDITION says why it is not possible.
 	Remove(context.Context, *RemoveRequest) (*RemoveResponse, error)
+	// LoadBounds returns the node's copy of the staleness bounds. A new leader asks the voters.
+	LoadBounds(context.Context, *LoadBoundsRequest) (*LoadBoundsResponse, error)
+	// StoreBounds durably replaces that copy with a newer one from the leader.
+	StoreBounds(context.Context, *StoreBoundsRequest) (*StoreBoundsResponse, error)
+	// Leases returns the nodes that may be serving stale reads. Only the leader knows them.
+	// Other nodes return UNAVAILABLE.
+	Leases(context.Context, *LeasesRequest) (*LeasesResponse, error)
 }
 
 // UnimplementedNodeServiceServer should be embedded to have
@@ -261,6 +308,15 @@ func (UnimplementedNodeServiceServer) Leave(*LeaveRequest, grpc.ServerStreamingS
 }
 func (UnimplementedNodeServiceServer) Remove(context.Context, *RemoveRequest) (*RemoveResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Remove not implemented")
+}
+func (UnimplementedNodeServiceServer) LoadBounds(context.Context, *LoadBoundsRequest) (*LoadBoundsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LoadBounds not implemented")
+}
+func (UnimplementedNodeServiceServer) StoreBounds(context.Context, *StoreBoundsRequest) (*StoreBoundsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method StoreBounds not implemented")
+}
+func (UnimplementedNodeServiceServer) Leases(context.Context, *LeasesRequest) (*LeasesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method Leases not implemented")
 }
 func (UnimplementedNodeServiceServer) testEmbeddedByValue() {}
 
@@ -455,6 +511,60 @@ func _NodeService_Remove_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _NodeService_LoadBounds_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LoadBoundsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).LoadBounds(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_LoadBounds_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).LoadBounds(ctx, req.(*LoadBoundsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_StoreBounds_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(StoreBoundsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).StoreBounds(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_StoreBounds_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).StoreBounds(ctx, req.(*StoreBoundsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _NodeService_Leases_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LeasesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NodeServiceServer).Leases(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: NodeService_Leases_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NodeServiceServer).Leases(ctx, req.(*LeasesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // NodeService_ServiceDesc is the grpc.ServiceDesc for NodeService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -497,6 +607,18 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Remove",
 			Handler:    _NodeService_Remove_Handler,
+		},
+		{
+			MethodName: "LoadBounds",
+			Handler:    _NodeService_LoadBounds_Handler,
+		},
+		{
+			MethodName: "StoreBounds",
+			Handler:    _NodeService_StoreBounds_Handler,
+		},
+		{
+			MethodName: "Leases",
+			Handler:    _NodeService_Leases_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

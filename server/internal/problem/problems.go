@@ -91,7 +91,10 @@ var (
 	ResourceCountWrong = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s resources: send 1 to %s at a time", "count", "most")
 	ChangesNotNamed    = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s changes: send 1 to %s at a time", "count", "most")
 	NotEverywhere      = reason.New(codes.DeadlineExceeded, "NOT_EVERYWHERE",
-		"the changes were applied at revision %s, but some nodes may not reflect them for a few more seconds", "revision")
+		"the changes were committed at revision %s, but the leader did not confirm which nodes may still serve older data (%s): "+
+			"repeat the request", "revision", "")
+	NotOnNode = reason.New(codes.DeadlineExceeded, "NOT_EVERYWHERE",
+		"the changes were committed at revision %s, but node %s has not confirmed them and may still serve older data: %s", "revision", "node", "")
 	StartedAgain = reason.New(codes.FailedPrecondition, "STARTED_AGAIN",
 		"%q was stopped at revision %s, but has since been started again", "principal", "revision")
 	ChangesTooSlow = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",

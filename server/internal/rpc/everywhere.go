@@ -2,7 +2,8 @@ package rpc
 
 import (
 	"context"
-	"maps"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/tokens"
 	"github.com/remit-io/remit/server/internal/wait"
@@ -19,9 +21,22 @@ import (
 const (
 	// everywherePause is the time between two attempts to reach a node, and everywhereAttempt how long one takes at most.
 	everywherePause, everywhereAttempt = 20 * time.Millisecond, time.Second
-	// clockDrift is how much slower the clock of another node may run, as a part of the time.
-	clockDrift = 100
+	// leasesAttempt is how long the leader has for one response, which takes a round trip to the voters.
+	leasesAttempt = 3 * time.Second
+	// everywhereLimit is how long a call without a deadline waits, unless this node's own bound is longer.
+	everywhereLimit = time.Minute
 )
+
+// Leases is implemented by a Cluster that tracks for how long each node may serve reads without hearing from the leader. The methods are
+// not part of Cluster, because applications may implement that.
+type Leases interface {
+	// DeclareStalenessBound gives this node's bound, before the first read index that it relies on.
+	DeclareStalenessBound(bound time.Duration)
+	// Leases returns all nodes that may be serving reads which miss an earlier write, or errors.ErrUnsupported if the leader cannot tell.
+	Leases(ctx context.Context) ([]*nodev1.Lease, error)
+	// ReleaseLease records that a removed node is shut down, on the leader.
+	ReleaseLease(ctx context.Context, id string) error
+}
 
 // everywhere waits until no node answers as if a write had not been made, if its request asks for that.
 func (p *Pipeline) everywhere(ctx context.Context, c *Call, response any) error {
@@ -35,62 +50,113 @@ func (p *Pipeline) everywhere(ctx context.Context, c *Call, response any) error 
 	return err
 }
 
-// AwaitAll waits until each node has a revision or, since nodes do not answer from older states, as much time has passed as a state may be
-// old. Only who asks for an older state gets one.
-func (p *Peers) AwaitAll(ctx context.Context, staleness time.Duration, revision uint64) (receipt []*accessv1.StopReceipt, err error) {
+// AwaitAll waits until each node has a committed revision, or its lease has expired so that it serves only those who ask for an older
+// state. A node whose lease is unknown, or outlasts the call, gets as long as ownBound to respond.
+func (p *Peers) AwaitAll(ctx context.Context, ownBound time.Duration, revision uint64) ([]*accessv1.StopReceipt, error) {
 	if p.Cluster == nil {
 		return nil, nil
 	}
-	bound := staleness + staleness/clockDrift
-	tooOld := time.Now().Add(bound)
+	limit := max(everywhereLimit, ownBound+ownBound/10)
 	if deadline, ok := ctx.Deadline(); ok { // the caller is to hear that the change is made
-		var cancel context.CancelFunc
 		left := time.Until(deadline)
-		ctx, cancel = context.WithTimeout(ctx, left-min(ResponseMargin, left/10))
-		defer cancel()
+		limit = left - min(ResponseMargin, left/10)
 	}
-	enough, cancel := context.WithDeadline(ctx, tooOld)
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	var mu sync.Mutex
-	asked := map[string]bool{}
-	for { // a node may have joined before the revision, and this one learns of it while it waits
-		var asking sync.WaitGroup
-		count := 0
-		for _, id := range append(slices.Collect(maps.Keys(p.Cluster.Others())), p.self) {
-			if asked[id] {
-				continue
-			}
-			asked[id] = true
-			count++
-			asking.Go(func() {
-				node := p.awaitNode(enough, id, revision)
-				mu.Lock()
-				defer mu.Unlock()
-				receipt = append(receipt, node)
-			})
+	leases, err := p.leasesAt(ctx, revision)
+	if err != nil {
+		return nil, problem.NotEverywhere.With(revision, MessageOf(err))
+	}
+	slices.SortFunc(leases, func(a, b *nodev1.Lease) int { return strings.Compare(a.NodeId, b.NodeId) })
+	receipts := make([]*accessv1.StopReceipt, len(leases))
+	var asking sync.WaitGroup
+	for i, lease := range leases {
+		asking.Go(func() { receipts[i] = p.awaitNode(ctx, lease, ownBound, revision) })
+	}
+	asking.Wait()
+	var unconfirmed []*nodev1.Lease
+	for i, receipt := range receipts {
+		if receipt == nil {
+			unconfirmed = append(unconfirmed, leases[i])
 		}
-		if asking.Wait(); count == 0 {
+	}
+	if len(unconfirmed) > 0 {
+		return nil, problem.NotOnNode.With(revision, unconfirmed[0].NodeId, adviseOn(unconfirmed))
+	}
+	return receipts, nil
+}
+
+// leasesAt returns the nodes that may be serving from before a committed revision. A node that joins later starts with that revision.
+func (p *Peers) leasesAt(ctx context.Context, revision uint64) ([]*nodev1.Lease, error) {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, leasesAttempt)
+		leases, err := p.tryLeases(attempt, revision)
+		cancel()
+		if err == nil || !wait.Sleep(ctx, everywherePause) {
+			return leases, err
+		}
+	}
+}
+
+func (p *Peers) tryLeases(ctx context.Context, revision uint64) ([]*nodev1.Lease, error) {
+	if p.Leases != nil {
+		if leases, err := p.Leases.Leases(ctx); !errors.Is(err, errors.ErrUnsupported) {
+			return leases, err
+		}
+	}
+	// No bound is known. Once this node has the revision, it at least knows who had joined by then.
+	if _, err := p.Cluster.Await(ctx, p.self, revision); err != nil {
+		return nil, err
+	}
+	var leases []*nodev1.Lease
+	for id := range p.Cluster.Others() {
+		leases = append(leases, &nodev1.Lease{NodeId: id})
+	}
+	return append(leases, &nodev1.Lease{NodeId: p.self}), nil
+}
+
+// awaitNode waits until a node has a revision or its lease has expired. It returns nil if neither happens in time.
+func (p *Peers) awaitNode(ctx context.Context, lease *nodev1.Lease, ownBound time.Duration, revision uint64) *accessv1.StopReceipt {
+	expiry := time.Now().Add(time.Duration(lease.RemainingNs))
+	giveUp := expiry
+	if deadline, _ := ctx.Deadline(); lease.BoundNs == 0 || deadline.Before(expiry) {
+		giveUp = time.Now().Add(ownBound)
+	}
+	ctx, cancel := context.WithDeadline(ctx, giveUp)
+	defer cancel()
+	for {
+		attempt, cancel := context.WithTimeout(ctx, everywhereAttempt)
+		at, err := p.Cluster.Await(attempt, lease.NodeId, revision)
+		cancel()
+		if err == nil {
+			return &accessv1.StopReceipt{NodeId: lease.NodeId, AppliedAt: timestamppb.New(at)}
+		}
+		if !wait.Sleep(ctx, everywherePause) {
 			break
 		}
 	}
-	slices.SortFunc(receipt, func(a, b *accessv1.StopReceipt) int { return strings.Compare(a.NodeId, b.NodeId) })
-	if time.Now().Before(tooOld) && slices.ContainsFunc(receipt, (*accessv1.StopReceipt).GetOutOfTouch) {
-		return nil, problem.NotEverywhere.With(revision)
+	if lease.BoundNs == 0 || time.Now().Before(expiry) {
+		return nil
 	}
-	return receipt, nil
+	return &accessv1.StopReceipt{NodeId: lease.NodeId, OutOfTouch: true, StalenessBoundMs: new(time.Duration(lease.BoundNs).Milliseconds())}
 }
 
-// awaitNode waits until a node has a revision, or it is too late.
-func (p *Peers) awaitNode(enough context.Context, id string, revision uint64) *accessv1.StopReceipt {
-	for {
-		attempt, cancel := context.WithTimeout(enough, everywhereAttempt)
-		at, err := p.Cluster.Await(attempt, id, revision)
-		cancel()
-		if err == nil {
-			return &accessv1.StopReceipt{NodeId: id, AppliedAt: timestamppb.New(at)}
-		}
-		if !wait.Sleep(enough, everywherePause) {
-			return &accessv1.StopReceipt{NodeId: id, OutOfTouch: true}
-		}
+// adviseOn says why the first of these nodes may still be serving and what to do, and names the others.
+func adviseOn(unconfirmed []*nodev1.Lease) string {
+	lease := unconfirmed[0]
+	why, remedies := "its staleness bound is unknown, as it can be until all nodes run this release", ""
+	if lease.BoundNs != 0 {
+		why, remedies = fmt.Sprintf("its staleness bound is %s", time.Duration(lease.BoundNs)), "allow a longer timeout than that, or "
 	}
+	if lease.Removed {
+		why = "it was removed from the cluster, and " + why
+	} else {
+		remedies += "reconnect the node, or "
+	}
+	advice := fmt.Sprintf("%s. To confirm the changes, %sshut it down and run remit leave %s --shut-down; then repeat the request",
+		why, remedies, lease.NodeId)
+	for _, other := range unconfirmed[1:] {
+		advice += ". Node " + other.NodeId + " has not confirmed them either"
+	}
+	return advice
 }

@@ -19,6 +19,7 @@ import (
 // Peers are the other nodes, for what a call needs of them. A server that stays alone has none.
 type Peers struct {
 	Cluster Cluster // nil if there are none
+	Leases  Leases  // nil if the cluster does not track them
 	self    string  // the id of this node
 	Usage   *usage.Recorder
 }

@@ -123,6 +123,10 @@ func New(cfg Config) *Pipeline {
 		p.Peers.self = cfg.Cluster.ID()
 		p.States.Fresh.compare = cfg.Cluster.Compare
 	}
+	if leases, ok := cfg.Cluster.(Leases); ok {
+		leases.DeclareStalenessBound(p.States.Fresh.Bound)
+		p.Peers.Leases = leases
+	}
 	p.Authenticator = &authenticator{p.States, p.Peers, &People{Verifier: cfg.People, logger: cfg.Logger, started: started}, make(chan struct{}, maxUnknownKeys)}
 	p.Reader = &Reader{States: p.States, Turns: turns.New(cores)}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}

@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -49,6 +50,15 @@ func (s *Service) confirmStop(ctx context.Context, c *rpc.Call, response any) er
 		return problem.StartedAgain.With(stop.PrincipalId, t.Revision)
 	}
 	receipt.Revision, receipt.Nodes, receipt.StalenessBoundMs = t.Revision, nodes, states.Fresh.Bound.Milliseconds()
+	var waited []int64
+	for _, node := range nodes {
+		if node.OutOfTouch {
+			waited = append(waited, node.GetStalenessBoundMs())
+		}
+	}
+	if len(waited) > 0 {
+		receipt.StalenessBoundMs = slices.Min(waited)
+	}
 	return nil
 }
 

@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -89,16 +90,23 @@ func (s *Service) Leave(req *clusterv1.LeaveRequest, stream grpc.ServerStreaming
 		return err
 	}
 	m, err := s.member(ctx, cmp.Or(req.Node, s.cluster.ID()))
-	if err != nil {
-		return err
-	}
 	steps := progress[clusterv1.LeaveResponse]{stream: stream, message: func(step string) *clusterv1.LeaveResponse {
 		return &clusterv1.LeaveResponse{Step: step}
 	}}
+	if req.ShutDown && problem.MemberNotFound.Is(err) {
+		if err := s.removeAtLeader(ctx, &clusterv1.RemoveMemberRequest{Node: req.Node, ShutDown: true}); err != nil {
+			return err
+		}
+		steps.step("the node was removed earlier, and is now recorded as shut down")
+		return steps.err()
+	}
+	if err != nil {
+		return err
+	}
 	err = s.cluster.Leave(ctx, m.Id, req.Force, steps.step)
 	if reason.NodeUnreachable.Is(err) {
 		steps.step("the node is unreachable, so the leader is removing it")
-		if err = s.removeAtLeader(ctx, m.Id, req.Force); err == nil {
+		if err = s.removeAtLeader(ctx, &clusterv1.RemoveMemberRequest{Node: m.Id, Force: req.Force, ShutDown: req.ShutDown}); err == nil {
 			steps.step("the node was removed: delete its data directory before restarting it")
 		}
 	}
@@ -110,11 +118,11 @@ func (s *Service) Leave(req *clusterv1.LeaveRequest, stream grpc.ServerStreaming
 
 // removeAtLeader removes a member from any node. The member may have led until a
 // moment ago, so it goes on for as long as a write does while another is elected.
-func (s *Service) removeAtLeader(ctx context.Context, id string, force bool) error {
+func (s *Service) removeAtLeader(ctx context.Context, req *clusterv1.RemoveMemberRequest) error {
 	ctx, cancel := context.WithTimeout(ctx, rpc.WriteTimeout)
 	defer cancel()
 	for again := false; ; again = true {
-		err := s.tryRemoveAtLeader(ctx, id, force)
+		err := s.tryRemoveAtLeader(ctx, req)
 		switch code := status.Code(rpc.StatusOf(err)); {
 		case code == codes.NotFound && again:
 			return nil // the attempt before removed it
@@ -127,20 +135,25 @@ func (s *Service) removeAtLeader(ctx context.Context, id string, force bool) err
 	}
 }
 
-func (s *Service) tryRemoveAtLeader(ctx context.Context, id string, force bool) error {
+func (s *Service) tryRemoveAtLeader(ctx context.Context, req *clusterv1.RemoveMemberRequest) error {
 	conn, self, err := s.Log.Leader(ctx)
 	switch {
 	case err != nil:
-		return reason.NotApplied.With(fmt.Sprintf("there is no leader to remove node %s: %s", id, rpc.MessageOf(err)))
+		return reason.NotApplied.With(fmt.Sprintf("there is no leader to remove node %s: %s", req.Node, rpc.MessageOf(err)))
+	case self && req.ShutDown:
+		_, err := s.RemoveMember(ctx, req)
+		if attempt, ok := errors.AsType[*rpc.AttemptError](err); ok {
+			return attempt.Cause
+		}
+		return err
 	case self:
-		return s.cluster.Remove(ctx, id, force)
+		return s.cluster.Remove(ctx, req.Node, req.Force)
 	}
 	credential, err := credentialOf(ctx)
 	if err != nil {
 		return err
 	}
-	_, err = clusterv1.NewClusterServiceClient(conn).RemoveMember(
-		metadata.AppendToOutgoingContext(ctx, rpc.MetadataAuthorization, credential), &clusterv1.RemoveMemberRequest{Node: id, Force: force})
+	_, err = clusterv1.NewClusterServiceClient(conn).RemoveMember(metadata.AppendToOutgoingContext(ctx, rpc.MetadataAuthorization, credential), req)
 	return err
 }
 

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
@@ -180,6 +181,9 @@ func (s *Service) AddMember(ctx context.Context, req *clusterv1.AddMemberRequest
 // RemoveMember takes a node out of the cluster, on the leader.
 func (s *Service) RemoveMember(ctx context.Context, req *clusterv1.RemoveMemberRequest) (*clusterv1.RemoveMemberResponse, error) {
 	m, err := s.member(ctx, req.Node)
+	if req.ShutDown && problem.MemberNotFound.Is(err) {
+		return &clusterv1.RemoveMemberResponse{}, asLeader(s.releaseLease(ctx, req.Node))
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -187,7 +191,31 @@ func (s *Service) RemoveMember(ctx context.Context, req *clusterv1.RemoveMemberR
 		return nil, asLeader(err)
 	}
 	s.Logger.Info("member removed", "id", m.Id, "name", m.Name, "forced", req.Force)
+	if req.ShutDown {
+		if err := s.releaseLease(ctx, m.Id); !problem.MemberNotFound.Is(err) {
+			return &clusterv1.RemoveMemberResponse{}, asLeader(err)
+		}
+	}
 	return &clusterv1.RemoveMemberResponse{}, nil
+}
+
+// releaseLease records an operator's word that a removed node is shut down, on the leader.
+func (s *Service) releaseLease(ctx context.Context, id string) error {
+	if s.peers.Leases == nil {
+		return problem.MemberNotFound.With(id)
+	}
+	leases, err := s.peers.Leases.Leases(ctx)
+	if err != nil {
+		return reason.NotApplied.With(rpc.MessageOf(err))
+	}
+	if !slices.ContainsFunc(leases, func(lease *nodev1.Lease) bool { return lease.NodeId == id && lease.Removed }) {
+		return problem.MemberNotFound.With(id)
+	}
+	if err := s.peers.Leases.ReleaseLease(ctx, id); err != nil {
+		return err
+	}
+	s.Logger.Info("removed node confirmed as shut down", "id", id)
+	return nil
 }
 
 // TransferLeadership makes another voter the leader, on the leader.
