@@ -4,11 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
+	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cluster/disk"
@@ -28,7 +28,8 @@ type memberChanges struct {
 	fsm     FSM
 	lock    chan struct{} // full during one look at the members, and the change that follows
 
-	handovers atomic.Int32 // of leadership, that may be under way
+	applying *semaphore.Weighted // the node's; a leadership transfer takes all of it to pause writes
+	network  network
 	// missed says when a voter last failed to take leadership over.
 	missed map[uuid.UUID]time.Time
 }

@@ -123,7 +123,7 @@ func TestHandoverToWhoDies(t *testing.T) {
 	c.close(follower)
 	mustApply(t, leader.Node, "which the follower lacks")
 	for range 3 {
-		if err := leader.changes.tryHandover(follower.id); err == nil {
+		if err := leader.changes.tryHandover(t.Context(), follower.id); err == nil {
 			t.Error("leadership was handed to a node that is dead")
 		}
 		clustertest.WaitFor(t, "writes go on", func() bool {

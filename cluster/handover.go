@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,13 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/remit-io/remit/proto/reason"
+)
+
+const (
+	// catchUpPause is the interval at which the target of a leadership transfer is asked for its last index.
+	catchUpPause = 2 * time.Millisecond
+	// handoverPause is how long a voter that failed to take over is not chosen again: until a request that was stuck has timed out.
+	handoverPause = transportTimeout + time.Second
 )
 
 // Transfer makes another voter the leader, on the leader, and returns its id once it
@@ -68,13 +76,10 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 		return uuid.Nil, err
 	}
 	c.log.Info("transferring leadership", "to", best)
-	if err = c.await(ctx, func() error { return c.tryHandover(best) }); err != nil {
+	if err = c.tryHandover(ctx, best); errors.Is(err, errNotLeader) {
+		return uuid.Nil, err
+	} else if err != nil {
 		c.missed[best] = time.Now()
-	}
-	if errors.Is(err, raft.ErrNotLeader) {
-		return uuid.Nil, errNotLeader
-	}
-	if err != nil {
 		return uuid.Nil, fmt.Errorf("failed to transfer leadership to node %s: %w", best, err)
 	}
 	for {
@@ -93,11 +98,50 @@ func (c *memberChanges) handOverTo(ctx context.Context, servers []raft.Server, t
 	}
 }
 
-// tryHandover has Raft hand leadership to a voter, and returns when it has tried.
-func (c *memberChanges) tryHandover(to uuid.UUID) error {
-	c.handovers.Add(1)
-	time.AfterFunc(c.handoverTime(), func() { c.handovers.Add(-1) })
-	return c.raft.LeadershipTransferToServer(raft.ServerID(to.String()), raft.ServerAddress(to.String())).Error()
+// tryHandover pauses writes, waits until a voter has the whole log, and tells it to campaign. It returns once this node has stopped leading.
+// Raft's own transfer does the same, but one that fails can make the node reject writes until it is restarted (hashicorp/raft#696).
+func (c *memberChanges) tryHandover(ctx context.Context, to uuid.UUID) error {
+	term, leads := c.leaderTerm()
+	if !leads {
+		return errNotLeader
+	}
+	if err := c.applying.Acquire(ctx, maxApplyingBytes); err != nil {
+		return fmt.Errorf("writes in progress did not finish: %w", err)
+	}
+	defer c.applying.Release(maxApplyingBytes)
+
+	timeout := c.scaled(electionTimeout)
+	catchingUp, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("it did not catch up within %s", timeout))
+	defer cancel()
+	for {
+		is, err := c.statusOf(catchingUp, to)
+		if err == nil && is.GetLastIndex() == c.raft.LastIndex() {
+			break
+		}
+		select {
+		case <-time.After(catchUpPause):
+		case <-catchingUp.Done():
+			return context.Cause(catchingUp)
+		}
+	}
+
+	campaigning, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	if now, leads := c.leaderTerm(); !leads || now != term {
+		return errNotLeader
+	}
+	if err := c.await(campaigning, func() error { return c.network.tellToCampaign(c.header(), to) }); err != nil {
+		return err
+	}
+	for {
+		changed := c.leaders.changed()
+		if now, leads := c.leaderTerm(); !leads || now != term {
+			return nil
+		}
+		if !c.awaitChange(campaigning, changed) || c.Err() != nil {
+			return fmt.Errorf("it was not elected in time: %w", cmp.Or(c.Err(), campaigning.Err()))
+		}
+	}
 }
 
 // requireSuccessor returns an error if no other voter could lead, on the leader.
@@ -139,10 +183,8 @@ func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, ta
 			bad++
 		case is.GetLowDisk():
 			low++
-		case !c.follows(id, is), time.Since(c.missed[id]) < c.handoverTime():
-			// Raft waits for such a one, and takes no writes meanwhile. If it still waits since the last
-			// time, and this node then loses the lead, it would not take any until the node starts again (v1.7.3).
-			behind++
+		case !c.follows(id, is), time.Since(c.missed[id]) < handoverPause:
+			behind++ // writes would pause while this node waits for it
 		case is.GetLastIndex() >= newest:
 			best, newest = id, is.GetLastIndex()
 		}
@@ -152,8 +194,8 @@ func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, ta
 		switch {
 		case low > 0:
 			why = "is low on disk space: " + shortage(answers[target].GetFreeDiskBytes(), answers[target].GetEnoughDiskBytes())
-		case time.Since(c.missed[target]) < c.handoverTime():
-			why = "failed to take over a moment ago: try again in " + c.handoverTime().String()
+		case time.Since(c.missed[target]) < handoverPause:
+			why = "failed to take over a moment ago: try again in " + handoverPause.String()
 		case behind > 0:
 			why = "has not caught up"
 		case bad > 0:

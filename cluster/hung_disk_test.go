@@ -126,6 +126,34 @@ func TestHandoverToWhoHangs(t *testing.T) {
 	c.waitApplied(mustApply(t, leader.Node, "when it hangs no longer"))
 }
 
+// After two of Raft's own transfers to a stuck follower, a leader that is deposed and reelected rejects all writes (hashicorp/raft#696).
+func TestReelectedAfterFailedHandovers_Long(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(cfg *Config) { cfg.HungStoreTimeout = time.Hour })
+	disks := withStoppableDisks(c)
+	leader := c.leader()
+	stuck, other := c.others(leader)[0], c.others(leader)[1]
+	c.waitApplied(mustApply(t, leader.Node, "before"))
+	disks[stuck].Lock()
+	defer disks[stuck].Unlock()
+	writes := func() bool {
+		_, _, err := leader.Apply(t.Context(), []byte("which one follower cannot store"))
+		return err == nil
+	}
+	for range 2 {
+		clustertest.WaitFor(t, "the leader accepts writes", writes)
+		clustertest.WaitFor(t, "the follower is stuck", stuck.storage.Log.Committing)
+		if leader.changes.tryHandover(t.Context(), stuck.id) == nil {
+			t.Fatal("leadership was transferred to a node that hangs")
+		}
+	}
+	term := leader.raft.CurrentTerm()
+	if err := other.transport.network.tellToCampaign(other.header(), leader.id); err != nil {
+		t.Fatal(err)
+	}
+	clustertest.WaitFor(t, "the reelected leader accepts writes", func() bool { return leader.raft.CurrentTerm() > term && writes() })
+}
+
 // withStoppableDisks opens all nodes of a cluster again, each with a disk that can be stopped.
 func withStoppableDisks(c *testCluster) map[*testMember]*sync.RWMutex {
 	disks := map[*testMember]*sync.RWMutex{}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 
+	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
 )
 
@@ -28,6 +29,12 @@ func (n network) RequestVote(id raft.ServerID, target raft.ServerAddress, reques
 // AppendEntries sends entries or a heartbeat.
 func (n network) AppendEntries(id raft.ServerID, target raft.ServerAddress, request *raft.AppendEntriesRequest, response *raft.AppendEntriesResponse) error {
 	return whileBroken(func() error { return n.NetworkTransport.AppendEntries(id, target, request, response) })
+}
+
+// tellToCampaign makes a voter start an election at once, in which others vote although they have a leader.
+func (n network) tellToCampaign(from raft.RPCHeader, voter uuid.UUID) error {
+	id := voter.String()
+	return n.TimeoutNow(raft.ServerID(id), raft.ServerAddress(id), &raft.TimeoutNowRequest{RPCHeader: from}, new(raft.TimeoutNowResponse))
 }
 
 // whileBroken sends a request again while it meets broken connections, once more than Raft keeps at most.

@@ -195,10 +195,11 @@ func (n *Node) connect(opts options) error {
 	n.callers = &callerCheck{peers: n.peers}
 	n.changes = &memberChanges{
 		peers: n.peers, storage: n.storage, gossip: n.gossip, fsm: n.cfg.FSM,
-		lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{},
+		applying: n.applying, lock: make(chan struct{}, 1), missed: map[uuid.UUID]time.Time{},
 	}
 	n.serveNodes()
 	n.transport = newRaftTransport(n)
+	n.changes.network = n.transport.network
 	return nil
 }
 

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/raft"
 
 	"github.com/remit-io/remit/cluster/disk"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
@@ -51,9 +50,7 @@ func (w *stallWatch) run() {
 		if now, leads := w.leaderTerm(); !ok || !leads || now != term || !w.store.Stalled() {
 			continue
 		}
-		// The voter campaigns at once, and others vote although they hear of a leader. It is an election like any other.
-		request := &raft.TimeoutNowRequest{RPCHeader: w.header()}
-		err := w.network.TimeoutNow(raft.ServerID(to.String()), raft.ServerAddress(to.String()), request, new(raft.TimeoutNowResponse))
+		err := w.network.tellToCampaign(w.header(), to)
 		if err == nil {
 			w.heard.Store(new(time.Now()))
 		}

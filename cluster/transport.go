@@ -35,10 +35,6 @@ const (
 	snapshotConn = "/snapshot"
 )
 
-// handoverTime is how long a handover of leadership may wait for a follower: no request
-// that is under way at its begin takes longer.
-func (r *raftNode) handoverTime() time.Duration { return transportTimeout + r.scaled(electionTimeout) }
-
 // raftTransport is Raft's transport: the network's, which the leader helps in two ways. A
 // follower gets no more bytes at once than a slow connection carries in time, and one that
 // was away gets its log as soon as it answers again. It must be all that the network
@@ -46,7 +42,6 @@ func (r *raftNode) handoverTime() time.Duration { return transportTimeout + r.sc
 type raftTransport struct {
 	network
 	*raftNode
-	changes  *memberChanges
 	storage  *disk.Storage
 	commits  *commitNews
 	started  <-chan struct{} // closed when the node has started
@@ -73,7 +68,7 @@ func newRaftTransport(n *Node) *raftTransport {
 		Timeout:               transportTimeout,
 	})}
 	t := &raftTransport{
-		network: overNetwork, raftNode: n.raftNode, changes: n.changes, storage: n.storage,
+		network: overNetwork, raftNode: n.raftNode, storage: n.storage,
 		commits: newCommitNews(n.raftNode, n.storage.Log, overNetwork),
 		started: n.started, consumer: make(chan raft.RPC), heartbeats: make(chan *raft.AppendEntriesRequest, 1),
 	}
@@ -219,8 +214,7 @@ func (t *raftTransport) await(id raft.ServerID, target raft.ServerAddress, heart
 		case <-t.ctx.Done():
 		}
 		err := t.network.AppendEntries(id, target, heartbeat, response)
-		// Raft would go on at once with another long request, so not if a handover has begun meanwhile.
-		if taken := response.Success || response.Term > heartbeat.Term; err == nil && taken && t.keepsTrying(id, heartbeat.Term) {
+		if taken := response.Success || response.Term > heartbeat.Term; err == nil && taken {
 			t.log.Debug("a member is responding again", "member", id, "error", failed)
 			return nil
 		}
@@ -229,14 +223,13 @@ func (t *raftTransport) await(id raft.ServerID, target raft.ServerAddress, heart
 }
 
 // keepsTrying reports whether the node waits for a follower that does not answer: as long as it
-// leads in the term, its state is right, and the follower is a member. Raft's handover of leadership waits for
-// the follower that is to lead, and takes no writes until it can give that up (v1.7.3).
+// leads in the term, its state is right, and the follower is a member.
 func (t *raftTransport) keepsTrying(follower raft.ServerID, term uint64) bool {
 	select {
 	case <-t.started:
 	case <-t.ctx.Done():
 	}
-	if t.Err() != nil || t.changes.handovers.Load() > 0 || t.mismatch.Wrong() {
+	if t.Err() != nil || t.mismatch.Wrong() {
 		return false
 	}
 	if now, leads := t.leaderTerm(); !leads || now != term {
