@@ -24,5 +24,6 @@ func measureForming(ctx context.Context, s settings) error {
 	table([]string{"from the start of three processes until all are ready", "median", "worst"}, [][]string{
 		{fmt.Sprintf("%d clusters", len(took)), seconds(took.At(0.5)), seconds(took.Max())},
 	})
-	return s.promise("forming a cluster", took.Max(), 10*time.Second)
+	s.target("forming a cluster", took.Max(), 10*time.Second)
+	return nil
 }

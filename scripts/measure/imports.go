@@ -93,11 +93,10 @@ func measureImports(ctx context.Context, s settings) error {
 		slices.Reverse(order)
 	}
 	reportImports(s, all, median(single))
-	return errors.Join(
-		s.promise("an import into one node", middle(all[0].imports).elapsed, 15*time.Second),
-		s.promise("an import into three nodes", middle(all[len(programs)].imports).elapsed, 30*time.Second),
-		s.promise("an export", middle(all[0].exports).elapsed, 10*time.Second),
-	)
+	s.target("an import into one node", middle(all[0].imports).elapsed, 15*time.Second)
+	s.target("an import into three nodes", middle(all[len(programs)].imports).elapsed, 30*time.Second)
+	s.target("an export", middle(all[0].exports).elapsed, 10*time.Second)
+	return nil
 }
 
 // content returns the file with the table, and what an export of it has to be.

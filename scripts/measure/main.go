@@ -51,7 +51,7 @@ type settings struct {
 	grants    int           // 0 for the default of each section
 	settle    time.Duration // after which its memory is looked at again
 	hangs     int           // of the leader's disk
-	promises  bool          // figures that are worse than what is promised are an error
+	targets   bool          // whether missed targets are reported
 	smoke     bool
 
 	scopedTenants int // in the large project of the section scopes
@@ -74,7 +74,7 @@ func forEachProgram(run func(context.Context, settings) error) func(context.Cont
 	return func(ctx context.Context, s settings) (err error) {
 		for i, program := range s.programs() {
 			fmt.Printf("\n### %s\n\n", program.remit)
-			program.promises = s.promises && i == 0
+			program.targets = s.targets && i == 0
 			err = errors.Join(err, run(ctx, program))
 		}
 		return err
@@ -127,7 +127,7 @@ var defaultGrants = map[string]struct{ full, smoke int }{
 func sectionName(one section) string { return one.name }
 
 func main() {
-	s := settings{samples: 12, settle: time.Minute, promises: true, fleets: []fleet{
+	s := settings{samples: 12, settle: time.Minute, targets: true, fleets: []fleet{
 		{voters: 1}, {voters: 3}, {voters: 3, replicas: 2}, {voters: 3, replicas: 4},
 		{voters: 3, replicas: 2, aside: true}, {voters: 3, replicas: 4, aside: true},
 	}, tenantSettings: tenantSettings{checkRounds: 41, checks: 500, baseline: 10 * time.Second, quiet: 4 * time.Second, managing: 20_000}}
@@ -162,7 +162,7 @@ func main() {
 			organisations: 3, projects: 2, keys: 2, managing: 1500, callers: 64, snapshots: s.snapshots,
 			checkRounds: 3, checks: 20, baseline: 300 * time.Millisecond, quiet: 300 * time.Millisecond,
 		}
-		s.fleets, s.promises = []fleet{{voters: 1}, {voters: 3}, {voters: 3, replicas: 1, aside: true}}, false
+		s.fleets, s.targets = []fleet{{voters: 1}, {voters: 3}, {voters: 3, replicas: 1, aside: true}}, false
 	}
 
 	script.Main("measure", func(ctx context.Context) error {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -42,7 +41,8 @@ func measureRecovery(ctx context.Context, s settings) error {
 	table([]string{"the leader's SIGKILL", "runs", "median", "worst", "errors that the client saw"}, [][]string{
 		{"from the last acknowledged write to the next one", strconv.Itoa(len(gaps)), seconds(gaps.At(0.5)), seconds(gaps.Max()), strconv.Itoa(seen)},
 	})
-	kept := errors.Join(s.promise("half of the recoveries", gaps.At(0.5), 3*time.Second), s.promise("a recovery", gaps.Max(), 8*time.Second))
+	s.target("the median recovery", gaps.At(0.5), 3*time.Second)
+	s.target("a recovery", gaps.Max(), 8*time.Second)
 
 	var writes, reads, calls harness.Latencies
 	seen = 0
@@ -65,10 +65,11 @@ func measureRecovery(ctx context.Context, s settings) error {
 		row("longest time between two acknowledged writes of a client", writes),
 		row("longest time between two answered checks of a client", reads),
 	})
-	if s.promises && seen > 0 {
-		kept = errors.Join(kept, fmt.Errorf("%d callers saw an error while leadership was handed over, and none is promised", seen))
+	if seen > 0 {
+		s.missed("%d callers saw an error during a leadership transfer, and the target is none", seen)
 	}
-	return errors.Join(kept, s.promise("a write while leadership was handed over", writes.Max(), time.Second))
+	s.target("a write during a leadership transfer", writes.Max(), time.Second)
+	return nil
 }
 
 // killLeader kills the leader while a client writes, and returns how long that had

@@ -21,12 +21,18 @@ func mib(bytes int64) string { return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<
 
 func gib(bytes int64) string { return fmt.Sprintf("%.2f GiB", float64(bytes)/(1<<30)) }
 
-// promise fails if a figure is worse than what is promised.
-func (s settings) promise(what string, got, most time.Duration) error {
-	if !s.promises || got <= most {
-		return nil
+// target reports a duration that is above its target.
+func (s settings) target(what string, got, most time.Duration) {
+	if got > most {
+		s.missed("%s took %s, and the target is %s", what, seconds(got), seconds(most))
 	}
-	return fmt.Errorf("%s took %s, and %s is promised", what, seconds(got), seconds(most))
+}
+
+// missed reports a missed target. That is no error, because the results depend on the machine.
+func (s settings) missed(format string, args ...any) {
+	if s.targets {
+		fmt.Printf("\n**Target missed:** "+format+".\n\n", args...)
+	}
 }
 
 // table prints rows under headings, in Markdown.

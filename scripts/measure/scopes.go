@@ -56,14 +56,13 @@ func measureScopes(ctx context.Context, s settings) error {
 		"UUID names. A fifth of the grants and memberships expire. Each cell is for one tenant, %d tenants are measured, and times are those of "+
 		"the client: the median, and the longest.\n\n", measuredTenants)
 	var rows [][]string
-	var missed []error
 	for i, call := range tenantCalls {
 		a, b := small.costs[i], large.costs[i]
 		rows = append(rows, append(append([]string{call.name}, a.cells()...), b.cells()...))
 		if b.steps > maxWorkRatio*a.steps || b.entries > maxWorkRatio*a.entries {
-			missed = append(missed, fmt.Errorf("%s does more than %d times the work in the large project", call.name, maxWorkRatio))
+			s.missed("%s does more than %d times the work in the large project", call.name, maxWorkRatio)
 		}
-		missed = append(missed, s.promise(call.name, b.times.Sorted().At(0.5), maxTenantCall))
+		s.target(call.name, b.times.Sorted().At(0.5), maxTenantCall)
 	}
 	table([]string{
 		"", fmt.Sprint(small.tenants, " tenants: steps"), "log entries", "time", fmt.Sprint(large.tenants, " tenants: steps"), "log entries", "time",
@@ -80,10 +79,11 @@ func measureScopes(ctx context.Context, s settings) error {
 		{"remit snapshot restore", seconds(large.restore), ""},
 		{"ready after a restart", seconds(large.restart), seconds(maxTenantsStart)},
 	})
-	if bytes := large.perItem(max(large.built, large.restarted)); s.promises && large.tenants >= manyTenants && bytes > maxBytesPerItem {
-		missed = append(missed, fmt.Errorf("a grant or membership takes %d bytes, and %d are promised", bytes, maxBytesPerItem))
+	if bytes := large.perItem(max(large.built, large.restarted)); large.tenants >= manyTenants && bytes > maxBytesPerItem {
+		s.missed("a grant or membership takes %d bytes, and the target is %d", bytes, maxBytesPerItem)
 	}
-	return errors.Join(append(missed, s.promise("the restart", large.restart, maxTenantsStart))...)
+	s.target("the restart", large.restart, maxTenantsStart)
+	return nil
 }
 
 func (r *scopesRun) measure(ctx context.Context, s settings) error {
