@@ -175,8 +175,8 @@ test-proxies: build ## protect an application with real nginx, Caddy and Traefik
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-c100ae5e ## benchmark clusters against etcd and the last release, in two to three hours (MEASURE="-only large,hang")
-	$(GO) run ./scripts/measure -against bin/remit-c100ae5e $(MEASURE)
+measure: build bin/etcd bin/remit-f84dd6ac ## benchmark clusters against etcd and the last release, in two to three hours (MEASURE="-only large,hang")
+	$(GO) run ./scripts/measure -against bin/remit-f84dd6ac $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
 	$(GO) run ./scripts/attack $(ATTACK)
@@ -218,7 +218,7 @@ test-packages: build ## install the packages on machines with systemd, and upgra
 bin/remit-%:
 	tmp=$$(mktemp -d) && git archive $* | tar x -C $$tmp && $(GO) -C $$tmp build -o $(CURDIR)/$@ ./cmd/remit && rm -r $$tmp
 
-nightly: ## run everything that is too slow for CI: fuzzing, fault injection, packaging, benchmarks and tests against other software (STEPS="fuzz attack")
+nightly: ## run everything that is too slow for CI: fuzzing, fault injection, packaging and tests against other software; resumable (STEPS="fuzz attack", SCALE=10)
 	scripts/nightly $(STEPS)
 
 clean: ## remove build output

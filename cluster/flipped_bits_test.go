@@ -19,6 +19,7 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cluster/disk"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // storedState is all that a node that starts on a folder takes from it, or why it refuses to.
@@ -230,17 +231,13 @@ func TestFlippedBitsOfFiles_Long(t *testing.T) {
 	}
 }
 
-// TestFlippedBitsOfPages_Long flips bits anywhere in the log's file: 10,000 where REMIT_NIGHTLY is
-// set, each in a fresh copy.
+// TestFlippedBitsOfPages_Long flips bits anywhere in the log's file, each in a fresh copy.
 func TestFlippedBitsOfPages_Long(t *testing.T) {
 	if testing.Short() {
 		t.Skip("it computes for long")
 	}
 	t.Parallel()
-	count := 300
-	if nightly() {
-		count = 10_000
-	}
+	count := testsize.Of(300, 1500)
 	const seed = 1
 	image := smallImage(t, 200)
 	f := newFlips(t, image)

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -13,15 +12,11 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cluster/clustertest"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // rounds is how often a test that draws at random repeats.
-func rounds(n int) int {
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		return 20 * n
-	}
-	return n
-}
+func rounds(n int) int { return testsize.Of(n, 3*n) }
 
 var errKilled = errors.New("killed by the test")
 

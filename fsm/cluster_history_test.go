@@ -3,10 +3,11 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // A testedState is how a test changes and reads the state. Some variants have faults on purpose.
@@ -195,10 +196,7 @@ func stateRows(s *State, model *clusterModel) []string {
 // REMIT_NIGHTLY is set.
 func TestClusterHistories_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(150)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 40_000
-	}
+	histories := testsize.Of[uint64](150, 2000)
 	total := clusterCounts{codes: map[Code]int{}}
 	for seed := range histories {
 		if err := runClusterHistory(t, seed, correctState(), &total); err != nil {

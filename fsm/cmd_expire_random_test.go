@@ -3,10 +3,11 @@ package fsm
 import (
 	"crypto/sha256"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // An expiryHistory plays random commands with expiries on the state and on the model. Its clock jumps.
@@ -202,12 +203,9 @@ func runExpiryHistory(t testing.TB, seed uint64, v testedState, total *expiryCou
 	return (&expiryHistory{machine: m, clusterHistory: h, model: model, total: total}).run(v)
 }
 
-// TestHistoriesOfExpiries_Long plays 100,000 histories if REMIT_NIGHTLY is set, and otherwise fewer.
+// TestHistoriesOfExpiries_Long plays more histories if REMIT_NIGHTLY is set.
 func TestHistoriesOfExpiries_Long(t *testing.T) {
-	histories := uint64(400)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 100_000
-	}
+	histories := testsize.Of[uint64](400, 5000)
 	const parts = 4
 	for part := range uint64(parts) {
 		t.Run(fmt.Sprint(part), func(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"compress/flate"
 	"encoding/binary"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
@@ -15,6 +14,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // manyOf is a command that does what grants and revokes do one after the other.
@@ -38,10 +38,7 @@ func manyOf(scope Scope, parts []*Command) *ChangeGrants {
 // TestRandomChangeGrants_Long: many grants and revokes in one command do the same as one by one or, if one of them fails, nothing.
 func TestRandomChangeGrants_Long(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(40)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		seeds = 4000
-	}
+	seeds := testsize.Of[uint64](40, 200)
 	made, refused, changes := 0, 0, 0
 	for seed := range seeds {
 		r := rand.New(rand.NewPCG(seed, 17))

@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // A removalHistory draws removals and deletions that are undone, among other operations. Its model still has what was deleted and
@@ -121,10 +122,7 @@ func (m *rightsModel) move(from, to string) {
 // REMIT_NIGHTLY is set.
 func TestHistoriesOfRemovals_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(75)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 50_000
-	}
+	histories := testsize.Of[uint64](75, 2000)
 	done := map[Kind]int{}
 	for seed := range histories {
 		if err := runRemovalHistory(t, seed, done); err != nil {

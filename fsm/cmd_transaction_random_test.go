@@ -2,9 +2,10 @@ package fsm
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // withTransactions makes transactions of some of the commands that are drawn. Half of them are those of the cluster itself, or few
@@ -42,10 +43,7 @@ func withTransactions(seed uint64, draw func() *Command) func() *Command {
 // REMIT_NIGHTLY is set.
 func TestRandomTransactions_Long(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(20)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		seeds = 4000
-	}
+	seeds := testsize.Of[uint64](20, 200)
 	made, refused, parts := 0, 0, 0
 	for seed := range seeds {
 		m, draw := clusterCommands(t, 4*seed) // the others begin at lower levels

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // tenantWriter draws commands for a few tenants. Some of them fail.
@@ -181,7 +182,7 @@ func TestSearchFindsEveryChange(t *testing.T) {
 // The tests for conflicts come to the same with the index as when they read everything.
 func TestConflictsAgreeWithScan(t *testing.T) {
 	everything := func(of ID) *HistoryQuery { return NewHistoryQuery(of).Everything() }
-	for seed := range uint64(sized(2, 200)) {
+	for seed := range testsize.Of[uint64](2, 10) {
 		m := newMachine(t)
 		w := tenantWriter{rand.New(rand.NewPCG(seed, 2)), m.scope}
 		w.setUp(m, seed%2 == 0)

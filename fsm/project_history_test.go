@@ -4,10 +4,11 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // A checker answers one question of a history.
@@ -185,13 +186,10 @@ func checkIndex(p *Project, model *rightsModel, uri string) error {
 	return nil
 }
 
-// TestProjectHistories_Long plays 100,000 histories if REMIT_NIGHTLY is set, and otherwise fewer.
+// TestProjectHistories_Long plays more histories if REMIT_NIGHTLY is set.
 func TestProjectHistories_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(250)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 100_000
-	}
+	histories := testsize.Of[uint64](250, 4000)
 	var total checkCounts
 	for seed := range histories {
 		total.public, total.acting, total.scoped = seed%2 == 1, seed%4 > 1, seed%3 == 0

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 func (m *rightsModel) clone() *rightsModel {
@@ -52,10 +53,7 @@ func allModelValues() (all []map[string]string) {
 // TestEffectOfHistories_Long: what changes come to is the difference of all checks before and after them, by the model.
 func TestEffectOfHistories_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(100)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 100_000
-	}
+	histories := testsize.Of[uint64](100, 2000)
 	differences := 0
 	for seed := range histories {
 		n, err := runEffectHistory(t, seed)

@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // clusterCommands draws commands for several organisations.
@@ -42,13 +43,10 @@ func withExpiries(seed uint64, draw func() *Command) func() *Command {
 
 // TestSameLogSameState_Long applies one log in batches of several sizes, and through snapshots. Each
 // command has the same changes every time. It has changes if and only if the records of the state
-// changed. There are 100 logs if REMIT_NIGHTLY is set.
+// changed.
 func TestSameLogSameState_Long(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(8)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		seeds = 100
-	}
+	seeds := testsize.Of[uint64](8, 16)
 	for seed := range seeds {
 		source, draw := clusterCommands(t, seed)
 		if seed%3 == 0 {

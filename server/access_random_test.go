@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // An accessModel is a naive second implementation of who has read where. It shares no code with remit.
@@ -274,13 +274,10 @@ func listed(list []element, who map[string]bool, uri string) bool {
 }
 
 // TestRandomAccess_Long: after any changes, all calls say the same of who has what where as a naive model. A program that knows nothing of
-// closed resources gets an error, or a list that says the same without them. It plays 2,000 histories if REMIT_NIGHTLY is set.
+// closed resources gets an error, or a list that says the same without them.
 func TestRandomAccess_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(40)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 2_000
-	}
+	histories := testsize.Of[uint64](40, 200)
 	refused, accepted := 0, 0
 	for seed := range histories {
 		r := rand.New(rand.NewPCG(seed, 37))

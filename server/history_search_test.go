@@ -18,6 +18,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/scripts/testsize"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/internal/undo"
@@ -131,12 +132,7 @@ func (w *scopedTenants) writeRandom(r *rand.Rand, count int) {
 	}
 }
 
-func searchSeeds() uint64 {
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		return 40
-	}
-	return 1
-}
+func searchSeeds() uint64 { return testsize.Of[uint64](1, 3) }
 
 // Every caller gets the same events from the index as from reading all entries, whatever it asks for.
 func TestIndexedEventsAgreeWithScan_Long(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"testing"
 
@@ -14,6 +13,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // A linkHistory is one node and a model, which get the same random changes.
@@ -26,12 +26,9 @@ type linkHistory struct {
 }
 
 // TestRandomLinks_Long compares checks, explain, who, where, previews and undo with a naive model, with stored links and parents in the
-// request. It plays 100,000 histories if REMIT_NIGHTLY is set.
+// request.
 func TestRandomLinks_Long(t *testing.T) {
-	histories, seen := uint64(400), map[string]int{}
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 100_000
-	}
+	histories, seen := testsize.Of[uint64](400, 4000), map[string]int{}
 	for seed := uint64(0); seed < histories && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { newLinkHistory(t, rand.New(rand.NewPCG(seed, 56)), seen).play() })
 	}

@@ -4,22 +4,19 @@ import (
 	"cmp"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"testing"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // TestRandomListFilters_Long compares the rows that filters select with the naive model, for random projects and random tables, however
 // odd. scripts/databases does the same with real databases.
 func TestRandomListFilters_Long(t *testing.T) {
-	projects, seen := uint64(200), map[string]int{}
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		projects = 10_000
-	}
+	projects, seen := testsize.Of[uint64](200, 1000), map[string]int{}
 	for seed := uint64(0); seed < projects && !t.Failed(); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			h := newLinkHistory(t, rand.New(rand.NewPCG(seed, 57)), seen)

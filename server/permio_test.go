@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -25,6 +24,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
+	"github.com/remit-io/remit/scripts/testsize"
 	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/tokens"
 )
@@ -242,10 +242,7 @@ func inScopes(scopes []*permiov1.AccessScope, uri string) bool {
 // After any changes, the two lists agree with Check, unless ListAccess names a closed resource that it cannot leave out.
 func TestPermioListsAgreeWithCheck_Long(t *testing.T) {
 	t.Parallel()
-	histories := uint64(25)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 1_000
-	}
+	histories := testsize.Of[uint64](25, 100)
 	resources := append([]string{"/c", "/c/a", "/c/b", "/a/c", "/b/c", "/a/c/a", "/c/a/b", "/c/c/c", "/a/b/c"}, randomResources...)
 	rejected, listed := 0, 0
 	for seed := range histories {

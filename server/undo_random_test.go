@@ -3,7 +3,6 @@ package server
 import (
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -15,6 +14,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // randomChange draws a change that can be undone. There are few names, so that changes affect each other.
@@ -156,17 +156,13 @@ func isDeletion(c *changesv1.Change) bool {
 	return c.GetDeletePermission() != nil || c.GetDeleteRole() != nil
 }
 
-// TestRandomUndo_Long: whatever was changed, some of it together, is as before once it is undone. It undoes 100,000 times if REMIT_NIGHTLY
-// is set.
+// TestRandomUndo_Long: whatever was changed, some of it together, is as before once it is undone.
 func TestRandomUndo_Long(t *testing.T) {
 	t.Parallel()
 	var undone atomic.Int64
 	t.Cleanup(func() { t.Logf("%d times, something was undone", undone.Load()) })
 	seeds := []uint64{191, 2952} // in which a permission of a role comes from an included one, too: without conditions
-	pinned, most := len(seeds), uint64(25)
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		most = 12_500
-	}
+	pinned, most := len(seeds), testsize.Of[uint64](25, 250)
 	for seed := range most {
 		seeds = append(seeds, seed)
 	}

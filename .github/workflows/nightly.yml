@@ -18,7 +18,7 @@ jobs:
       - id: list
         run: echo "names=$(scripts/nightly -list | jq -cRn '[inputs]')" >>"$GITHUB_OUTPUT"
 
-  # Together, the steps would exceed a job's limit of six hours.
+  # One job per step leaves time for longer runs.
   nightly:
     needs: list
     strategy:
@@ -46,6 +46,6 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2 # for Traefik, Helm and Kubernetes
         with:
           init-shell: none
-      - run: make nightly STEPS=${{ matrix.step }}
+      - run: make nightly STEPS=${{ matrix.step }} SCALE=5
       - if: always()
         run: cat bin/nightly/*.log

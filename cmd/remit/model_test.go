@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/model"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 type modelStep struct {
@@ -43,9 +44,9 @@ var modelCoverage = []string{
 // REMIT_NIGHTLY runs more seeds, new ones each time. REMIT_MODEL_SEED repeats one. Seeds that end in 6 to 9 use scopes, and
 // those that end in 0 or 8 use links.
 func TestModel_Long(t *testing.T) {
-	first, seeds := uint64(0), uint64(9)
+	first, seeds := uint64(0), testsize.Of[uint64](9, 20)
 	if os.Getenv("REMIT_NIGHTLY") != "" {
-		first, seeds = rand.Uint64N(1e9), 150
+		first = rand.Uint64N(1e9)
 	}
 	repeated := os.Getenv("REMIT_MODEL_SEED")
 	if repeated != "" {

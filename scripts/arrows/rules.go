@@ -37,6 +37,8 @@ type room struct {
 	testModules []string
 	// onlyTests means that only tests may import it.
 	onlyTests bool
+	// anyTest lets the tests of every other package import it.
+	anyTest bool
 	// everything lifts these lists.
 	everything bool
 	// refused lists packages of the standard library that its code may not
@@ -176,6 +178,7 @@ var rooms = []room{
 	{folder: "scripts/mutant", rooms: []string{"scripts/harness"}},                                     // the same
 	{folder: "scripts/harness", rooms: []string{"scripts/freeport", "proto"}, modules: []string{grpc}}, // the same
 	{folder: "scripts/harness/fixture", rooms: []string{"fsm"}},
+	{folder: "scripts/testsize", onlyTests: true, anyTest: true},
 	{folder: "scripts/judge"}, // so that it shares no mistake with what it judges
 	// What it imports, its tests too, comes into the programs and the go.sum of its users.
 	{folder: "clients/remit", rooms: []string{"fsm", "index", "index/sqlfilter", "proto"}, modules: []string{grpc, protobuf}},
@@ -235,6 +238,8 @@ func (r room) refuses(file, imported string) string {
 		there, found := roomOf(own)
 		switch {
 		case found && there.folder == r.folder:
+			return ""
+		case there.anyTest && test:
 			return ""
 		case !found:
 			return fmt.Sprintf("%s imports %q, which belongs to no room", r.folder, own)

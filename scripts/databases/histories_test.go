@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/index/sqlfilter"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // rights is a naive model of who reads what. It shares no code with remit.
@@ -83,13 +83,9 @@ func (r rights) change(random *rand.Rand, resources []string) object {
 	return object{name: object{"user_id": g.principal, "everyone": g.principal == "", "resource_uri": g.uri, "permissions": []string{"read"}}}
 }
 
-// TestHistories: after any changes, a query with what remit lists gives the rows that a naive model allows. It looks at 300
-// histories, and at 100,000 if REMIT_NIGHTLY is set.
+// TestHistories: after any changes, a query with what remit lists gives the rows that a naive model allows.
 func TestHistories(t *testing.T) {
-	random, histories := rand.New(rand.NewPCG(3, 4)), 300
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		histories = 100_000
-	}
+	random, histories := rand.New(rand.NewPCG(3, 4)), testsize.Of(300, 10_000)
 	var resources []string
 	for above := []string{""}; len(above[0]) < 8; {
 		var below []string

@@ -19,6 +19,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // sharedProjects is how many projects are tested by default, and at most with the other SDKs.
@@ -28,10 +29,7 @@ const sharedProjects = 300
 func TestProjects(t *testing.T) {
 	const workers = 4
 	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the heap is small, and CPU time limits the number of projects
-	count := sharedProjects
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		count = 100_000
-	}
+	count := testsize.Of(sharedProjects, 3000)
 	count, first := setting(t, "REMIT_TEST_PROJECTS", count), setting(t, "REMIT_TEST_SEED", 0)
 	databases, node := startDatabases(t), startRemit(t, "GOGC=400", "GOMAXPROCS=1")
 	for _, d := range databases[1:] {

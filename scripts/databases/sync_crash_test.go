@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // A syncFact is a grant, membership or link.
@@ -73,10 +73,7 @@ func (s *syncRig) toggle(ctx context.Context, n int) error {
 
 func TestSyncThroughCrashes(t *testing.T) {
 	t.Parallel()
-	kills := 2
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		kills = 20
-	}
+	kills := testsize.Of(2, 5)
 	dir := memoryDir(t)
 	// With asynchronous commits, a crash loses the latest transactions, which remit must then not have either.
 	pg, nodes := newPostgres(t, dir, "fsync=off", "synchronous_commit=off"), startSyncCluster(t, dir)

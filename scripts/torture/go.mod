@@ -7,6 +7,7 @@ replace github.com/remit-io/remit => ../..
 require (
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/remit-io/remit v0.0.0
+	golang.org/x/sync v0.24.0
 	golang.org/x/sys v0.49.0
 	google.golang.org/grpc v1.85.0
 	google.golang.org/protobuf v1.36.12

@@ -7,8 +7,13 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/remit-io/remit/scripts/internal/script"
 	"github.com/remit-io/remit/scripts/judge"
@@ -144,21 +149,41 @@ func (r run) findMistakes(ctx context.Context, tree, which string) (err error) {
 		return err
 	}
 	var missed []string
-	for _, m := range chosen {
-		began := time.Now()
-		finding, err := r.findMistake(ctx, dir, m)
-		if err != nil {
-			return err
-		}
-		if finding == "" {
-			finding, missed = "NOT FOUND", append(missed, string(m.promise))
-		}
-		fmt.Printf("%s: %s\n    after %.0f s: %.240s\n", m.promise, m.what, time.Since(began).Seconds(), finding)
+	var mu sync.Mutex
+	searches, ctx := errgroup.WithContext(ctx)
+	searches.SetLimit(r.clustersAtATime())
+	// The checker for recovery waits for minutes, and is near the end of the list, so the searches start there.
+	for _, m := range slices.Backward(chosen) {
+		searches.Go(func() error {
+			began := time.Now()
+			finding, err := r.findMistake(ctx, dir, m)
+			if err != nil {
+				return err
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			if finding == "" {
+				finding, missed = "NOT FOUND", append(missed, string(m.promise))
+			}
+			fmt.Printf("%s: %s\n    after %.0f s: %.240s\n", m.promise, m.what, time.Since(began).Seconds(), finding)
+			return nil
+		})
+	}
+	if err := searches.Wait(); err != nil {
+		return err
 	}
 	if len(missed) > 0 {
 		return fmt.Errorf("these judges have missed their mistakes: %s. The logs are in %s", strings.Join(missed, ", "), dir)
 	}
 	return os.RemoveAll(dir)
+}
+
+// clustersAtATime is how many searches run concurrently. A cluster mostly waits, but without its own network it needs the machine's ports.
+func (r run) clustersAtATime() int {
+	if !r.Isolated {
+		return 1
+	}
+	return 2 * runtime.GOMAXPROCS(0)
 }
 
 // findMistake returns the first finding of the mistake's judge, or "".

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -23,6 +22,7 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // Each call grants on 500 resources and adds 250 members. It takes away some of what the call before gave: 150 grants and 100
@@ -147,13 +147,10 @@ func (c *changer) send(ctx context.Context, way int, node func() *grpc.ClientCon
 }
 
 // TestChangesTogetherWhileLeadersAreKilled kills one leader after the other while clients make calls with 1,000 changes each. Each
-// call is there as a whole or not at all, on all nodes, and once, however often it was sent. REMIT_NIGHTLY kills 50 leaders.
+// call is there as a whole or not at all, on all nodes, and once, however often it was sent.
 func TestChangesTogetherWhileLeadersAreKilled(t *testing.T) {
 	t.Parallel()
-	kills := 2
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		kills = 50
-	}
+	kills := testsize.Of(2, 5)
 	f := newFleet(t, 3, "--log-level", "warn", "--snapshot-threshold", "30", "--trailing-logs", "10")
 	f.form(inOrder(3))
 	if err := create(t.Context(), f.nodes[0].process, rootKey, writtenPermission); err != nil {

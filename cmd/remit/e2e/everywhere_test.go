@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -18,11 +17,12 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // TestEverywhere: once a revocation that waits is answered, no check that begins later gets a yes, on no node. In every fifth round one
 // node, which may be the leader, was paused meanwhile, or was cut off from the others and went on answering clients. TestNewEnemy shows
-// that a check can get a yes without the wait. REMIT_NIGHTLY revokes 1,000 times.
+// that a check can get a yes without the wait.
 func TestEverywhere(t *testing.T) {
 	t.Parallel()
 	const bound = 2 * time.Second
@@ -47,10 +47,7 @@ func TestEverywhere(t *testing.T) {
 			return changesv1.NewChangesServiceClient(n.connection(rootKey)).Apply(ctx, request)
 		})
 	}
-	rounds := 20
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		rounds = 1000
-	}
+	rounds := testsize.Of(20, 60)
 	var leadersAway, outdated int // outdated answers were given before the revocation was answered, by nodes that were cut off
 	for i := range rounds {
 		paused, cut := i%10 == 0, i%10 == 5

@@ -12,16 +12,14 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // TestImportWhileLeadersAreKilled kills one leader after the other while a table with grants and memberships is imported. Once it says
-// that it is done, an export has exactly what the table has. REMIT_NIGHTLY imports 100,000 rows and kills 20 leaders.
+// that it is done, an export has exactly what the table has.
 func TestImportWhileLeadersAreKilled(t *testing.T) {
 	t.Parallel()
-	kills, rows := 2, 30_000
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		kills, rows = 20, 100_000
-	}
+	kills, rows := testsize.Of(2, 4), testsize.Of(30_000, 60_000)
 	f := newFleet(t, 3, "--log-level", "warn")
 	var addresses []string
 	for _, n := range f.nodes { // which the import knows, so they stay

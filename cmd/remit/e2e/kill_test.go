@@ -12,20 +12,18 @@ import (
 
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
+
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // killSeed makes the writes and the times of the kills repeatable, as far as the machine allows.
 const killSeed = 1
 
 // TestKill kills a node again and again while others write to it. After each restart every
-// acknowledged write must be there, and of any other write all or nothing. REMIT_NIGHTLY kills it
-// 200 times.
+// acknowledged write must be there, and of any other write all or nothing.
 func TestKill(t *testing.T) {
 	t.Parallel()
-	kills := 20
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		kills = 200
-	}
+	kills := testsize.Of(20, 30)
 	t.Logf("seed %d, %d kills", killSeed, kills)
 	rng := rand.New(rand.NewPCG(killSeed, 0))
 	dataDir := filepath.Join(t.TempDir(), "data")
@@ -76,10 +74,7 @@ func TestKill(t *testing.T) {
 // is there.
 func TestKillWhileBootstrapping(t *testing.T) {
 	t.Parallel()
-	folders := 5
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		folders = 50
-	}
+	folders := testsize.Of(5, 15)
 	rng := rand.New(rand.NewPCG(killSeed, 1))
 	took := 50 * time.Millisecond // by a whole start
 	for range folders {

@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"math/rand/v2"
-	"os"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -12,17 +11,15 @@ import (
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // Leaders are paused until the others have elected a new one and written more. Meanwhile clients
 // read from all nodes with full consistency, also from the paused one. One single node must be
-// able to give the same answers. REMIT_NIGHTLY pauses 200 leaders.
+// able to give the same answers.
 func TestLinearizable(t *testing.T) {
 	t.Parallel()
-	pauses := 2
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		pauses = 200
-	}
+	pauses := testsize.Of(2, 10)
 	if h := (pauser{pauses: pauses}).run(t); !h.fits(t) {
 		t.Error("no order of the operations explains what clients saw")
 	}

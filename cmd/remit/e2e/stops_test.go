@@ -3,7 +3,6 @@ package e2e
 import (
 	"context"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"syscall"
@@ -13,6 +12,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // What happens to a node while somebody is stopped.
@@ -52,7 +52,7 @@ func (a *asker) ask(ctx context.Context, n *fleetNode, client permissionsv1.Perm
 
 // TestStops: once a stop is answered, no check that begins later gets a yes, on no node, and the receipt is true: no check got a yes that
 // began after the time at which a node is said to have had the stop. In three of ten rounds a node was away, which may have been the
-// leader: paused, cut off from the others while it went on answering clients, or killed. REMIT_NIGHTLY stops the agent 1,000 times.
+// leader: paused, cut off from the others while it went on answering clients, or killed.
 func TestStops(t *testing.T) {
 	t.Parallel()
 	const bound = 2 * time.Second
@@ -64,10 +64,7 @@ func TestStops(t *testing.T) {
 		f.nodes[0].must("grant", who, "--permission", "invoice.pay", "--on", "/invoices", "--project", project)
 	}
 	ids := f.ids()
-	rounds := 10
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		rounds = 1000
-	}
+	rounds := testsize.Of(10, 40)
 	var took, plain []time.Duration // by stops with all nodes there, and by starts, which wait for no node
 	counts := map[string]int{}
 	for i, tries := 0, 1; i < rounds; {
