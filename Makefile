@@ -22,7 +22,7 @@ build: ## build bin/remit
 TEST = $(GO) test -vet=off -toolexec 'nice env GOGC=400' -p 3 -parallel 8 -timeout 30m
 # make test-long runs these packages, and elsewhere the tests whose names end in _Long. Some start real processes. The others take five
 # seconds or more each to compile and link, and the tests of cmd/remit and server run much of their code.
-LONG = scripts/.*|cmd/remit/(e2e|definitions|operate|serve|transfer)|server/(authzen|events|kept|metrics|node|scim|internal/(api/.*|rpc))
+LONG = scripts/.*|cmd/remit/(e2e|definitions|operate|serve|transfer)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
 
 test: ## run the fast tests
 	$(TEST) -skip '_Long$$' $$($(GO) list ./... | grep -vE '/($(LONG))$$')

@@ -8,9 +8,9 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cluster/wire"
 	"github.com/remit-io/remit/cmd/remit/api"
-	"github.com/remit-io/remit/cluster"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/auditlog"
