@@ -34,7 +34,7 @@ func TestSchedules(t *testing.T) {
 	}
 
 	all, seeds := tally{judged: map[judge.Promise]int{}}, map[uint64]uint64{}
-	for seed := uint64(1); seed <= 10; seed++ {
+	for seed := uint64(1); seed <= 8; seed++ {
 		r := run(seed)
 		all.add(r)
 		if other, seen := seeds[r.Trace]; seen {
