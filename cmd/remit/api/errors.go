@@ -86,6 +86,7 @@ func (c *Connection) explainAnswer(explained *cli.Failure, request any) {
 			explained.Message = "nothing changed: the node does not support expiry"
 		}
 		explained.Hint = fmt.Sprintf("the node at %s runs an older version: upgrade it", c.Addr)
+	case reason.Of(explained.Cause) == "NOT_EVERYWHERE": // the node has responded, and says what was committed and what to do
 	case code == codes.DeadlineExceeded && c.Timeout > 0:
 		explained.Message = fmt.Sprintf("no response from %s within %s", c.Addr, c.Timeout)
 		explained.Hint = "use --timeout (REMIT_TIMEOUT) to wait longer; a change may still have been applied"
