@@ -13,8 +13,10 @@ type mistake struct {
 var mistakes = []mistake{
 	{"majority", "a leader gives a read index without asking the majority", replace("cluster/readindex.go",
 		"err = r.confirmer.confirm(ctx, term, voters)", "_ = voters")},
-	{"barrier", "a new leader gives a read index before it knows what is committed", replace("cluster/readindex.go",
-		"if err := r.barrier(ctx, term); err != nil {", "if err := ctx.Err(); err != nil {")},
+	{"barrier", "a new leader gives a read index before it knows what is committed", append(replace("cluster/readindex.go",
+		"if err := r.barrier(ctx, term); err != nil {", "if err := ctx.Err(); err != nil {"),
+		// Recording a staleness bound waits for the same barrier.
+		replace("cluster/bounds.go", "if bound != nil && bound.GetBoundNs() == 0 {", "if bound != nil {")...)},
 	{"requests", "a snapshot forgets the ids of requests", replace("fsm/snapshot.go",
 		"out.requests(&s.requests)", "")},
 	{"outcome", "a leader that loses its lead says that a write was not applied", replace("cluster/apply.go",
