@@ -23,6 +23,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 // inflate writes a backup with one more project, of many permissions with a name and a description of some length. That is the cheapest
@@ -93,13 +94,12 @@ func smallBackup(t *testing.T, flags ...string) (n *fleetNode, file string) {
 	return n, file
 }
 
-// A new cluster starts from a backup, a second node joins it, and it can be saved again. With REMIT_NIGHTLY, the backup is larger than
-// 4 GiB: that takes about 11 GB of memory, and 13 GB in the temporary directory.
+// A new cluster starts from a backup, a second node joins it, and it can be saved again. With REMIT_NIGHTLY=5 or more, the backup is
+// larger than 4 GiB: that takes about 11 GB of memory, and 13 GB in the temporary directory.
 func TestClusterFromBackup(t *testing.T) {
-	permissions, nightly := 2000, os.Getenv("REMIT_NIGHTLY") != ""
-	if nightly {
-		permissions = 3_250_000
-	} else {
+	const most = 3_250_000
+	permissions := min(testsize.Of(2000, most/5), most)
+	if os.Getenv("REMIT_NIGHTLY") == "" {
 		t.Parallel()
 	}
 	old, small := smallBackup(t)
@@ -110,7 +110,7 @@ func TestClusterFromBackup(t *testing.T) {
 		t.Helper()
 		info, err := os.Stat(file)
 		noError(t, err)
-		if t.Logf("%s has %d bytes", filepath.Base(file), info.Size()); nightly && info.Size() <= fsm.MaxBackupBytes {
+		if t.Logf("%s has %d bytes", filepath.Base(file), info.Size()); permissions == most && info.Size() <= fsm.MaxBackupBytes {
 			t.Fatal("that is not more than 4 GiB")
 		}
 		noError(t, os.Remove(file))
