@@ -288,7 +288,7 @@ func (n *Node) watchMembers() {
 // askMembership asks the other members whether this node was removed. A member that knows of
 // the removal refuses the call. If no member answers that knows the leader, nothing is known.
 func (c *callerCheck) askMembership(members []uuid.UUID) (removed, known bool) {
-	ctx, cancel := context.WithTimeout(c.ctx, c.scaled(statusTimeout))
+	ctx, cancel := context.WithTimeout(c.ctx, statusTimeout)
 	defer cancel()
 	answers := c.statuses(ctx, c.allBut(members, c.id))
 	if newest := newestOf(answers); newest.GetLeaderId() != "" {

@@ -123,7 +123,7 @@ func (c *memberChanges) follows(id uuid.UUID, is *nodev1.StatusResponse) bool {
 // followers asks voters for their status, and returns how many follow this leader. If enough
 // answer and too few follow, it waits a moment: voters hear of a new leader one by one.
 func (c *memberChanges) followers(ctx context.Context, voters []uuid.UUID, need int) (following int, answers map[uuid.UUID]*nodev1.StatusResponse) {
-	for deadline := time.Now().Add(c.scaled(followTimeout)); ; {
+	for deadline := time.Now().Add(followTimeout); ; {
 		answers, following = c.statuses(ctx, voters), 0
 		for id, is := range answers {
 			if c.follows(id, is) {

@@ -106,7 +106,7 @@ type Config struct {
 	// TrailingLogs is how many log entries stay behind a snapshot (default 10240), or
 	// as many as take SnapshotBytes if those are fewer.
 	TrailingLogs uint64
-	// RaftMultiplier scales Raft's heartbeat, election and leader lease timeouts, and those for reaching other
+	// RaftMultiplier scales Raft's heartbeat, election and leader lease timeouts, and those for connecting to other
 	// nodes: from 1, the default, to MaxRaftMultiplier.
 	RaftMultiplier int
 	// HungStoreTimeout is how long a write to the log may take (default 10 s). After

@@ -26,3 +26,15 @@ func TestRaftMultiplier(t *testing.T) {
 		}
 	}
 }
+
+// The deadline of a leadership transfer does not scale, so the wait for a paused follower must not scale either.
+func TestStepDownBesideAPausedFollower_Long(t *testing.T) {
+	t.Parallel()
+	c := startCluster(t, 3, func(cfg *Config) { cfg.RaftMultiplier = MaxRaftMultiplier })
+	leader := c.leader()
+	c.waitApplied(mustApply(t, leader.Node, "before"))
+	c.hold(c.others(leader)[0])
+	if err := leader.StepDown(t.Context()); err != nil {
+		t.Errorf("within the %s of a membership change: %v", changeTimeout, err)
+	}
+}

@@ -42,7 +42,7 @@ func (p *peers) askOne(ctx context.Context, id uuid.UUID, request *nodev1.Status
 	if id == p.id {
 		return p.self(), p.Err()
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.scaled(statusTimeout))
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	answer, err := p.nodeClient(id).Status(ctx, request, options...)
 	if err == nil {
@@ -52,7 +52,7 @@ func (p *peers) askOne(ctx context.Context, id uuid.UUID, request *nodev1.Status
 	case status.Code(err) == codes.PermissionDenied: // the release before gives no reason
 		err = callerNotAMember.With(p.id)
 	case status.Convert(err).Message() == context.DeadlineExceeded.Error():
-		err = fmt.Errorf("it did not respond within %s", p.scaled(statusTimeout))
+		err = fmt.Errorf("it did not respond within %s", statusTimeout)
 	}
 	return nil, unreachable(err)
 }

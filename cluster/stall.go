@@ -64,7 +64,7 @@ func (w *stallWatch) run() {
 func (w *stallWatch) successor(term uint64) (best uuid.UUID, ok bool) {
 	voters, _ := w.voters()
 	others := slices.DeleteFunc(voterIDs(voters), func(id uuid.UUID) bool { return id == w.id })
-	ctx, cancel := context.WithTimeout(w.ctx, w.scaled(probeTimeout))
+	ctx, cancel := context.WithTimeout(w.ctx, probeTimeout)
 	defer cancel()
 	answers := w.ask(ctx, others, &nodev1.StatusRequest{ProbeDisk: true})
 	var logs []uint64 // the last index of each who can vote
