@@ -80,8 +80,9 @@ func (as askers) areAllowed(ctx context.Context, count int) error {
 	})
 }
 
-// timedOut is what errors say of a node that does not answer.
-var timedOut = regexp.MustCompile(`(?i)deadline|timed out`)
+// timedOut is what errors say of a node that does not answer. grpc-js also sends keepalive pings on a busy connection, so one of those can
+// time out before the call does, which it reports as a dropped connection.
+var timedOut = regexp.MustCompile(`(?i)deadline|timed out|UNAVAILABLE: Connection dropped`)
 
 // fail waits until a call of each has failed. Its error has to say why.
 func (as askers) fail(ctx context.Context) error {
