@@ -72,6 +72,8 @@ func TestLeaveCommand(t *testing.T) {
 		fails(t, "remit: NODE must not be empty, so nothing was removed: specify a name or ID, or omit it to remove the node at --addr\n"+
 			"hint: run remit leave --help for usage\n", "leave", "b", empty)
 	}
+	fails(t, "remit: --shut-down requires NODE, so nothing was removed: specify the name or ID of the node that no longer runs\n"+
+		"hint: run remit leave --help for usage\n", "leave", "--shut-down")
 
 	respond[*clusterv1.LeaveResponse](f, reason.Error(codes.NotFound, "MEMBER_NOT_FOUND", "node c is no member", nil))
 	fails(t, "remit: node c is no member\nhint: remit members shows the existing ones\nhint: also not removed: d b\n", "leave", "b", "c", "d")

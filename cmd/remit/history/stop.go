@@ -42,8 +42,8 @@ With --project remit, a user from an identity provider can no longer call the AP
 The command succeeds once no node can still allow the principal. As evidence, it prints when each
 node applied the stop, by that node's clock. A node that has lost contact with the cluster stops
 serving checks after its own staleness bound, ten seconds by default. If that bound is unknown or
-exceeds --timeout, the command fails and names the node, but the stop remains committed. It does
-not wait for local replicas or SDK caches.
+exceeds --timeout (here 20 seconds unless you set it), the command fails and names the node, but
+the stop remains committed. It does not wait for local replicas or SDK caches.
 
 The command then shows the changes made with the principal's keys, and how to undo them. Nothing is
 undone automatically. Use remit start to lift the stop.`,

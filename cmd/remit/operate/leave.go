@@ -52,6 +52,7 @@ A removal that would cost the cluster its quorum is rejected unless you use --fo
 
 An unreachable node may keep serving checks until its staleness bound has passed, so remit stop and
 --everywhere wait for it even after its removal. If you know that it no longer runs, use --shut-down.
+A node that has been removed already must then be given by its ID, which the error of remit stop shows.
 
 With --ignore-not-found, you can rerun the command after an interruption. Progress is printed to
 standard error. Requires a cluster key.`,
@@ -59,7 +60,7 @@ standard error. Requires a cluster key.`,
   remit leave node3 --addr 127.0.0.1:7601
   remit leave node4 node5 --ignore-not-found
   remit leave 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --force`,
-		Args: namedNodes,
+		Args: l.namedNodes,
 		RunE: c.AboutNode(func(args []string) bool { return len(args) > 0 }, l.run),
 	}
 	c.AddNodeFlags(cmd)
@@ -70,7 +71,10 @@ standard error. Requires a cluster key.`,
 }
 
 // namedNodes refuses an empty NODE. It is a variable of a script that is not set, and would mean the node at --addr.
-func namedNodes(_ *cobra.Command, args []string) error {
+func (l *leaving) namedNodes(_ *cobra.Command, args []string) error {
+	if l.shutDown && len(args) == 0 {
+		return cli.Usagef("--shut-down requires NODE, so nothing was removed: specify the name or ID of the node that no longer runs")
+	}
 	if slices.ContainsFunc(args, func(node string) bool { return strings.TrimSpace(node) == "" }) {
 		return cli.Usagef("NODE must not be empty, so nothing was removed: specify a name or ID, or omit it to remove the node at --addr")
 	}

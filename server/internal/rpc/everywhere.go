@@ -146,7 +146,8 @@ func adviseOn(unconfirmed []*nodev1.Lease) string {
 	lease := unconfirmed[0]
 	why, remedies := "its staleness bound is unknown, as it can be until all nodes run this release", ""
 	if lease.BoundNs != 0 {
-		why, remedies = fmt.Sprintf("its staleness bound is %s", time.Duration(lease.BoundNs)), "allow a longer timeout than that, or "
+		why = fmt.Sprintf("its staleness bound is %s", time.Duration(lease.BoundNs))
+		remedies = fmt.Sprintf("allow a timeout of %s, or ", (time.Duration(lease.RemainingNs) + 2*time.Second).Round(time.Second))
 	}
 	if lease.Removed {
 		why = "it was removed from the cluster, and " + why
