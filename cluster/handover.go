@@ -9,6 +9,7 @@ import (
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
+	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -170,6 +171,9 @@ func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, ta
 			return uuid.Nil, notAVoter.With(target)
 		}
 		return uuid.Nil, onlyVoter.With()
+	}
+	if target != uuid.Nil { // if it has just restarted, the connection to it may still be backing off
+		_, _ = c.statusOf(ctx, target, grpc.WaitForReady(true))
 	}
 	var best uuid.UUID
 	var newest uint64
