@@ -138,6 +138,11 @@ func (r *reconciler) compare(cmd *cobra.Command, o *outbox.Outbox, session *outb
 			return nil, err
 		}
 	}
+	desired, err := r.Read(ctx, snapshot)
+	if err != nil {
+		return nil, err
+	}
+	_ = snapshot.Rollback(ctx) // it has written nothing, and would hold back vacuum
 	if result.Outbox, err = o.Status(ctx); err != nil {
 		return nil, err
 	}
@@ -145,7 +150,7 @@ func (r *reconciler) compare(cmd *cobra.Command, o *outbox.Outbox, session *outb
 		cmd.PrintErrf("warning: the outbox has %s and %s, which can overwrite reconciled data when they are delivered: "+
 			"see remit sync status, and reconcile again afterwards\n", cli.Count(int(s.Rejected), "rejected row"), cli.Count(int(s.Blocked), "blocked row"))
 	}
-	if result.Plan, err = r.Plan(ctx, snapshot); err != nil {
+	if result.Plan, err = desired.Plan(ctx); err != nil {
 		return nil, err
 	}
 	if n := result.Rows.Outside; n > 0 {

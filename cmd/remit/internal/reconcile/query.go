@@ -37,8 +37,8 @@ type Rows struct {
 	Expired int `json:"expired"`
 }
 
-// desired is the database's side.
-type desired struct {
+// Desired is the database's side.
+type Desired struct {
 	*Comparison
 	records  records
 	now      Expiry // by the database's clock
@@ -46,7 +46,7 @@ type desired struct {
 	problems problems
 }
 
-func (d *desired) read(ctx context.Context, snapshot pgx.Tx) error {
+func (d *Desired) read(ctx context.Context, snapshot pgx.Tx) error {
 	var now time.Time
 	// Without row_security, a query fails instead of omitting the rows that a policy hides, whose records would be deleted.
 	const prepare = `SELECT clock_timestamp(), set_config('DateStyle', 'ISO', true), set_config('row_security', 'off', true)`
@@ -77,7 +77,7 @@ func explainQuery(err error, query string) error {
 	}
 }
 
-func (d *desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
+func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	ctx, cancel := context.WithCancel(ctx)
 	// A parameter with a declared type may go unused. Results are text, so that integers, UUIDs and enums need no cast.
 	result := conn.PgConn().ExecParams(ctx, d.Queries[kind], [][]byte{[]byte(d.On)}, []uint32{pgtype.TextOID}, nil, nil)
@@ -97,7 +97,7 @@ func (d *desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	for number := 1; result.NextRow(); number++ {
 		if r, until, err := parseRow(kind, columns, result.Values()); err != nil {
 			d.problems.add(fmt.Errorf("--%s, row %d: %w", kind.Flag(), number, err))
-		} else if err := d.add(ctx, r, until); err != nil {
+		} else if err := d.add(r, until); err != nil {
 			return err
 		}
 	}
@@ -105,12 +105,10 @@ func (d *desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	return err
 }
 
-func (d *desired) add(ctx context.Context, r Record, until Expiry) error {
+func (d *Desired) add(r Record, until Expiry) error {
 	d.rows.Read++
-	switch isCovered, err := d.covers(ctx, r); {
-	case err != nil:
-		return err
-	case !isCovered:
+	switch {
+	case !api.IsBelow(r.place(), d.On):
 		d.rows.Outside++
 	case until <= d.now:
 		d.rows.Expired++

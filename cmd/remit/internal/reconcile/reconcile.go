@@ -61,6 +61,9 @@ func (r Record) String() string {
 	}
 }
 
+// place is the resource that a record belongs to.
+func (r Record) place() string { return cmp.Or(r.Resource, api.ScopeInName(r.Group), "/") }
+
 func (r Record) compare(other Record) int {
 	return cmp.Or(cmp.Compare(r.Kind, other.Kind), cmp.Compare(r.Group, other.Group), cmp.Compare(r.Principal, other.Principal),
 		cmp.Compare(r.Resource, other.Resource), cmp.Compare(r.Role, other.Role), cmp.Compare(r.Permission, other.Permission), cmp.Compare(r.Parent, other.Parent))
@@ -81,17 +84,26 @@ type Comparison struct {
 	Queries map[Kind]string
 }
 
-// Plan runs the queries in a snapshot, ends the snapshot, and compares the results with what remit stores.
-func (c *Comparison) Plan(ctx context.Context, snapshot pgx.Tx) (*Plan, error) {
-	d := &desired{Comparison: c, records: records{}}
-	if err := d.read(ctx, snapshot); err != nil {
-		return nil, err
+// Read runs the queries in a snapshot. It does not call remit.
+func (c *Comparison) Read(ctx context.Context, snapshot pgx.Tx) (*Desired, error) {
+	d := &Desired{Comparison: c, records: records{}}
+	return d, d.read(ctx, snapshot)
+}
+
+// Plan validates the results of the queries, and compares them with what remit stores. It does not use the database.
+func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
+	for r := range d.records {
+		if isCovered, err := d.covers(ctx, r); err != nil {
+			return nil, err
+		} else if !isCovered {
+			d.rows.Outside++
+			delete(d.records, r)
+		}
 	}
-	_ = snapshot.Rollback(ctx) // it has written nothing, and would hold back vacuum
 	if err := d.validate(ctx); err != nil {
 		return nil, err
 	}
-	stored, err := c.stored(ctx)
+	stored, err := d.stored(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -102,7 +114,7 @@ func (c *Comparison) Plan(ctx context.Context, snapshot pgx.Tx) (*Plan, error) {
 
 // covers reports whether a record is part of the comparison. Both sides use it.
 func (c *Comparison) covers(ctx context.Context, r Record) (bool, error) {
-	if c.Queries[r.Kind] == "" || !api.IsBelow(cmp.Or(r.Resource, api.ScopeInName(r.Group), "/"), c.On) {
+	if c.Queries[r.Kind] == "" || !api.IsBelow(r.place(), c.On) {
 		return false, nil
 	}
 	provider, err := c.Remit.ProviderOf(ctx, r.Group)

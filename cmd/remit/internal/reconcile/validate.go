@@ -43,7 +43,7 @@ func (p *problems) err() error {
 }
 
 // validate finds what remit would reject, perhaps only after earlier batches. It also replaces IDs with names, and adds the missing groups.
-func (d *desired) validate(ctx context.Context) error {
+func (d *Desired) validate(ctx context.Context) error {
 	all, names := slices.SortedFunc(maps.Keys(d.records), Record.compare), catalogue.New(ctx, d.Remit.Node(), d.Remit.Project)
 	roles, err := resolve(&d.problems, "role", names.Roles, distinct(all, func(r Record) string { return r.Role }))
 	if err != nil {
@@ -112,7 +112,7 @@ func resolve[T catalogue.Record](p *problems, kind string, names *catalogue.Name
 }
 
 // addGroups includes groups that only have grants, so that the application can add their first member.
-func (d *desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []Record, groupsOf map[string][]string) error {
+func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []Record, groupsOf map[string][]string) error {
 	groups := distinct(all, func(r Record) string { return r.Group }, func(r Record) string { return r.Principal })
 	groups = slices.DeleteFunc(groups, func(name string) bool { return !fsm.IsGroup(name) })
 	if err := names.Groups.FindAll(groups); err != nil {
@@ -141,7 +141,7 @@ func (d *desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 	return nil
 }
 
-func (d *desired) checkNesting(groupsOf map[string][]string) {
+func (d *Desired) checkNesting(groupsOf map[string][]string) {
 	const visiting = -1
 	depths := map[string]int{}
 	var depth func(member string) int
