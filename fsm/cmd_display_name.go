@@ -1,11 +1,17 @@
 package fsm
 
 import (
+	"fmt"
 	"iter"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/remit-io/remit/fsm/internal/visible"
 	"github.com/remit-io/remit/index"
 )
+
+// levelOfLongNames is the level from which on a display name has up to MaxDisplayNameBytes, and the invisible characters of any script.
+const levelOfLongNames = 23
 
 // SetDisplayName sets the name by which people find a resource. An empty name removes it.
 type SetDisplayName struct {
@@ -25,8 +31,26 @@ func (r NamedResource) bytes() int64 {
 	return 100 + textBytes(r.URI) + textBytes(r.Name)
 }
 
-// ValidateDisplayName fails if a text cannot be the display name of a resource.
-func ValidateDisplayName(name string) *Error { return validateText("display name", name, levelOfLinks) }
+// ValidateDisplayName fails if a text cannot be the display name of a resource at MaxLevel. See also CleanDisplayName.
+func ValidateDisplayName(name string) *Error { return validateDisplayName(name, MaxLevel) }
+
+func validateDisplayName(name string, level uint32) *Error {
+	const field = "display name"
+	switch {
+	case level < levelOfLongNames || name == "":
+		return validateText(field, name, levelOfLinks)
+	case len(name) > MaxDisplayNameBytes:
+		return nameTooLong.with(field, excerpt(name), len(name), MaxDisplayNameBytes)
+	case !utf8.ValidString(name):
+		return nameNotUTF8.with(field, excerpt(name))
+	}
+	for _, r := range name {
+		if visible.DisruptsLine(r) {
+			return nameInvisible.with(field, name, fmt.Sprintf("%U", r))
+		}
+	}
+	return nil
+}
 
 // DisplayName returns the display name of a canonical URI, if it has one.
 func (p *Project) DisplayName(uri string) string {
@@ -50,7 +74,7 @@ func (p *Project) NamedResources(uri, after string) iter.Seq[NamedResource] {
 func (c *SetDisplayName) apply(b *batch) Result {
 	o, p, err := b.linkableProject(c.Scope)
 	if err == nil && c.Name != "" {
-		err = ValidateDisplayName(c.Name)
+		err = validateDisplayName(c.Name, b.state.Level)
 	}
 	if err != nil {
 		return failed(err)

@@ -7,6 +7,7 @@ const (
 	MaxNameBytes        = 256
 	MaxDescriptionBytes = 1024
 	MaxProjectNameBytes = 63
+	MaxDisplayNameBytes = 4096 // from level 23 on: 16 for each of 255 characters with their combining marks
 
 	MaxRolePermissions      = 1000
 	MaxGrantRights          = 10_000 // permissions and roles of one grant

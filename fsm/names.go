@@ -92,12 +92,16 @@ func ValidateDescription(description string) *Error {
 		return descriptionNotUTF8.with()
 	}
 	for _, r := range description {
-		if index.IsControl(r) && r != '\n' && r != '\t' {
+		if isInvalidInDescription(r) {
 			return descriptionControl.with(fmt.Sprintf("%U", r))
 		}
 	}
 	return nil
 }
+
+func isInvalidInDescription(r rune) bool { return index.IsControl(r) && r != '\n' && r != '\t' }
+
+func isInvalidInReason(r rune) bool { return isInvalidInDescription(r) || visible.ChangesDirection(r) }
 
 // reasonField is the one text that may have several lines.
 const reasonField = "reason"
@@ -130,9 +134,7 @@ func validateText(field, s string, level uint32) *Error {
 // disallowed returns the place of the first character that a field may not have from levelOfJoiners on, or -1.
 func disallowed(field, s string) int {
 	if field == reasonField {
-		return strings.IndexFunc(s, func(r rune) bool {
-			return index.IsControl(r) && r != '\n' && r != '\t' || visible.ChangesDirection(r)
-		})
+		return strings.IndexFunc(s, isInvalidInReason)
 	}
 	return visible.IndexHidden(s)
 }

@@ -48,7 +48,7 @@ func (b *snapshotLoader) addDisplayName(r *displayNameRecord) error {
 	if b.state.Level < levelOfLinks || p.IsBuiltIn() {
 		return fmt.Errorf("%q has a display name in a project or level that does not support them", excerpt(r.URI))
 	}
-	if err := ValidateDisplayName(r.Name); err != nil {
+	if err := validateDisplayName(r.Name, b.state.Level); err != nil {
 		return err
 	}
 	if p.displayNames.tree == nil {

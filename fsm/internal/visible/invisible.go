@@ -38,6 +38,12 @@ func ChangesDirection(r rune) bool { return contains(directions, r) }
 
 var directions = [][2]rune{{0x61c, 0x61c}, {0x200e, 0x200f}, {0x2028, 0x202e}, {0x2066, 0x2069}}
 
+// DisruptsLine reports whether a character has no place in one line of text in any script: control characters, line separators, bidi
+// embeddings, overrides and isolates, deprecated format characters, the byte order mark, and annotations. It is a part of level 23.
+func DisruptsLine(r rune) bool { return contains(disruptive, r) }
+
+var disruptive = [][2]rune{{0x0, 0x1f}, {0x7f, 0x9f}, {0x2028, 0x202e}, {0x2066, 0x206f}, {0xfeff, 0xfeff}, {0xfff0, 0xfffb}}
+
 // IndexHidden returns the place of the first invisible character that nothing needs where it stands, or -1.
 func IndexHidden(s string) int {
 	for i, r := range s {
