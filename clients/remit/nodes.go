@@ -56,13 +56,13 @@ type nodes struct {
 	isClosed bool
 }
 
-func newNodes(config Config) (*nodes, error) {
+func newNodes(config Config, encryption credentials.TransportCredentials) (*nodes, error) {
 	if config.Conn != nil {
 		return &nodes{all: []*node{{address: "the connection", conn: config.Conn, close: func() error { return nil }}}}, nil
 	}
-	encryption := insecure.NewCredentials()
-	if config.TLS != nil {
-		encryption = credentials.NewTLS(config.TLS)
+	mayLeave := encryption != nil || config.Insecure
+	if encryption == nil {
+		encryption = insecure.NewCredentials()
 	}
 	n := &nodes{lookupHost: net.DefaultResolver.LookupHost, turn: rand.IntN(1 << 16), options: append([]grpc.DialOption{
 		grpc.WithTransportCredentials(encryption),
@@ -73,7 +73,7 @@ func newNodes(config Config) (*nodes, error) {
 		}),
 	}, config.DialOptions...)}
 	for _, address := range config.Addresses {
-		if err := n.add(strings.TrimSpace(address), config.TLS != nil || config.Insecure); err != nil {
+		if err := n.add(strings.TrimSpace(address), mayLeave); err != nil {
 			n.close()
 			return nil, err
 		}

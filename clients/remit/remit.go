@@ -13,7 +13,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"os"
@@ -24,9 +23,11 @@ import (
 	"unicode"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/remit-io/remit/clients/remit/internal/token"
+	"github.com/remit-io/remit/clients/remit/remittls"
 )
 
 // Config configures a client. Unset fields are read from the same environment variables that the CLI uses.
@@ -39,7 +40,7 @@ type Config struct {
 	// Project is the project name, which is optional with a project key. The default is REMIT_PROJECT.
 	Project string
 	// TLS configures encryption. If it is nil, REMIT_TLS_CA names the CA file for the nodes' certificates,
-	// and REMIT_TLS=true uses the system's CAs.
+	// which is read again for each new connection, and REMIT_TLS=true uses the system's CAs.
 	TLS *tls.Config
 	// Insecure allows sending the key to remote hosts without TLS. REMIT_INSECURE=true has the same effect.
 	Insecure bool
@@ -81,8 +82,13 @@ type Client struct {
 
 // New returns a client. It connects on the first call, so remit does not have to be running yet.
 func New(config Config) (*Client, error) {
+	var encryption credentials.TransportCredentials
 	if config.Conn == nil {
-		if err := config.complete(); err != nil {
+		err := config.complete()
+		if err == nil {
+			encryption, err = config.encryption()
+		}
+		if err != nil {
 			return nil, fmt.Errorf("remit: %w", err)
 		}
 	}
@@ -91,7 +97,7 @@ func New(config Config) (*Client, error) {
 			"none may be negative, and CacheMaxAge must be 0 or at least %v",
 			config.Timeout, config.CacheMaxEntries, config.CacheMaxAge, minCacheAge)
 	}
-	nodes, err := newNodes(config)
+	nodes, err := newNodes(config, encryption)
 	if err != nil {
 		return nil, fmt.Errorf("remit: %w", err)
 	}
@@ -132,23 +138,27 @@ func (c *Config) complete() error {
 		return errors.New("the API key contains invalid characters: copy it again")
 	}
 	insecure, wrong := isSet("REMIT_INSECURE")
-	encrypted, wrong2 := isSet("REMIT_TLS")
 	c.Insecure = c.Insecure || insecure
+	return wrong
+}
+
+// encryption returns nil without TLS.
+func (c *Config) encryption() (credentials.TransportCredentials, error) {
+	encrypted, err := isSet("REMIT_TLS")
 	file := os.Getenv("REMIT_TLS_CA")
-	if err := cmp.Or(wrong, wrong2); err != nil || c.TLS != nil || file == "" && !encrypted {
-		return err
+	switch {
+	case err != nil || c.TLS == nil && file == "" && !encrypted:
+		return nil, err
+	case c.TLS != nil || file == "":
+		return credentials.NewTLS(cmp.Or(c.TLS, &tls.Config{})), nil
 	}
-	if c.TLS = (&tls.Config{}); file == "" {
-		return nil
+	encryption, err := remittls.Credentials(file, os.ReadFile)
+	if errors.Is(err, remittls.ErrNoCertificate) {
+		return nil, fmt.Errorf("REMIT_TLS_CA: %s contains no PEM certificate: use the cluster's ca.pem", file)
+	} else if err != nil {
+		return nil, fmt.Errorf("REMIT_TLS_CA: %w", err)
 	}
-	authority, err := os.ReadFile(file)
-	if err != nil {
-		return fmt.Errorf("REMIT_TLS_CA: %w", err)
-	}
-	if c.TLS.RootCAs = x509.NewCertPool(); !c.TLS.RootCAs.AppendCertsFromPEM([]byte(strings.TrimPrefix(string(authority), "\ufeff"))) {
-		return fmt.Errorf("REMIT_TLS_CA: %s contains no PEM certificate: use the cluster's ca.pem", file)
-	}
-	return nil
+	return encryption, nil
 }
 
 // isPrintable reports whether a header can carry a text.

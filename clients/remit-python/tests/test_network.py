@@ -172,6 +172,39 @@ def test_the_certificate_has_to_have_the_name(serve, connect, names):
     assert server.callers == []
 
 
+def test_new_connections_follow_the_ca_file(serve, connect, names, tmp_path, monkeypatch):
+    old, new = trustme.CA(), trustme.CA()
+    old_pem, new_pem, file = old.cert_pem.bytes(), new.cert_pem.bytes(), tmp_path / "ca.pem"
+    closing = b"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n" % len(YES.content)
+    server = serve(lambda: [closing + YES.content], certificate=old.issue_cert("remit.test"))
+    names["remit.test"] = ["127.0.0.1"]
+    file.write_bytes(old_pem)
+    monkeypatch.chdir(tmp_path)
+    check = connect(f"https://remit.test:{server.server_port}", ca="ca.pem")
+    monkeypatch.chdir("/")
+    assert check()
+
+    def assert_rejects(certificate):
+        certificate.configure_cert(server.socket.context)
+        server.callers.clear()
+        with pytest.raises(UnavailableError):
+            check(timeout=0.2)
+        assert server.callers == []
+
+    file.write_bytes(old_pem + new_pem)
+    new.issue_cert("remit.test").configure_cert(server.socket.context)
+    assert check()
+    for partial in b"", old_pem[:100], old_pem + new_pem[:7], old_pem + new_pem[:100], old_pem + new_pem[:-3]:
+        file.write_bytes(partial)
+        assert check()
+    file.unlink()
+    assert check()
+    assert_rejects(trustme.CA().issue_cert("remit.test"))
+    file.write_bytes(new_pem)
+    assert_rejects(old.issue_cert("remit.test"))
+    assert_rejects(new.issue_cert("other.test"))
+
+
 def test_proxies_of_the_environment_are_ignored(serve, connect, monkeypatch):
     server, proxy = serve(), serve()
     monkeypatch.setenv("ALL_PROXY", proxy.url)

@@ -1,9 +1,10 @@
 // What "#platform" is in Node. fetch can neither choose between the addresses of a name, nor take a certificate authority.
 import dns from 'node:dns/promises';
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { isIP } from 'node:net';
+import path from 'node:path';
 
 import { invalid } from './errors.js';
 import { quote } from './text.js';
@@ -19,7 +20,7 @@ const idleMs = 30_000;
 export function platformTransport(ca: string | undefined): Transport {
   const options = { keepAlive: true, timeout: idleMs };
   const plain = new http.Agent(options);
-  const secure = new https.Agent(ca === undefined ? options : { ...options, ca: certificates(ca) });
+  const secure = secureAgent(options, ca);
   return {
     async lookup(host) {
       const name = withoutBrackets(host);
@@ -80,8 +81,39 @@ function withoutBrackets(host: string): string {
   return host.startsWith('[') ? host.slice(1, -1) : host;
 }
 
+function secureAgent(options: https.AgentOptions, ca: string | undefined): https.Agent {
+  if (ca === undefined) return new https.Agent(options);
+  if (ca.includes(certificateStart)) return new https.Agent({ ...options, ca });
+  let trusted = certificates(ca);
+  const file = path.resolve(ca); // the process may change its directory
+  // A resumed TLS session is not verified again, so it would outlive the removal of its CA.
+  const agent = new https.Agent({ ...options, ca: trusted, maxCachedSessions: 0 });
+  const connect = agent.createConnection.bind(agent);
+  agent.createConnection = (connection, callback) => {
+    trusted = reread(file) ?? trusted;
+    return connect({ ...connection, ca: trusted }, callback);
+  };
+  return agent;
+}
+
+/** Returns nothing while the file is missing, empty or truncated. */
+function reread(file: string): string | undefined {
+  try {
+    if (!statSync(file).isFile()) return undefined; // a pipe can be read only once
+    const text = certificates(file);
+    return isTruncated(text) ? undefined : text;
+  } catch {
+    return undefined;
+  }
+}
+
+function isTruncated(text: string): boolean {
+  const lastLine = text.slice(text.lastIndexOf('\n') + 1);
+  if (lastLine !== '' && certificateStart.startsWith(lastLine)) return true;
+  return !/-----END [^-\n]+-----/.test(text.slice(text.lastIndexOf('-----BEGIN')));
+}
+
 function certificates(ca: string): string {
-  if (ca.includes(certificateStart)) return ca;
   const wrong = (why: string) =>
     invalid('INVALID_SETTING', `ca or REMIT_TLS_CA is ${quote(ca)}, which ${why}: expected a PEM file`);
   let text;

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
 import dns from 'node:dns/promises';
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
 import { tmpdir } from 'node:os';
@@ -18,14 +18,17 @@ import { listen } from './support/servers.js';
 
 const dir = mkdtempSync(join(tmpdir(), 'remit-client'));
 after(() => rmSync(dir, { recursive: true }));
-const ca = join(dir, 'cert.pem');
-const newCertificate =
-  'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out cert.pem -subj /CN=test';
-execFileSync('openssl', [...newCertificate.split(' '), '-addext', 'subjectAltName=DNS:remit.test'], {
-  cwd: dir,
-  stdio: 'pipe',
-});
-const tls = { cert: readFileSync(ca), key: readFileSync(join(dir, 'key.pem')) };
+const ca = join(dir, 'remit.pem');
+const tls = selfSigned('remit', 'remit.test');
+
+function selfSigned(name: string, host: string): { cert: Buffer; key: Buffer } {
+  const request = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out ${name}.pem -subj /CN=${name}`;
+  execFileSync('openssl', [...request.split(' '), '-addext', `subjectAltName=DNS:${host}`], {
+    cwd: dir,
+    stdio: 'pipe',
+  });
+  return { cert: readFileSync(join(dir, `${name}.pem`)), key: readFileSync(join(dir, 'key.pem')) };
+}
 
 const yes: http.RequestListener = (_, response) => response.end(JSON.stringify({ passed: true, token: token(1) }));
 const patient = { key, timeoutMs: 60_000 };
@@ -76,6 +79,43 @@ test('the certificate has to be trusted, and to have the name', async (t) => {
     await assert.rejects(remit.grant(grant), { reason: 'NO_ANSWER', message });
   }
   assert.equal(requests, 0);
+});
+
+test('new connections follow the CA file', async (t) => {
+  const [next, misnamed] = [selfSigned('next', 'remit.test'), selfSigned('misnamed', 'other.test')];
+  const [oldPem, newPem] = [tls.cert.toString(), next.cert.toString()];
+  let requests = 0;
+  const server = https.createServer(tls, (request, response) => {
+    requests++;
+    yes(request, response.setHeader('connection', 'close'));
+  });
+  resolveTo(t, () => ['127.0.0.1']);
+  const file = join(dir, 'rotated.pem');
+  writeFileSync(file, oldPem);
+  const remit = new Remit({ ...patient, url: `https://remit.test:${await listen(t, server)}`, ca: file });
+  const connects = async () => assert.equal(await remit.check(...question), true);
+  const rejects = async () => {
+    requests = 0;
+    await assert.rejects(remit.check(...question, { timeoutMs: 200 }), { reason: 'NO_ANSWER' });
+    assert.equal(requests, 0);
+  };
+  await connects();
+  writeFileSync(file, newPem);
+  await rejects(); // although the server would resume the session
+
+  writeFileSync(file, oldPem + newPem);
+  server.setSecureContext(next);
+  await connects();
+  for (const partial of ['', oldPem.slice(0, 100), ...[7, 100, -3].map((end) => oldPem + newPem.slice(0, end))]) {
+    writeFileSync(file, partial);
+    await connects();
+  }
+  rmSync(file);
+  await connects();
+  server.setSecureContext(misnamed);
+  await rejects();
+  writeFileSync(file, misnamed.cert);
+  await rejects();
 });
 
 test('a name is looked up again when its addresses fail, and keeps them when that fails', async (t) => {

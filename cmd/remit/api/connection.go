@@ -5,7 +5,6 @@ package api
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -28,6 +27,7 @@ import (
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
 
+	"github.com/remit-io/remit/clients/remit/remittls"
 	"github.com/remit-io/remit/cluster/textfile"
 	"github.com/remit-io/remit/cmd/remit/cli"
 
@@ -264,30 +264,19 @@ func (c *Connection) encrypted() bool { return c.TLS || c.tlsCA != "" }
 
 // transport encrypts the connection and checks the node's certificate, if that is asked for.
 func (c *Connection) transport() (credentials.TransportCredentials, error) {
-	config, err := c.tlsConfig()
-	if config == nil {
-		return insecure.NewCredentials(), err
-	}
-	return credentials.NewTLS(config), nil
-}
-
-// tlsConfig is nil without encryption.
-func (c *Connection) tlsConfig() (*tls.Config, error) {
 	if !c.encrypted() {
-		return nil, nil
+		return insecure.NewCredentials(), nil
 	}
-	config := &tls.Config{MinVersion: tls.VersionTLS12}
-	if c.tlsCA != "" {
-		authority, err := textfile.ReadPEM(c.tlsCA)
-		if err != nil {
-			return nil, cli.Usagef("--tls-ca: %v", err)
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(authority) {
-			return nil, cli.Usagef("--tls-ca: %s contains no certificate in PEM format", cli.Name(c.tlsCA))
-		}
+	if c.tlsCA == "" {
+		return credentials.NewTLS(&tls.Config{MinVersion: tls.VersionTLS12}), nil
 	}
-	return config, nil
+	transport, err := remittls.Credentials(c.tlsCA, textfile.ReadPEM)
+	if errors.Is(err, remittls.ErrNoCertificate) {
+		return nil, cli.Usagef("--tls-ca: %s contains no certificate in PEM format", cli.Name(c.tlsCA))
+	} else if err != nil {
+		return nil, cli.Usagef("--tls-ca: %v", err)
+	}
+	return transport, nil
 }
 
 // IsLoopback reports whether a host is this machine, as nobody else reaches it.

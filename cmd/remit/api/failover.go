@@ -1,6 +1,10 @@
 package api
 
 import (
+	"crypto/tls"
+
+	"google.golang.org/grpc"
+
 	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/cmd/remit/cli"
 )
@@ -20,9 +24,14 @@ func (c *Connection) WithFailover() (*remit.Client, error) {
 	if err := c.MaySend("key", nodes...); err != nil {
 		return nil, err
 	}
-	config, err := c.tlsConfig()
+	transport, err := c.transport()
 	if err != nil {
 		return nil, err
 	}
-	return remit.New(remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, TLS: config, Insecure: true, Timeout: c.Timeout})
+	config := remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, Insecure: true, Timeout: c.Timeout}
+	if c.encrypted() {
+		// The dial option takes precedence. TLS only keeps the SDK from reading REMIT_TLS_CA, which a flag may have overridden.
+		config.TLS, config.DialOptions = &tls.Config{}, []grpc.DialOption{grpc.WithTransportCredentials(transport)}
+	}
+	return remit.New(config)
 }

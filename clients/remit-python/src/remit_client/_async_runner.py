@@ -1,7 +1,6 @@
 """Carrying out the steps of the core with asyncio."""
 
 import asyncio
-import ssl
 import threading
 from collections.abc import AsyncGenerator
 from contextlib import suppress
@@ -11,6 +10,7 @@ import httpx
 
 from ._async_sender import AsyncSender
 from ._steps import ClosedError, Follow, Outcome, Send, Sleep, Step, Steps, Wait
+from ._tls import TlsSource
 
 T = TypeVar("T")
 
@@ -26,7 +26,7 @@ async def _lifetime_of(sender: AsyncSender) -> AsyncGenerator[None, None]:
 class AsyncRunner:
     """The connections and the follower of one process. It serves any number of loops, as tests and Django have them."""
 
-    def __init__(self, transport: httpx.AsyncBaseTransport | None, tls: ssl.SSLContext) -> None:
+    def __init__(self, transport: httpx.AsyncBaseTransport | None, tls: TlsSource) -> None:
         self._transport = transport
         self._tls = tls
         self._closed = False

@@ -1,7 +1,6 @@
 """Sending one request with asyncio, so that its time limit holds as a whole."""
 
 import asyncio
-import ssl
 from collections import defaultdict
 from contextlib import aclosing
 from typing import cast
@@ -12,6 +11,7 @@ from ._answers import MAX_ANSWER_BYTES
 from ._http import READ_BYTES, Origin, Reply, ResponseReader
 from ._idle import Idle
 from ._steps import NoReply, Send
+from ._tls import TlsSource
 
 # More would only share the same core, until all of them are too late.
 MAX_REQUESTS_PER_NODE = 32
@@ -22,7 +22,7 @@ GRACE_SECONDS = 0.01
 class AsyncSender:
     """Sends with the caller's transport, or else with connections of its own. It serves one event loop."""
 
-    def __init__(self, transport: httpx.AsyncBaseTransport | None, tls: ssl.SSLContext) -> None:
+    def __init__(self, transport: httpx.AsyncBaseTransport | None, tls: TlsSource) -> None:
         self._transport = transport
         self._tls = tls
         self._idle: Idle[_Connection] = Idle()
@@ -57,7 +57,7 @@ class AsyncSender:
         await asyncio.sleep(0)  # the loop closes the sockets in its next iteration
 
     async def _connect(self, origin: Origin) -> "_Connection":
-        tls, name = (self._tls, origin.name) if origin.is_tls else (None, None)
+        tls, name = (self._tls(), origin.name) if origin.is_tls else (None, None)
         if tls:
             tls.set_alpn_protocols(["http/1.1"])
         _, connection = await asyncio.get_running_loop().create_connection(

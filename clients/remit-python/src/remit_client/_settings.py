@@ -11,6 +11,8 @@ from typing import TypeAlias
 
 import httpx
 
+from ._tls import CaFile, TlsSource
+
 Authority: TypeAlias = str | os.PathLike[str] | ssl.SSLContext
 
 DEFAULT_URL = "http://127.0.0.1:7600"
@@ -22,7 +24,7 @@ class Settings:
     urls: tuple[httpx.URL, ...]
     key: str = field(repr=False)
     project: str
-    tls: ssl.SSLContext
+    tls: TlsSource
     timeout: float
 
 
@@ -51,9 +53,9 @@ def read_settings(
     if project is None:
         project = os.environ.get("REMIT_PROJECT", "").strip()
     if any(url.scheme == "https" for url in urls):
-        tls = _tls_context(ca or os.environ.get("REMIT_TLS_CA"))
+        tls = _tls_source(ca or os.environ.get("REMIT_TLS_CA"))
     else:
-        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)  # it is never used, and to load authorities takes a while
+        tls = _tls_source(ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))  # it is never used, and loading CAs takes a while
     return Settings(urls, key, project, tls, valid_timeout(timeout))
 
 
@@ -90,12 +92,11 @@ def _parse_url(text: str, insecure: bool) -> httpx.URL:
     return url
 
 
-def _tls_context(ca: Authority | None) -> ssl.SSLContext:
-    if isinstance(ca, ssl.SSLContext):
-        return ca
-    if not ca:
-        return httpx.create_ssl_context()
+def _tls_source(ca: Authority | None) -> TlsSource:
+    if not ca or isinstance(ca, ssl.SSLContext):
+        context = ca if isinstance(ca, ssl.SSLContext) else httpx.create_ssl_context()
+        return lambda: context
     try:
-        return ssl.create_default_context(cafile=ca)
+        return CaFile(ca).context
     except OSError as error:
         raise ValueError(f"cannot read the CA certificate {str(ca)!r} ({error}): expected a PEM file") from error

@@ -1,7 +1,6 @@
 """Sending one request and blocking, so that its time limit holds as a whole."""
 
 import socket
-import ssl
 import time
 from contextlib import closing
 
@@ -11,12 +10,13 @@ from ._answers import MAX_ANSWER_BYTES
 from ._http import READ_BYTES, Origin, Reply, ResponseReader
 from ._idle import Idle
 from ._steps import NoReply, Send
+from ._tls import TlsSource
 
 
 class SyncSender:
     """Sends with the caller's transport, or else with connections of its own."""
 
-    def __init__(self, transport: httpx.BaseTransport | None, tls: ssl.SSLContext) -> None:
+    def __init__(self, transport: httpx.BaseTransport | None, tls: TlsSource) -> None:
         self._transport = transport
         self._tls = tls
         self._idle: Idle[_Connection] = Idle()
@@ -44,16 +44,17 @@ class SyncSender:
 class _Connection:
     """Each read and write gets only the time that is left, so that a response cannot drip for ever."""
 
-    def __init__(self, origin: Origin, tls: ssl.SSLContext, deadline: float) -> None:
+    def __init__(self, origin: Origin, tls: TlsSource, deadline: float) -> None:
         self.is_reusable = False
         self._reader = ResponseReader()
         self._socket = socket.create_connection((origin.address, origin.port), _time_left(deadline))
         try:
             self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if origin.is_tls:
-                tls.set_alpn_protocols(["http/1.1"])
+                context = tls()
+                context.set_alpn_protocols(["http/1.1"])
                 self._socket.settimeout(_time_left(deadline))
-                self._socket = tls.wrap_socket(self._socket, server_hostname=origin.name)
+                self._socket = context.wrap_socket(self._socket, server_hostname=origin.name)
         except BaseException:
             self.close()
             raise
