@@ -33,7 +33,8 @@ import "fmt"
 // Level 20: conditions with !=, not in, <, >, the principal or another value; included roles with conditions.
 // Level 21: SetCursor.
 // Level 22: grants of deleted roles and permissions do not block a move out of their group's scope.
-const MaxLevel = 22
+// Level 23: display names of up to MaxDisplayNameBytes, with the invisible characters of any script.
+const MaxLevel = 23
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

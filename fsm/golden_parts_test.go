@@ -239,7 +239,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel21()...); level == 21 {
 		return log
 	}
-	return append(log, goldenLogOfLevel22()...)
+	if log = append(log, goldenLogOfLevel22()...); level == 22 {
+		return log
+	}
+	return append(log, goldenLogOfLevel23()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

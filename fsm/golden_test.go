@@ -489,7 +489,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_12": goldenStateOfLevel12(t), "_of_level_13": goldenStateOfLevel13(t), "_of_level_14": goldenStateOfLevel14(t),
 		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
 		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t), "_of_level_20": goldenStateOfLevel20(t),
-		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t),
+		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)
