@@ -1,6 +1,7 @@
 package remit
 
 import (
+	"strings"
 	"time"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -243,8 +244,9 @@ func (c UnlinkResource) message() *changesv1.Change {
 }
 
 func (c SetDisplayName) message() *changesv1.Change {
+	name := strings.ToValidUTF8(c.Name, "") // a request cannot carry half of a character, as slicing leaves it
 	return &changesv1.Change{Change: &changesv1.Change_SetDisplayName{
-		SetDisplayName: &changesv1.SetDisplayNameRequest{ResourceUri: c.Resource, DisplayName: c.Name},
+		SetDisplayName: &changesv1.SetDisplayNameRequest{ResourceUri: c.Resource, DisplayName: name},
 	}}
 }
 

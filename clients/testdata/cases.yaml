@@ -520,10 +520,16 @@
     - {op: linked_children, resource: /b, want: []}
     - {op: linked_children, resource: b, fails: INVALID_RESOURCE_URI}
     - {op: describe_resources, resources: [/*], fails: INVALID_RESOURCE_URI}
-    - {op: set_display_name, changes: [{kind: set_display_name, resource: /a, name: "a\nb"}], fails: INVALID_NAME}
     - {op: check, principal: anna, permission: read, resource: /a, parents: [""], fails: INVALID_LINK}
     - {op: check, principal: anna, permission: read, resource: /a, parents: [/folder/*], fails: INVALID_RESOURCE_URI}
     - {op: where, principal: anna, permission: read, below: /a, parents: [/folder/1], fails: INVALID_LINK}
+
+- name: display names are cleaned
+  steps:
+    - {op: set_display_name, changes: [{kind: set_display_name, resource: /a, name: "a\r\nb\u202e\x01c\u00add"}], want: a token}
+    - {op: describe_resources, resources: [/a], want: [[/a, "a bc\u00add", [], false]]}
+    - {op: set_display_name, changes: [{kind: set_display_name, resource: /a, name: "\x01\n"}], want: a token}
+    - {op: describe_resources, resources: [/a], want: [[/a, "", [], false]]}
 
 - name: links and display names in removals and path moves
   given: *folders

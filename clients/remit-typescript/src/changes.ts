@@ -228,8 +228,11 @@ function request(change: Change): ChangeFields {
       return { link_resource: { ...linkFields(change), previous_parent_uri: change.previousParent ?? undefined } };
     case 'unlink_resource':
       return { unlink_resource: linkFields(change) };
-    case 'set_display_name':
-      return { set_display_name: { resource_uri: change.resource ?? '', display_name: name(change.name, 'name') } };
+    case 'set_display_name': {
+      // A request cannot carry half of an emoji, as slice() leaves it.
+      const display_name = name(change.name, 'name').replace(/\p{Surrogate}/gu, '');
+      return { set_display_name: { resource_uri: change.resource ?? '', display_name } };
+    }
     case 'remove_principal':
     case 'stop_principal':
     case 'start_principal':

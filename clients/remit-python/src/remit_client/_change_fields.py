@@ -52,6 +52,7 @@ def change_fields(change: c.Change) -> Json:
         case c.UnlinkResource(resource, parent):
             return {"unlink_resource": {"resource_uri": resource, "parent_uri": parent}}
         case c.SetDisplayName(resource, name):
+            name = name and name.encode(errors="ignore").decode()  # a request cannot carry lone surrogates
             return {"set_display_name": {"resource_uri": resource, "display_name": name}}
         case c.StopPrincipal(principal):
             return {"stop_principal": principal_fields(principal)}

@@ -4,10 +4,10 @@ import { invalid, RemitError } from '../errors.js';
 import type { Link, LinkFields } from '../links.js';
 import { counts, covers, valid } from '../resource.js';
 import { quote } from '../text.js';
-import { checkText } from './names.js';
 import { type Project, reach } from './project.js';
 
 const maxParents = 16;
+const maxDisplayNameBytes = 4096;
 
 const linkKey = (link: Link): string => JSON.stringify([link.resource, link.parent]);
 const touches = (link: Link, uri: string): boolean => covers(uri, link.resource) || covers(uri, link.parent);
@@ -61,11 +61,30 @@ export function requireNoLinks(p: Project, uri: string): void {
   throw new RemitError('FAILED_PRECONDITION', 'RESOURCE_LINKED', message, { resource: uri });
 }
 
-export function setDisplayName(p: Project, resource: string, name: string): void {
+/** Shortens a display name without splitting a combining sequence, unless that is implausibly long. */
+function truncate(name: string): string {
+  const encoder = new TextEncoder();
+  const { read } = encoder.encodeInto(name, new Uint8Array(maxDisplayNameBytes));
+  if (read === name.length) return name;
+  const continues = /^(?:\p{M}|\p{Emoji_Modifier}|\u200d|[\u{e0020}-\u{e007f}]|\p{Surrogate})/u;
+  for (let end = read; encoder.encode(name.slice(end, read)).length < 64; end--) {
+    if (name[end - 1] !== '\u200d' && !continues.test(name.slice(end))) return name.slice(0, end);
+  }
+  return name.slice(0, read);
+}
+
+/** Returns what a node stores of a display name. */
+function clean(name: string): string {
+  const spaced = name.replace(/\r\n|[\t-\r\x85\u2028\u2029]/g, ' ');
+  const cleaned = truncate(spaced.replace(/[\p{Cc}\u202a-\u202e\u2066-\u206f\ufeff\ufff0-\ufffb]/gu, ''));
+  return cleaned === name || /[^ ]/.test(cleaned) ? cleaned : '';
+}
+
+export function setDisplayName(p: Project, resource: string, given: string): void {
+  const name = clean(given);
   if (name === '') {
     p.displayNames.delete(valid(resource, 'resource'));
   } else {
-    checkText('display name', name);
     p.displayNames.set(valid(resource, 'resource'), name);
   }
 }

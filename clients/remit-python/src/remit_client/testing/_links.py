@@ -1,15 +1,21 @@
 """The fake's links and display names."""
 
+import re
+import unicodedata
 from collections.abc import Iterable, Sequence
 
 from .._errors import FailedPreconditionError, InvalidArgumentError, ResourceExhaustedError
 from .._links import Link
 from .._questions import Json
 from .._resources import covers, nearest_closed, parse
-from ._names import validate_text
 from ._project import Project, reach
 
 MAX_PARENTS = 16
+MAX_DISPLAY_NAME_BYTES = 4096
+
+_SEPARATORS = re.compile(r"\r\n|[\t-\r\x85\u2028\u2029]")
+_DROPPED = re.compile(r"[\x00-\x1f\x7f-\x9f\u202a-\u202e\u2066-\u206f\ufeff\ufff0-\ufffb]")
+_EMOJI_PARTS = re.compile(r"[\u200d\U0001f3fb-\U0001f3ff\U000e0020-\U000e007f]")
 
 
 def parse_link(resource: str, parent: str) -> Link:
@@ -42,9 +48,31 @@ def add(project: Project, fields: Json) -> None:
         raise FailedPreconditionError("LINK_CYCLE", message, vars(new))
 
 
+def _truncate(name: str) -> str:
+    """Shorten a display name without splitting a combining sequence, unless that is implausibly long."""
+    fits = name.encode()[:MAX_DISPLAY_NAME_BYTES].decode(errors="ignore")
+    if fits == name:
+        return name
+    end = len(fits)
+    while len(fits[end:].encode()) < 64:
+        if (
+            name[end - 1] != "\u200d"
+            and unicodedata.category(name[end])[0] != "M"
+            and not _EMOJI_PARTS.match(name[end])
+        ):
+            return name[:end]
+        end -= 1
+    return fits
+
+
+def _clean(name: str) -> str:
+    """Return what a node stores of a display name."""
+    cleaned = _truncate(_DROPPED.sub("", _SEPARATORS.sub(" ", name)))
+    return cleaned if cleaned == name or cleaned.strip(" ") else ""
+
+
 def set_display_name(project: Project, resource: str, name: str) -> None:
-    if name:
-        validate_text("display name", name)
+    if name := _clean(name):
         project.display_names[parse(resource)] = name
     else:
         project.display_names.pop(parse(resource), None)
