@@ -80,3 +80,20 @@ func TestImportStoreWithLinks(t *testing.T) {
 	says(t, cli.ExitOK, []string{"import", saved(t, "unshared.yaml", store), "--replace-below", "/doc"})
 	wantExportedLinks(t, "")
 }
+
+func TestDisplayNamesAreCleaned(t *testing.T) {
+	t.Parallel()
+	startNode(t)
+	prints(t, "set the display name of /f/3 to 'a b'\n", "resource", "name", "/f/3", "a\tb\xff")
+	long := strings.Repeat("ที่", 455)
+	file := []string{"import", saved(t, "names.csv", linksHeader+"/f/1,,\"Ge\u00adhalt\nQ3\u202e\"\n/f/2,/f/1,"+long+"ที่\n/f/3,,\u202e\n")}
+	says(t, cli.ExitOK, file, "4 changes")
+	wantExportedLinks(t, "/f/2,/f/1,\n/f/1,,Ge\u00adhalt Q3\n/f/2,,"+long+"\n")
+	if got := says(t, cli.ExitOK, append(file, "--dry-run")); strings.Contains(got, "display name") {
+		t.Errorf("a second import changes names: %s", got)
+	}
+	says(t, cli.ExitOK, []string{"resource", "find", "gehalt"}, "/f/1")
+	if got := says(t, cli.ExitOK, []string{"resource", "find", "ที่"}, "/f/2", "…"); len(got) > 1500 {
+		t.Errorf("a long name widens the table: %s", got)
+	}
+}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -41,8 +42,10 @@ does not have to be unique, and does not affect access. Use --remove instead of 
 			changed, unchanged := "removed the display name of "+resource, resource+" has no display name"
 			if !remove {
 				warnOfPaths(c, cmd, args[0])
-				request.DisplayName = args[1]
-				preview.Deed = fmt.Sprintf("set the display name of %s to %s", resource, cli.Name(args[1]))
+				request.DisplayName = fsm.CleanDisplayName(args[1], fsm.MaxLevel) // to report what is stored
+			}
+			if request.DisplayName != "" {
+				preview.Deed = fmt.Sprintf("set the display name of %s to %s", resource, cli.Name(request.DisplayName))
 				changed, unchanged = preview.Deed, resource+" already has this display name"
 			}
 			if done, err := preview.Only(c, cmd, &changesv1.Change{Change: &changesv1.Change_SetDisplayName{SetDisplayName: request}}); done || err != nil {
@@ -93,7 +96,7 @@ whose grants you are allowed to read.`,
 			return c.Print(cmd, &accessv1.DescribeResourcesResponse{Resources: all.GetNamedResources(), Token: all.GetToken()}, func() error {
 				l := api.List{Header: []string{"RESOURCE", "NAME", "PARENTS"}, Nothing: fmt.Sprintf("Found no display name that contains %s.", cli.Name(args[0]))}
 				for _, r := range all.GetNamedResources() {
-					l.Rows = append(l.Rows, []string{cli.Cell(r.GetResourceUri()), cli.Cell(r.GetDisplayName()), cli.CellList(r.GetParentUris())})
+					l.Rows = append(l.Rows, []string{cli.Cell(r.GetResourceUri()), nameCell(r.GetDisplayName()), cli.CellList(r.GetParentUris())})
 				}
 				return (&api.Paging{}).Print(cmd, l)
 			})
@@ -102,6 +105,15 @@ whose grants you are allowed to read.`,
 	cmd.Flags().Var(&on, "on", "search only this resource and those below it")
 	fresh.AddFlags(cmd)
 	return cmd
+}
+
+// nameCell shortens a display name, since the longest one sets the width of every row. "resource show" and JSON have all of it.
+func nameCell(name string) string {
+	const most = 256
+	if runes := []rune(name); len(runes) > most {
+		name = string(runes[:most]) + "…"
+	}
+	return cli.Cell(name)
 }
 
 // searchWithin returns the search string for a display name in a subtree, which may be empty.

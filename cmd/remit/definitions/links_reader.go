@@ -49,11 +49,8 @@ func (r *reader) displayNames(n *yaml.Node) {
 		if !ok {
 			return
 		}
-		if err := fsm.ValidateDisplayName(text.text); err != nil {
-			r.add(text.at, "%v", err)
-			return
-		}
-		r.file.displayNames = append(r.file.displayNames, displayName{resource, text.text})
+		// The plan compares it with the stored name, which is clean.
+		r.file.displayNames = append(r.file.displayNames, displayName{resource, fsm.CleanDisplayName(text.text, fsm.MaxLevel)})
 	})
 }
 

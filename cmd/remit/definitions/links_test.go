@@ -18,7 +18,7 @@ const withLinks = "owns: /w\npermissions: {read: }\nroles: {r: [read]}\ngrants: 
 func TestApplyLinks(t *testing.T) {
 	t.Parallel()
 	s := newSession(t).in(t, "links")
-	s.converges(withLinks+"links: {/w/b: /w/a, /w/c/: [/w/b]}\ndisplay_names: {/w/b: B}", "+ link /w/c to /w/b")
+	s.converges(withLinks+"links: {/w/b: /w/a, /w/c/: [/w/b]}\ndisplay_names: {/w/b: \"B\\e\"}", "+ link /w/c to /w/b")
 	s.change("'link_resource': {'resource_uri': '/other', 'parent_uri': '/w/a'}")
 	if stdout, stderr, err := s.run("diff", withLinks, "--prune"); err != nil || !strings.Contains(stderr, "keeps those of its resources, such as /w/b") {
 		t.Errorf("a file without links: %s%s%v", stdout, stderr, err)
@@ -51,7 +51,7 @@ func TestInvalidLinks(t *testing.T) {
 		"links: {/w/a: [/w/b, /w/b/]}":    "listed twice",
 		"links: {/w/a: /w/b, /w/b: /w/a}": "{5 27} ",
 		"display_names: {/x: X}":          "does not own /x",
-		`display_names: {/w: "a\e[31m"}`:  "U+001B",
+		`display_names: {/w: ""}`:         "expected a display name",
 	} {
 		if got := fmt.Sprint(judge(withLinks + text)); !strings.Contains(got, want) {
 			t.Errorf("%s: got %s, want %s", text, got, want)

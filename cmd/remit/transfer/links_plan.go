@@ -32,8 +32,8 @@ type linkPlan struct {
 
 // A listing sums up the rows about one resource.
 type listing struct {
-	line      int // of the first
-	hasParent bool
+	line                   int // of the first
+	hasParent, removesName bool
 }
 
 func newLinkPlan(below string, hasLinks, hasNames bool) linkPlan {
@@ -67,7 +67,7 @@ func (p *linkPlan) add(row linkRow) error {
 		return fmt.Errorf("%w; remove one of these links", err)
 	}
 	listed := p.resources[row.resource]
-	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0}
+	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0, listed.removesName || row.removesName}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
 	for _, uri := range added {
 		if slices.Contains(p.stored.parents[row.resource], uri) {
@@ -94,7 +94,7 @@ func (p *linkPlan) prune() {
 		}
 	}
 	for _, uri := range slices.Sorted(maps.Keys(p.stored.names)) {
-		if p.hasNames && p.replaces(uri) && p.names[uri] == "" {
+		if (p.hasNames && p.replaces(uri) || p.resources[uri].removesName) && p.names[uri] == "" && p.stored.names[uri] != "" {
 			p.unnamed = append(p.unnamed, entry{resource: uri, name: p.stored.names[uri], revoked: true})
 		}
 	}
@@ -113,7 +113,7 @@ func (o *options) withLinks(cmd *cobra.Command, s *source, others []entry) ([]en
 	if len(o.columns.templates[parent].columns()) > 0 {
 		p.noteUnknownParents(cmd, s.place)
 	}
-	if len(p.unlinked)+len(p.unnamed) > 0 && !o.dryRun && (o.columns.ofLinks && !p.wantsAny || cli.IsTerminal(cmd.InOrStdin())) {
+	if p.below != "" && len(p.unlinked)+len(p.unnamed) > 0 && !o.dryRun && (o.columns.ofLinks && !p.wantsAny || cli.IsTerminal(cmd.InOrStdin())) {
 		deed := fmt.Sprintf("removes %s and %s on %s and below it, which are not in the file",
 			cli.Count(len(p.unlinked), "link"), cli.Count(len(p.unnamed), "display name"), cli.Name(p.below))
 		confirm := cli.Confirmation{Yes: o.confirm.Yes, Verb: "remove"}

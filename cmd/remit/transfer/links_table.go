@@ -67,6 +67,7 @@ type linkRow struct {
 	line           int
 	resource, name string
 	parents        []string
+	removesName    bool // nothing is left of the name after cleaning
 }
 
 // readLinks reads a table of links and display names.
@@ -131,9 +132,8 @@ func (r *reader) readLink(row table.Row) (read linkRow, causes []string) {
 		read.parents = append(read.parents, link.Parent)
 	}
 	if read.name != "" {
-		if err := fsm.ValidateDisplayName(read.name); err != nil {
-			return read, []string{err.Message}
-		}
+		read.name = fsm.CleanDisplayName(read.name, fsm.MaxLevel) // the plan compares it with the stored name, which is clean
+		read.removesName = read.name == ""
 	}
 	return read, nil
 }

@@ -4678,7 +4678,9 @@ type SetDisplayNameRequest struct {
 	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
 	// The resource, without wildcards.
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
-	// The name, up to 256 bytes. It does not have to be unique. If empty, the name is removed.
+	// The name, which does not have to be unique. Line breaks and tabs become spaces, control characters
+	// and bidi overrides are dropped, and it is truncated to 4,096 bytes (256 below cluster level 23).
+	// If it is empty or nothing is left, the name is removed.
 	DisplayName string `protobuf:"bytes,3,opt,name=display_name,json=displayName,proto3" json:"display_name,omitempty"`
 	// The reason for the change, up to 256 bytes. Recorded in the history.
 	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`

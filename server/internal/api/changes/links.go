@@ -32,9 +32,10 @@ func (s *Service) UnlinkResource(ctx context.Context, req *changesv1.UnlinkResou
 	return &changesv1.UnlinkResourceResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
 }
 
-// SetDisplayName sets or removes the display name of a resource.
+// SetDisplayName sets or removes the display name of a resource. Transactions, imports and undo also use it.
 func (s *Service) SetDisplayName(ctx context.Context, req *changesv1.SetDisplayNameRequest) (*changesv1.SetDisplayNameResponse, error) {
 	c, v := rpc.InProject(ctx)
-	result, token, err := s.Write(ctx, c, &fsm.SetDisplayName{Scope: v.Scope(), URI: req.ResourceUri, Name: req.DisplayName})
+	name := fsm.CleanDisplayName(req.DisplayName, v.State.Level) // levels only rise, so the name is still valid when it is applied
+	result, token, err := s.Write(ctx, c, &fsm.SetDisplayName{Scope: v.Scope(), URI: req.ResourceUri, Name: name})
 	return &changesv1.SetDisplayNameResponse{Changed: new(len(result.Changes) > 0), Token: token}, err
 }
