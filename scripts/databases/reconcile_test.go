@@ -34,7 +34,8 @@ func TestReconcile(t *testing.T) {
 	for name, test := range map[string]func(*reconciled){
 		"mistakes": (*reconciled).testMistakes, "values": (*reconciled).testValues, "preview": (*reconciled).testPreview,
 		"batches": (*reconciled).testBatches, "drift": (*reconciled).testDrift, "stale": (*reconciled).testStaleSnapshot,
-		"writers": (*reconciled).testWriters, "groups": (*reconciled).testGroups,
+		"writers": (*reconciled).testWriters, "groups": (*reconciled).testGroups, "kinds": (*reconciled).testKinds,
+		"stops": (*reconciled).testStops, "tenants": (*reconciled).testTenants,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -52,17 +52,25 @@ func (e *endpoints) newReconcileCommand() *cobra.Command {
 	r := &reconciler{Comparison: reconcile.Comparison{Remit: e.Connection, Queries: map[reconcile.Kind]string{}}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
-		Short: "Make grants, memberships and links match SQL queries",
-		Long: `Compares the stored grants, memberships and links on and below a resource with the results of SQL
-queries, and changes remit to match. Use it for the first load, and to fix drift. A kind without a query is
-not changed. Memberships are those of the groups scoped on or below the resource or, for /, of all groups
-except an identity provider's. Missing groups are created.
+		Short: "Make remit's data match SQL queries",
+		Long: `Compares what remit stores on and below a resource with the results of SQL queries, and changes remit
+to match. Use it for the first load, and to fix drift. A kind without a query is not changed. Groups and
+memberships are those scoped on or below the resource or, for /, all except an identity provider's. A group
+that any query names is kept, and --groups or --memberships creates it if it is missing.
 
 Each query is SQL text or @FILE, can use $1 for the resource, and returns these columns:
 
-  --grants        principal or everyone, resource, role or permission, until (optional)
-  --memberships   group, principal, until (optional)
-  --links         resource, parent
+  --grants          principal or everyone, resource, role or permission, until (optional)
+  --groups          group
+  --memberships     group, principal, until (optional)
+  --links           resource, parent
+  --roles           role, permissions and/or includes, conditions (optional), description (optional)
+  --closed          resource
+  --stops           principal (only with --on /)
+  --display-names   resource, display_name
+
+An invalid row stops the command before it changes anything. With --tenants, it skips only that row's
+tenant, and fails after it has reconciled the others.
 
 The command first delivers the pending rows of the outbox. All relays pause until it ends, so reconcile a
 live system one tenant at a time. The changes form one operation, which remit undo reverts.
@@ -70,7 +78,8 @@ live system one tenant at a time. The changes form one operation, which remit un
 --dry-run changes and pauses nothing. Its exit code is 0 if there are no differences, 1 if there are
 differences, and 2 on error.`,
 		Example: `  remit sync reconcile --on /ws/1 --grants @grants.sql --memberships @members.sql --dry-run
-  remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE starts_with(resource, $1)'`,
+  remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE starts_with(resource, $1)'
+  remit sync reconcile --on / --tenants '/ws/*' --roles @roles.sql --closed @closed.sql --grants @grants.sql`,
 		Args: cli.ExactArgs(),
 		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, _ grpc.ClientConnInterface) error {
 			if err := r.readFlags(cmd); err != nil {
@@ -86,12 +95,13 @@ differences, and 2 on error.`,
 		}),
 	}
 	cmd.Flags().StringVar(&r.On, "on", "", "reconcile this `resource` and everything below it (required)")
-	for _, kind := range reconcile.Queried {
-		cmd.Flags().String(kind.Flag(), "", "`SQL` query for the "+kind.Flag()+", or @FILE")
+	for _, kind := range reconcile.Kinds {
+		cmd.Flags().String(kind.Flag(), "", "`SQL` query for the "+kind.Plural()+", or @FILE")
 	}
+	cmd.Flags().StringVar((*string)(&r.Tenants), "tenants", "", "the `pattern` of the tenants' resources, such as '/ws/*': skip only those with errors")
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "list the differences without changing anything")
 	cmd.Flags().UintVar(&r.maxDeletions, "max-deletions", 100,
-		"apply nothing if more than this `number` of grants, memberships and links would be deleted or expire earlier")
+		"apply nothing if more than this `number` of records would be deleted, shortened or narrowed, or restrictions lifted")
 	e.AddReasonFlags(cmd)
 	return cmd
 }
@@ -103,7 +113,13 @@ func (r *reconciler) readFlags(cmd *cobra.Command) (err error) {
 	if r.On, err = index.ParseURI(r.On); err != nil {
 		return cli.Usagef("--on: %v", err)
 	}
-	for _, kind := range reconcile.Queried {
+	if cmd.Flag("tenants").Changed {
+		pattern, err := index.ParsePattern(string(r.Tenants))
+		if r.Tenants = reconcile.Tenants(pattern); err != nil || !strings.Contains(pattern, index.Wildcard) {
+			return cli.Usagef("invalid --tenants: expected a resource with a wildcard, in quotes, such as '/ws/*'")
+		}
+	}
+	for _, kind := range reconcile.Kinds {
 		flag := cmd.Flag(kind.Flag())
 		if !flag.Changed {
 			continue
@@ -119,7 +135,10 @@ func (r *reconciler) readFlags(cmd *cobra.Command) (err error) {
 		}
 	}
 	if len(r.Queries) == 0 {
-		return cli.Usagef("at least one of --grants, --memberships and --links is required")
+		return cli.Usagef("at least one of --grants, --groups, --memberships, --links, --roles, --closed, --stops and --display-names is required")
+	}
+	if r.Queries[reconcile.Stopped] != "" && r.On != "/" {
+		return cli.Usagef("--stops needs --on /, because a stop applies to the whole project")
 	}
 	return nil
 }
@@ -159,6 +178,18 @@ func (r *reconciler) compare(cmd *cobra.Command, o *outbox.Outbox, session *outb
 	return result, nil
 }
 
+// skipped returns the error of a run that has left tenants out.
+func (r *reconciliation) skipped() error {
+	if len(r.Skipped) == 0 {
+		return nil
+	}
+	message := "not everything was reconciled:"
+	for _, s := range r.Skipped {
+		message += "\n  " + s.String()
+	}
+	return &cli.Failure{Message: message, Hint: "fix the errors, and run the command again"}
+}
+
 func (r *reconciler) preview(cmd *cobra.Command, o *outbox.Outbox) error {
 	result, err := r.compare(cmd, o, nil)
 	if err != nil {
@@ -168,12 +199,12 @@ func (r *reconciler) preview(cmd *cobra.Command, o *outbox.Outbox) error {
 		cmd.PrintErrf("note: the outbox has %s, whose changes can appear as differences\n", cli.Count(int(n), "pending row"))
 	}
 	if err := r.print(cmd, result); err != nil || len(result.Differences) == 0 {
-		return err
+		return cmp.Or(err, result.skipped())
 	}
 	if err := result.LimitDeletions(r.maxDeletions); err != nil {
 		cmd.PrintErrln("warning: nothing would be changed:", err)
 	}
-	return cli.ErrDiffers
+	return cmp.Or(result.skipped(), cli.ErrDiffers)
 }
 
 func (r *reconciler) run(cmd *cobra.Command, o *outbox.Outbox) error {
@@ -191,7 +222,7 @@ func (r *reconciler) run(cmd *cobra.Command, o *outbox.Outbox) error {
 	if err != nil {
 		return err
 	}
-	return r.print(cmd, result) // without the lock, because a pager can block it
+	return cmp.Or(r.print(cmd, result), result.skipped()) // without the lock, because a pager can block it
 }
 
 func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *reconciliation) error {
@@ -209,6 +240,7 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 		result.Revision = event.Revision
 	}
 	if err == nil {
+		result.Differences = applied
 		return nil
 	}
 	progress := fmt.Sprintf("stopped after %d of %s", len(applied), cli.Count(len(result.Differences), "change"))
@@ -217,7 +249,11 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 		progress += " (" + reconcile.Summary(applied) + ")"
 		hint += "; to undo: " + r.undoCommand(result)
 	}
-	return &cli.Failure{Message: fmt.Sprintf("%s: %v", progress, plain(err)), Hint: hint, Cause: err}
+	message := fmt.Sprintf("%s: %v", progress, plain(err))
+	for _, s := range result.Skipped {
+		message += "\n  skipped " + s.String()
+	}
+	return &cli.Failure{Message: message, Hint: hint, Cause: err}
 }
 
 func (r *reconciler) undoCommand(result *reconciliation) string {
@@ -228,12 +264,28 @@ func (r *reconciler) undoCommand(result *reconciliation) string {
 }
 
 func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
+	if n := result.Rows.Ignored; n > 0 {
+		result.Warnings = append(result.Warnings, "ignored "+cli.Count(n, "display name")+" without a valid resource")
+	}
+	for _, warning := range result.Warnings {
+		cmd.PrintErrln("warning:", cli.Printable(warning))
+	}
 	all := result.Differences
 	if r.Remit.Output == cli.AsJSON {
 		return cli.WriteIndented(cmd.OutOrStdout(), result)
 	}
+	var notCompared []string
+	if len(result.NotCompared) > 0 {
+		notCompared = []string{"not compared: " + strings.Join(result.NotCompared, ", ")}
+	}
 	if len(all) == 0 {
-		return cli.WriteLines(cmd, []string{fmt.Sprintf("no differences on %s: read %s", cli.Name(r.On), cli.Count(result.Rows.Read, "row"))})
+		outcome := "no differences"
+		if len(result.Skipped)+len(result.Warnings) > 0 {
+			outcome = "no changes"
+		} else if notCompared != nil {
+			outcome += " in the queried data"
+		}
+		return cli.WriteLines(cmd, append([]string{fmt.Sprintf("%s on %s: read %s", outcome, cli.Name(r.On), cli.Count(result.Rows.Read, "row"))}, notCompared...))
 	}
 	var rows [][]string
 	for _, d := range all[:min(len(all), maxDifferencesShown)] {
@@ -241,7 +293,7 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 		if d.Action == reconcile.Shorten || d.Action == reconcile.Extend {
 			expiry = cmp.Or(d.Stored.String(), "never") + " -> " + cmp.Or(d.Until.String(), "never")
 		}
-		rows = append(rows, []string{string(d.Action), string(d.Kind), d.String(), expiry})
+		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), d.String(), expiry})
 	}
 	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil {
 		return err
@@ -250,6 +302,7 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 	if more := len(all) - len(rows); more > 0 {
 		lines = append(lines, fmt.Sprintf("and %d more, which -o json lists", more))
 	}
+	lines = append(lines, notCompared...)
 	summary := cli.Count(len(all), "change") + ": " + reconcile.Summary(all)
 	if r.dryRun {
 		return cli.WriteLines(cmd, append(lines, "would apply "+summary))

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -9,10 +10,10 @@ import (
 type step []*Difference
 
 // isReplacement reports whether a step moves a resource, or changes what a principal has on one. Its deletions are first.
-func (s step) isReplacement() bool { return s[0].isDeletion() && !s[len(s)-1].isDeletion() }
+func (s step) isReplacement() bool { return s[0].restricts() && !s[len(s)-1].restricts() }
 
 func (s step) split() (deletions, additions step) {
-	i := slices.IndexFunc(s, func(d *Difference) bool { return !d.isDeletion() })
+	i := slices.IndexFunc(s, func(d *Difference) bool { return !d.restricts() })
 	return s[:i], s[i:]
 }
 
@@ -51,9 +52,9 @@ func (h hierarchy) topDown(uri string, seen map[string]bool, visit func(uri stri
 }
 
 // steps groups the links of each resource, and the grants of each principal on a resource.
-func (p *Plan) steps() (steps []step) {
+func stepsOf(differences []*Difference) (steps []step) {
 	places := map[Record]int{}
-	for _, d := range p.Differences {
+	for _, d := range differences {
 		key := d.Record
 		key.Role, key.Permission, key.Parent = "", "", ""
 		if i, ok := places[key]; ok {
@@ -65,13 +66,52 @@ func (p *Plan) steps() (steps []step) {
 	return steps
 }
 
-// order returns the deletions, and then the replacements followed by the additions. After no step does anybody have access that neither
-// side gives: a new record never combines with one that is yet to be deleted. A replacement is split only where that could happen.
-func (p *Plan) order() (deletions, rest []step) {
-	var grants, moves, additions, early, late []step
-	steps, linking := p.steps(), map[string]step{} // the steps that add a link
+// order returns the steps that only take access away, and the rest. After no step does anybody have access that neither side gives: while
+// grants, memberships and links change, the roles, closed resources and stops allow only what both sides do.
+func (p *Plan) order() (first, rest []step) {
+	var restrictions, roleDeletions, groupDeletions, newRoles, liftings, labels []step
+	var others []*Difference
+	created, creations := map[string]*Definition{}, map[string]step{}
+	for _, d := range p.Differences {
+		switch {
+		case d.Kind == DisplayName || d.Action == Update:
+			labels = append(labels, step{d})
+		case d.Action == Stop || d.Action == Close || d.Action == Narrow:
+			restrictions = append(restrictions, step{d})
+		case d.Action == Start || d.Action == Open || d.Action == Widen:
+			liftings = append(liftings, step{d})
+		case d.Kind == Role && d.Action == Remove:
+			roleDeletions = append(roleDeletions, step{d})
+		case d.Kind == Role:
+			created[d.Role], creations[d.Role] = d.Definition, step{d}
+		case d.Kind == Group && d.Action == Remove:
+			groupDeletions = append(groupDeletions, step{d})
+		default:
+			others = append(others, d)
+		}
+	}
+	includedFirst(created, func(name string) { newRoles = append(newRoles, creations[name]) }, func(string) {})
+	deletions, replacements, additions := p.orderRecords(stepsOf(others))
+	// One tenant after another, so that a full quota leaves the earlier ones complete. Shared data is first, since they can use its groups.
+	byTenant := map[string][]step{}
+	for _, s := range slices.Concat(additions, liftings) {
+		tenant := p.failures.tenantOf(s[0])
+		byTenant[tenant] = append(byTenant[tenant], s)
+	}
+	rest = slices.Concat(newRoles, replacements)
+	for _, tenant := range slices.Sorted(maps.Keys(byTenant)) {
+		rest = append(rest, byTenant[tenant]...)
+	}
+	return slices.Concat(restrictions, roleDeletions, deletions, groupDeletions), append(rest, labels...)
+}
+
+// orderRecords orders grants, memberships and links so that a new record never combines with one that is yet to be deleted. A replacement
+// is split only where that could happen.
+func (p *Plan) orderRecords(steps []step) (deletions, replacements, additions []step) {
+	var grants, moves, early, late []step
+	linking := map[string]step{} // the steps that add a link
 	for _, s := range steps {
-		if s[0].Kind == Link && !s[len(s)-1].isDeletion() {
+		if s[0].Kind == Link && !s[len(s)-1].restricts() {
 			linking[s[0].Resource] = s
 		}
 	}
@@ -87,14 +127,14 @@ func (p *Plan) order() (deletions, rest []step) {
 			})
 		case s.isReplacement():
 			grants = append(grants, s)
-		case s[0].isDeletion():
+		case s[0].restricts():
 			deletions = append(deletions, s)
 		case s[0].Kind != Link || !seen[s[0].Resource]: // all replacements came earlier
 			additions = append(additions, s)
 		}
 	}
 	if len(moves) == 0 {
-		return deletions, slices.Concat(grants, additions)
+		return deletions, grants, additions
 	}
 	for _, s := range grants {
 		old, replacement := s.split()
@@ -110,5 +150,5 @@ func (p *Plan) order() (deletions, rest []step) {
 			early, moves[i] = append(early, old), replacement
 		}
 	}
-	return deletions, slices.Concat(early, moves, late, additions)
+	return deletions, slices.Concat(early, moves, late), additions
 }

@@ -35,7 +35,7 @@ func reach(stored records) records {
 func afterEachStep(t *testing.T, before, after records, visit func(reached records)) {
 	t.Helper()
 	state := maps.Clone(before)
-	for _, s := range slices.Concat(newPlan(before, after, 0).order()) {
+	for _, s := range slices.Concat(newPlan(side{records: before}, side{records: after}, 0, newFailures("")).order()) {
 		for _, d := range s {
 			if state[d.Record] = d.Until; d.Action == Remove {
 				delete(state, d.Record)

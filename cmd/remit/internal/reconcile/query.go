@@ -1,7 +1,6 @@
 package reconcile
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,9 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/remit-io/remit/cmd/remit/api"
-	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
+	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // maxRecords bounds the memory that a mistaken join can take.
@@ -24,10 +22,21 @@ const maxRecords = 2_000_000
 
 // required lists the columns of each query. It needs at least one of each set.
 var required = map[Kind][][]string{
-	Grant:      {{"principal", "everyone"}, {"resource"}, {"role", "permission"}},
-	Membership: {{"group"}, {"principal"}},
-	Link:       {{"resource"}, {"parent"}},
+	Grant:       {{"principal", "everyone"}, {"resource"}, {"role", "permission"}},
+	Membership:  {{"group"}, {"principal"}},
+	Link:        {{"resource"}, {"parent"}},
+	Group:       {{"group"}},
+	Role:        {{"role"}, {"permissions", "includes"}},
+	Closed:      {{"resource"}},
+	Stopped:     {{"principal"}},
+	DisplayName: {{"resource"}, {"display_name"}},
 }
+
+var (
+	optional = map[Kind][]string{Grant: {"until"}, Membership: {"until"}, Role: {"conditions", "description"}}
+	// A list is an array or a single value. Neither a list nor a label needs a value.
+	lists, labels = []string{"permissions", "includes", "conditions"}, []string{"display_name", "description"}
+)
 
 // Rows counts the results of the queries.
 type Rows struct {
@@ -35,15 +44,20 @@ type Rows struct {
 	// Outside are not below the resource, or are memberships of an identity provider's group.
 	Outside int `json:"outside"`
 	Expired int `json:"expired"`
+	// Ignored are display names of invalid resources.
+	Ignored int `json:"ignored,omitempty"`
 }
 
 // Desired is the database's side.
 type Desired struct {
 	*Comparison
-	records  records
+	side
 	now      Expiry // by the database's clock
 	rows     Rows
-	problems problems
+	failures *failures
+
+	roleColumns map[string]bool
+	otherRoles  map[string]*permissionsv1.Role // those that the queries refer to
 }
 
 func (d *Desired) read(ctx context.Context, snapshot pgx.Tx) error {
@@ -54,7 +68,7 @@ func (d *Desired) read(ctx context.Context, snapshot pgx.Tx) error {
 		return fmt.Errorf("database: %w", err)
 	}
 	d.now = expiryAt(now)
-	for _, kind := range Queried {
+	for _, kind := range Kinds {
 		if d.Queries[kind] == "" {
 			continue
 		}
@@ -94,38 +108,57 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	if err := checkColumns(kind, columns, conn.TypeMap()); err != nil {
 		return err
 	}
+	if kind == Role {
+		d.roleColumns = map[string]bool{}
+		for _, c := range columns {
+			d.roleColumns[c.Name] = true
+		}
+	}
 	for number := 1; result.NextRow(); number++ {
-		if r, until, err := parseRow(kind, columns, result.Values()); err != nil {
-			d.problems.add(fmt.Errorf("--%s, row %d: %w", kind.Flag(), number, err))
-		} else if err := d.add(r, until); err != nil {
-			return err
+		switch row, err := parseRow(kind, columns, result.Values(), conn.TypeMap()); {
+		case err == nil:
+			d.add(row)
+		case kind == DisplayName:
+			d.rows.Ignored++
+		default:
+			d.failures.add(row.path, fmt.Errorf("--%s, row %d: %w", kind.Flag(), number, err))
+			if kind == Closed {
+				d.failures.restrictions[d.Tenants.of(row.path)]++
+			}
+		}
+		if len(d.records)+len(d.roles)+len(d.names) > maxRecords {
+			return fmt.Errorf("the queries return more than %d records: reconcile one tenant at a time with --on", maxRecords)
 		}
 	}
 	_, err := result.Close()
 	return err
 }
 
-func (d *Desired) add(r Record, until Expiry) error {
+func (d *Desired) add(r row) {
 	d.rows.Read++
 	switch {
 	case !api.IsBelow(r.place(), d.On):
 		d.rows.Outside++
-	case until <= d.now:
+	case r.until <= d.now:
 		d.rows.Expired++
+	case r.Kind == DisplayName: // the greatest of duplicates, so that every run picks the same
+		d.names[r.Resource] = max(d.names[r.Resource], fsm.CleanDisplayName(r.label, fsm.MaxLevel))
+	case r.Kind == Role:
+		role := d.roles[r.Role]
+		if role == nil {
+			role = &Definition{}
+		}
+		d.roles[r.Role] = &Definition{
+			setOf(role.Permissions, r.lists["permissions"]), setOf(role.Includes, r.lists["includes"]), setOf(role.Conditions, r.lists["conditions"]),
+			max(role.Description, fsm.CleanDescription(r.label)),
+		}
 	default:
-		d.records.add(r, until)
+		d.records.add(r.Record, r.until)
 	}
-	if len(d.records) > maxRecords {
-		return fmt.Errorf("the queries return more than %d records: reconcile one tenant at a time with --on", maxRecords)
-	}
-	return nil
 }
 
 func checkColumns(kind Kind, columns []pgconn.FieldDescription, types *pgtype.Map) error {
-	known, seen := slices.Concat(required[kind]...), map[string]bool{}
-	if kind != Link {
-		known = append(known, "until")
-	}
+	known, seen := append(slices.Concat(required[kind]...), optional[kind]...), map[string]bool{}
 	for _, c := range columns {
 		switch t, isBuiltIn := types.TypeForOID(c.DataTypeOID); {
 		case !slices.Contains(known, c.Name):
@@ -136,7 +169,7 @@ func checkColumns(kind Kind, columns []pgconn.FieldDescription, types *pgtype.Ma
 			if c.DataTypeOID != pgtype.BoolOID {
 				return errors.New(`column "everyone" must be a boolean`)
 			}
-		case isBuiltIn && strings.HasPrefix(t.Name, "_"):
+		case isArray(c, types) && !slices.Contains(lists, c.Name):
 			return fmt.Errorf("column %q is an array: use unnest to return one row for each value", c.Name)
 		case isBuiltIn && slices.Contains([]string{"bool", "bytea", "json", "jsonb", "record"}, t.Name): // their text would pass for a name
 			return fmt.Errorf("column %q has the type %s: convert it to text", c.Name, t.Name)
@@ -147,78 +180,6 @@ func checkColumns(kind Kind, columns []pgconn.FieldDescription, types *pgtype.Ma
 		if !slices.ContainsFunc(names, func(name string) bool { return seen[name] }) {
 			return fmt.Errorf("the query must return a column named %s", strings.Join(names, " or "))
 		}
-	}
-	return nil
-}
-
-func parseRow(kind Kind, columns []pgconn.FieldDescription, values [][]byte) (Record, Expiry, error) {
-	row := map[string]string{}
-	for i, c := range columns {
-		if values[i] != nil && len(values[i]) == 0 {
-			return Record{}, 0, fmt.Errorf("%s is empty", c.Name)
-		}
-		if text := string(values[i]); c.Name != "everyone" || text == "t" {
-			row[c.Name] = text
-		}
-	}
-	for _, names := range required[kind] {
-		if len(names) == 1 && row[names[0]] == "" {
-			return Record{}, 0, fmt.Errorf("%s is NULL", names[0])
-		}
-		if len(names) == 2 && (row[names[0]] == "") == (row[names[1]] == "") {
-			return Record{}, 0, fmt.Errorf("exactly one of %s and %s must be set, and the other NULL", names[0], names[1])
-		}
-	}
-	r := Record{
-		Kind: kind, Group: row["group"], Principal: row["principal"], Everyone: row["everyone"] != "",
-		Resource: row["resource"], Role: row["role"], Permission: row["permission"], Parent: row["parent"],
-	}
-	if err := r.canonicalize(); err != nil {
-		return r, 0, err
-	}
-	until, err := parseExpiry(row["until"])
-	return r, until, err
-}
-
-// canonicalize also validates what needs no other record.
-func (r *Record) canonicalize() (err error) {
-	switch r.Kind {
-	case Grant:
-		if r.Resource, err = index.ParsePattern(r.Resource); err != nil || r.Everyone {
-			return err
-		}
-		return cmp.Or(checkPrincipal(r.Principal), catalogue.CheckPrincipalOn(r.Principal, r.Resource))
-	case Membership:
-		return cmp.Or(checkGroup(r.Group), checkPrincipal(r.Principal), catalogue.CheckMember(r.Principal, r.Group))
-	default:
-		for _, uri := range []*string{&r.Resource, &r.Parent} {
-			if *uri, err = index.ParseURI(*uri); err != nil {
-				return err
-			}
-			if *uri == "/" {
-				return errors.New("the root resource / cannot be part of a link")
-			}
-		}
-		return nil
-	}
-}
-
-func checkPrincipal(name string) error {
-	if fsm.IsGroup(name) {
-		return checkGroup(name)
-	}
-	if err := fsm.ValidatePrincipal(name, fsm.MaxLevel); err != nil {
-		return errors.New(err.Message)
-	}
-	return nil
-}
-
-func checkGroup(name string) error {
-	if err := fsm.ValidateGroup(name, fsm.MaxLevel); err != nil {
-		return errors.New(err.Message)
-	}
-	if strings.Contains(name, "@/") && (api.ScopeInName(name) == "" || api.LocalName(name) == fsm.GroupPrefix) {
-		return fmt.Errorf("invalid scoped group %q: expected a name such as group:eng@/ws/1", name)
 	}
 	return nil
 }

@@ -1,85 +1,59 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/api"
-	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/linkgraph"
 	"github.com/remit-io/remit/fsm"
 )
 
-const maxProblemsShown = 20
-
-// problems are the mistakes in the results of the queries.
-type problems struct {
-	count int
-	first []string
-}
-
-func (p *problems) add(err error) {
-	if err == nil {
-		return
-	}
-	if p.count++; p.count <= maxProblemsShown {
-		p.first = append(p.first, cli.Printable(err.Error()))
-	}
-}
-
-func (p *problems) err() error {
-	if p.count == 0 {
-		return nil
-	}
-	list := strings.Join(p.first, "\n  ")
-	if p.count > maxProblemsShown {
-		list += fmt.Sprintf("\n  and %d more", p.count-maxProblemsShown)
-	}
-	return &cli.Failure{Message: fmt.Sprintf("nothing was changed: %s in the results of the queries:\n  %s", cli.Count(p.count, "error"), list)}
-}
-
 // validate finds what remit would reject, perhaps only after earlier batches. It also replaces IDs with names, and adds the missing groups.
 func (d *Desired) validate(ctx context.Context) error {
-	all, names := slices.SortedFunc(maps.Keys(d.records), Record.compare), catalogue.New(ctx, d.Remit.Node(), d.Remit.Project)
-	roles, err := resolve(&d.problems, "role", names.Roles, distinct(all, func(r Record) string { return r.Role }))
+	all := slices.SortedFunc(maps.Keys(d.records), Record.compare)
+	names, err := d.resolve(ctx, all)
 	if err != nil {
 		return err
 	}
-	permissions, err := resolve(&d.problems, "permission", names.Permissions, distinct(all, func(r Record) string { return r.Permission }))
-	if err != nil {
-		return err
-	}
+	d.otherRoles = names.Roles.Known
+	d.validateRoles(names)
 	var links linkgraph.Graph
 	groupsOf := map[string][]string{}
 	for _, r := range all {
 		switch r.Kind {
 		case Link:
 			_, err := links.Add(r.Resource, r.Parent)
-			d.problems.add(err)
+			d.failures.add(r.Resource, err)
 		case Membership:
 			groupsOf[r.Principal] = append(groupsOf[r.Principal], r.Group)
-		default:
+		case Grant:
 			named := r
-			if named.Role, named.Permission = roles[r.Role], permissions[r.Permission]; named != r {
+			if r.Role != "" {
+				named.Role = names.role(r, r.Role)
+			} else {
+				named.Permission = names.permission(r, r.Permission)
+			}
+			if named != r {
 				d.records.add(named, d.records[r])
 				delete(d.records, r)
 			}
-			if names.Roles.Known[named.Role].GetScope() != "" {
-				d.problems.add(catalogue.CheckRoleOn(named.Role, r.Resource))
+			if d.roles[named.Role] != nil || names.Roles.Known[named.Role].GetScope() != "" {
+				d.failures.add(r.Resource, catalogue.CheckRoleOn(named.Role, r.Resource))
 			}
 		}
 	}
-	if d.Queries[Membership] != "" {
+	if d.Queries[Membership] != "" || d.Queries[Group] != "" {
 		d.checkNesting(groupsOf)
-		if err := d.addGroups(ctx, names, all, groupsOf); err != nil {
+		if err := d.addGroups(ctx, names.Catalogue, all, groupsOf); err != nil {
 			return err
 		}
 	}
-	return d.problems.err()
+	return d.failures.fatal(d.On)
 }
 
 // distinct returns the sorted values of some fields.
@@ -94,24 +68,64 @@ func distinct(all []Record, fields ...func(Record) string) []string {
 	return slices.Sorted(maps.Keys(values))
 }
 
-// resolve returns the name for each name or ID.
-func resolve[T catalogue.Record](p *problems, kind string, names *catalogue.Names[T], texts []string) (found map[string]string, err error) {
-	if err := names.FindAll(texts); err != nil {
-		return nil, err
-	}
-	found = map[string]string{}
-	for _, text := range texts {
-		if found[text], err = names.Find(text); err != nil {
-			return nil, err
-		}
-		if found[text] == "" {
-			p.add(fmt.Errorf("%s %.256q does not exist: create it first", kind, text))
-		}
-	}
-	return found, nil
+// A resolver has the name for each name or ID in the results. It is empty for one that remit does not know.
+type resolver struct {
+	*catalogue.Catalogue
+	desired            *Desired
+	roles, permissions map[string]string
+	reported           map[[2]string]bool // by tenant and error
 }
 
-// addGroups includes groups that only have grants, so that the application can add their first member.
+func (d *Desired) resolve(ctx context.Context, all []Record) (n *resolver, err error) {
+	n = &resolver{Catalogue: catalogue.New(ctx, d.Remit.Node(), d.Remit.Project), desired: d, reported: map[[2]string]bool{}}
+	roles, permissions := distinct(all, func(r Record) string { return r.Role }), distinct(all, func(r Record) string { return r.Permission })
+	for _, role := range d.roles {
+		roles, permissions = append(roles, role.Includes...), append(permissions, role.Permissions...)
+	}
+	if n.roles, err = findAll(n.Roles, slices.DeleteFunc(setOf(roles), func(name string) bool { return d.roles[name] != nil })); err != nil {
+		return nil, err
+	}
+	n.permissions, err = findAll(n.Permissions, setOf(permissions))
+	return n, err
+}
+
+func findAll[T catalogue.Record](names *catalogue.Names[T], texts []string) (found map[string]string, err error) {
+	found, err = map[string]string{}, names.FindAll(texts)
+	for i := 0; i < len(texts) && err == nil; i++ {
+		found[texts[i]], err = names.Find(texts[i])
+	}
+	return found, err
+}
+
+// role returns the name of a role that a record refers to.
+func (n *resolver) role(of Record, text string) string {
+	d, name := n.desired, cmp.Or(n.roles[text], text)
+	switch scope := api.ScopeInName(name); {
+	case d.roles[name] != nil:
+	case d.Queries[Role] != "" && scope != "" && api.IsBelow(scope, d.On):
+		n.fail(of, fmt.Errorf("role %.256q is used, but --roles does not return it", name))
+	case n.roles[text] == "":
+		n.fail(of, fmt.Errorf("role %.256q does not exist: create it first", text))
+	}
+	return name
+}
+
+func (n *resolver) permission(of Record, text string) string {
+	if n.permissions[text] == "" {
+		n.fail(of, fmt.Errorf("permission %.256q does not exist: create it first", text))
+	}
+	return cmp.Or(n.permissions[text], text)
+}
+
+// fail reports an error once for each tenant.
+func (n *resolver) fail(of Record, err error) {
+	if key := [2]string{n.desired.Tenants.of(of.place()), err.Error()}; !n.reported[key] {
+		n.reported[key] = true
+		n.desired.failures.add(of.place(), err)
+	}
+}
+
+// addGroups adds every group that a query names. That includes those with only grants, so that the application can add their first member.
 func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []Record, groupsOf map[string][]string) error {
 	groups := distinct(all, func(r Record) string { return r.Group }, func(r Record) string { return r.Principal })
 	groups = slices.DeleteFunc(groups, func(name string) bool { return !fsm.IsGroup(name) })
@@ -123,22 +137,36 @@ func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 		if err != nil {
 			return err
 		}
-		isCovered, err := d.covers(ctx, Record{Kind: Membership, Group: name})
+		r := Record{Kind: Group, Group: name}
+		isCovered, err := d.covers(ctx, r)
 		if err != nil {
 			return err
 		}
+		failParents := func(err error) {
+			for _, tenant := range slices.Sorted(maps.Keys(d.countByTenant(groupsOf[name]))) {
+				d.failures.add(tenant, err)
+			}
+		}
 		switch group, isMember := names.Groups.Known[name], len(groupsOf[name]) > 0; {
 		case isMember && provider != "":
-			d.problems.add(fmt.Errorf("%q belongs to an identity provider, so it cannot be a member of another group", name))
-		case group == nil && isCovered:
-			d.records.add(Record{Kind: Group, Group: name}, never)
-		case group == nil && isMember:
-			d.problems.add(fmt.Errorf("%q does not exist, and is not scoped on or below %s: create it first", name, d.On))
-		case isCovered && d.On != "/" && group.GetScope() != api.ScopeInName(name):
-			d.problems.add(fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
+			failParents(fmt.Errorf("%q belongs to an identity provider, so it cannot be a member of another group", name))
+		case group == nil && !isCovered:
+			failParents(fmt.Errorf("%q does not exist, and is not scoped on or below %s: create it first", name, d.On))
+		case group != nil && isCovered && d.On != "/" && group.GetScope() != api.ScopeInName(name):
+			d.failures.add(r.place(), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
+		case isCovered && (group == nil || d.Queries[Group] != ""):
+			d.records.add(r, never)
 		}
 	}
 	return nil
+}
+
+func (d *Desired) countByTenant(groups []string) map[string]int {
+	counts := map[string]int{}
+	for _, group := range groups {
+		counts[d.Tenants.of(api.ScopeInName(group))]++
+	}
+	return counts
 }
 
 func (d *Desired) checkNesting(groupsOf map[string][]string) {
@@ -148,22 +176,26 @@ func (d *Desired) checkNesting(groupsOf map[string][]string) {
 	depth = func(member string) int {
 		switch depths[member] {
 		case visiting:
-			d.problems.add(fmt.Errorf("%q would be a member of itself", member))
+			d.failures.add(api.ScopeInName(member), fmt.Errorf("%q would be a member of itself", member))
 		case 0:
 			depths[member] = visiting
-			above := 0
+			above, deepest := 0, ""
 			for _, group := range groupsOf[member] {
-				above = max(above, depth(group))
+				if n := depth(group); n > above {
+					above, deepest = n, group
+				}
 			}
 			if depths[member] = above + 1; above == fsm.MaxGroupDepth {
-				d.problems.add(fmt.Errorf("%q would be nested more than %d groups deep", member, fsm.MaxGroupDepth))
+				d.failures.add(api.ScopeInName(deepest), fmt.Errorf("%q would be nested more than %d groups deep", member, fsm.MaxGroupDepth))
 			}
 		}
 		return depths[member]
 	}
 	for _, member := range slices.Sorted(maps.Keys(groupsOf)) {
 		if len(groupsOf[member]) > fsm.MaxMemberships {
-			d.problems.add(fmt.Errorf("%q would be in more than %d groups", member, fsm.MaxMemberships))
+			counts := d.countByTenant(groupsOf[member])
+			most := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
+			d.failures.add(most, fmt.Errorf("%q would be in more than %d groups", member, fsm.MaxMemberships))
 		}
 		if fsm.IsGroup(member) {
 			depth(member)
