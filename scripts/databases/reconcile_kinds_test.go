@@ -1,6 +1,7 @@
 package databases
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
@@ -100,4 +101,17 @@ func (r *reconciled) testTenants() {
 	r.exec(`UPDATE grants SET resource = NULL WHERE resource = '/ws/8'`)
 	r.says(r.reconcileAll(2, "/ws", tenants...), "nothing was changed", "resource is NULL")
 	r.stores(loaded...)
+}
+
+// A quota applies to the whole organisation, so this test has its own node.
+func (r *reconciled) testQuota() {
+	var me struct{ Organisation struct{ ID string } }
+	must(r.t, json.Unmarshal([]byte(r.run(0, "whoami", "-o", "json")), &me))
+	r.run(0, "organisation", "quotas", me.Organisation.ID, "--grants", "1100")
+	r.exec(`INSERT INTO grants SELECT n, '/ws/2', 'viewer' FROM generate_series(1, 1200) n;
+		INSERT INTO grants VALUES ('anna', '/ws/1', 'viewer'), ('anna', '/ws/3', 'viewer')`)
+	r.says(r.reconcileTables(2, "/", "--tenants", "/ws/*", "--closed", "SELECT '/ws/2/secret' AS resource"), "/ws/2: cannot add the grant", "quota")
+	r.check(0, "anna read /ws/1")
+	r.check(0, "anna read /ws/3")
+	r.check(1, "1 read /ws/2/secret")
 }

@@ -35,10 +35,14 @@ func TestReconcile(t *testing.T) {
 		"mistakes": (*reconciled).testMistakes, "values": (*reconciled).testValues, "preview": (*reconciled).testPreview,
 		"batches": (*reconciled).testBatches, "drift": (*reconciled).testDrift, "stale": (*reconciled).testStaleSnapshot,
 		"writers": (*reconciled).testWriters, "groups": (*reconciled).testGroups, "kinds": (*reconciled).testKinds,
-		"stops": (*reconciled).testStops, "tenants": (*reconciled).testTenants,
+		"stops": (*reconciled).testStops, "tenants": (*reconciled).testTenants, "quota": (*reconciled).testQuota,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
+			node := node
+			if name == "quota" {
+				node = startRemit(t).node
+			}
 			source := source + " search_path=t_" + name
 			r := &reconciled{t, open(t, "pgx", source), node, append(node.ClientEnv(), "REMIT_PROJECT="+name,
 				"REMIT_DATABASE="+source+" DateStyle=German TimeZone=Asia/Kolkata")}

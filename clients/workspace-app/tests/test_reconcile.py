@@ -1,0 +1,32 @@
+"""The queries in reconcile/ describe exactly what authz.py writes."""
+
+import subprocess
+from unittest.mock import patch
+
+from remit_client import Remit
+from remit_client.testing import start_node
+
+from demo.seed import seed
+from demo.services import POLICY, create_tables, postgres, relay
+from workspace import authz
+
+QUERIES = [f"--{path.stem}=@{path}" for path in (POLICY.parent / "reconcile").glob("*.sql")]
+
+
+def test_reconcile_agrees_with_the_outbox_and_repairs_drift():
+    with postgres() as url, start_node(POLICY) as node, relay(node.binary, node.env, url):
+
+        def reconcile(*flags):
+            command = [node.binary, "sync", "reconcile", "--database", url, *QUERIES, *flags]
+            return subprocess.check_output(command, env=node.env, text=True)
+
+        engine = create_tables(url)
+        with Remit(node.url, key=node.key) as client, patch.object(authz, "remit", client):
+            seed(engine)
+        assert reconcile("--on=/", "--tenants=/ws/*", "--dry-run").startswith("no differences on /:")
+
+        with engine.begin() as db:
+            db.exec_driver_sql("UPDATE roles SET permissions = '{}'; DELETE FROM teams")
+        engine.dispose()
+        assert "narrow 1 role; remove 1 grant, 1 group, 1 membership" in reconcile("--on=/ws/1")
+        assert reconcile("--on=/ws/1", "--dry-run").startswith("no differences on /ws/1:")
