@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -12,8 +13,8 @@ type Restriction struct {
 	Kind         RestrictionKind
 	Organisation ID
 	Project      string // empty for users and providers
-	Name         string // of the principal, key, provider, project, resource or role
-	Detail       string // the id of a key, or what expires
+	Name         string // of the principal, key, provider, project, resource or role, or of an outbox's cursor
+	Detail       string // the id of a key, what expires, or what to do about an outbox
 }
 
 // A RestrictionKind is a kind of restriction. The API uses these names.
@@ -30,7 +31,13 @@ const (
 	RestrictionClosedResource  RestrictionKind = "closed_resource"
 	RestrictionRoleConditions  RestrictionKind = "role_conditions"
 	RestrictionExpiry          RestrictionKind = "expiry"
+	RestrictionOutbox          RestrictionKind = "outbox" // its revocations are undone, and its relays stop
 )
+
+// outboxPrefix begins the name of the cursor in which remit sync keeps its position.
+const outboxPrefix = "outbox-"
+
+const outboxAdvice = "revocations delivered since the snapshot are undone until you run remit sync reset --dry-run, then remit sync reset"
 
 // maxLifted limits how many restrictions of one kind LiftedSince lists.
 const maxLifted = 200
@@ -62,6 +69,7 @@ func (s *State) LiftedSince(before *State) Lifted {
 			}
 		}
 	}
+	l.addOutboxes(before, s)
 	if !isRelated {
 		return l
 	}
@@ -86,6 +94,43 @@ func (s *State) LiftedSince(before *State) Lifted {
 		}
 	}
 	return l
+}
+
+// addOutboxes adds the outboxes whose cursors differ. That includes those of only one state: an empty cluster cannot know how far the
+// outboxes of a backup have advanced since.
+func (l *Lifted) addOutboxes(before, after *State) {
+	after.eachOutbox(func(o *Organisation, p *Project, cursor cursorRecord) {
+		if before.cursorOf(o.ID, p.Name, cursor.Name) != cursor.Value {
+			l.add(Restriction{RestrictionOutbox, o.ID, p.Name, cursor.Name, outboxAdvice})
+		}
+	})
+	before.eachOutbox(func(o *Organisation, p *Project, cursor cursorRecord) {
+		if after.cursorOf(o.ID, p.Name, cursor.Name) == "" {
+			l.add(Restriction{RestrictionOutbox, o.ID, p.Name, cursor.Name, outboxAdvice})
+		}
+	})
+}
+
+func (s *State) eachOutbox(visit func(*Organisation, *Project, cursorRecord)) {
+	for o := range s.Organisations(ID{}) {
+		for p := range o.Projects("") {
+			for _, cursor := range p.cursors {
+				if strings.HasPrefix(cursor.Name, outboxPrefix) {
+					visit(o, p, cursor)
+				}
+			}
+		}
+	}
+}
+
+// cursorOf finds the project by its name, as a relay does.
+func (s *State) cursorOf(organisation ID, project, name string) string {
+	if o, ok := s.Organisation(organisation); ok {
+		if p, ok := o.Project(project); ok {
+			return p.Cursor(name)
+		}
+	}
+	return ""
 }
 
 func (l *Lifted) addStops(was, o *Organisation, old, p *Project) {

@@ -39,6 +39,7 @@ const (
 
 func newSnapshotRestoreCommand(c *api.Connection) *cobra.Command {
 	confirm := cli.Confirmation{Verb: "restore"}
+	var dryRun bool
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Replace all data with a snapshot",
@@ -52,13 +53,15 @@ cluster key with the owner admin role. Earlier revision tokens become invalid.
 Stopped principals stay stopped, and deactivated users stay deactivated. Both before the
 confirmation prompt and in its result, the command lists the restrictions that the restore lifts,
 such as invalidated keys and closed resources. Grants revoked after the snapshot also come back, but
-are not listed.
+are not listed. It also names the outboxes of remit sync whose relays stop until you run remit sync
+reset. --dry-run prints the same list and changes nothing.
 
 If FILE is -, the snapshot is read from standard input. A snapshot of more than 4 GiB, or one that
 does not fit in the nodes' memory beside the current data, needs remit recover snapshot instead.
 
 The command asks for confirmation; use --yes in scripts. Requires a cluster key.`,
-		Example: `  remit snapshot restore backup.remit
+		Example: `  remit snapshot restore backup.remit --dry-run
+  remit snapshot restore backup.remit
   remit snapshot restore backup.remit --yes`,
 		Args: cli.ExactArgs("FILE"),
 		RunE: c.RunCluster(func(cmd *cobra.Command, client clusterv1.ClusterServiceClient, args []string) error {
@@ -84,13 +87,24 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 				fmt.Fprintln(cmd.ErrOrStderr(), "Your key is not one of them. It is added, so that you can still use it.")
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), "All other keys that are not in the snapshot stop working.")
-			preview, err := previewLifted(cmd.Context(), client, b.state, hash)
+			organisations := organisationNames(b.state)
+			preview, err := previewLifted(cmd.Context(), client, b.state, hash, organisations)
+			if err != nil && dryRun {
+				return err
+			}
+			shown := preview
 			if err != nil { // a cluster that needs a restore may be unable to give a snapshot
 				fmt.Fprintf(cmd.ErrOrStderr(), "warning: invalidated keys and deleted users may work again, and other restrictions may be lifted: "+
 					"the snapshot cannot be compared with the current data: %v\n", err)
+				shown = server.DescribeLifted(&fsm.State{}, b.state) // any of the snapshot's outboxes may stop
 			}
-			organisations := organisationNames(b.state)
-			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", preview, organisations)
+			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", shown, organisations)
+			if dryRun {
+				return c.Print(cmd, &clusterv1.CommitRestoreResponse{Lifted: preview}, func() error {
+					_, err := fmt.Fprintln(cmd.OutOrStdout(), "dry run: nothing changed")
+					return err
+				})
+			}
 			file := cli.Name(args[0])
 			if isStandardInput(args[0]) {
 				file = "standard input"
@@ -111,9 +125,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			if err != nil {
 				return err
 			}
-			if restored.Lifted == nil { // from an older node, or for a repeated request
-				restored.Lifted = preview
-			}
+			restored.Lifted = completeLifted(restored.Lifted, preview)
 			return c.Print(cmd, restored, func() error {
 				printLifted(cmd.ErrOrStderr(), "The restore lifted these restrictions. Reapply any that you still need:", restored.Lifted, organisations)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.")
@@ -125,6 +137,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 	}
 	c.AddNodeFlags(cmd)
 	confirm.AddFlag(cmd)
+	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "list the restrictions that the restore would lift and the outboxes that it would stop, without changing anything")
 	return cmd
 }
 

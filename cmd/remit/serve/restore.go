@@ -12,6 +12,8 @@ import (
 	"github.com/remit-io/remit/cluster/wire"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/server"
 	"github.com/remit-io/remit/server/node"
 	"github.com/remit-io/remit/server/seed"
 )
@@ -40,7 +42,8 @@ snapshot is read from standard input.
 
 The cluster gets a new ID, so earlier revision tokens are invalid. The API keys in the snapshot
 work, and a cluster key is added: the one in REMIT_ROOT_KEY, or else a random one, which is printed
-to standard output and is shown only once.
+to standard output and is shown only once. The command names the snapshot's outboxes, whose relays
+may stop until you run remit sync reset.
 
 If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 		Example: `  remit recover snapshot backup.remit --data-dir /var/lib/remit
@@ -112,15 +115,18 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return r.explain(name, err)
 	}
+	outboxes := outboxesOf(state)
 	if r.output == cli.AsJSON {
 		return cli.WriteIndented(cmd.OutOrStdout(), struct {
-			DataDir   string `json:"data_dir"`
-			ClusterID string `json:"cluster_id"`
-			Epoch     string `json:"epoch"`
-			Revision  uint64 `json:"revision"`
-			Key       string `json:"key,omitempty"`
-		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated})
+			DataDir   string                        `json:"data_dir"`
+			ClusterID string                        `json:"cluster_id"`
+			Epoch     string                        `json:"epoch"`
+			Revision  uint64                        `json:"revision"`
+			Key       string                        `json:"key,omitempty"`
+			Lifted    *clusterv1.LiftedRestrictions `json:"lifted,omitempty"`
+		}{r.node.DataDir, state.Cluster.String(), state.Epoch.String(), state.Revision, generated, outboxes})
 	}
+	printOutboxes(cmd, state, outboxes)
 	done := fmt.Sprintf("restored %s as cluster %s, whose only member is the node in %s", name, state.Cluster, cli.Name(r.node.DataDir))
 	const next = "Start the node on this data directory. Then start the others, and add each with remit join HOST:PORT."
 	if generated == "" {
@@ -128,6 +134,30 @@ func (r *restoring) run(cmd *cobra.Command, path string) error {
 		return nil
 	}
 	return cli.PrintSecret(cmd, generated, done+"\nA cluster key was added.", "rm -r "+cli.ShellPath(r.node.DataDir), next)
+}
+
+// outboxesOf returns the outboxes of a restored state, as remit snapshot restore reports them for an empty cluster, or nil.
+func outboxesOf(state *fsm.State) *clusterv1.LiftedRestrictions {
+	if lifted := server.DescribeLifted(&fsm.State{}, state); len(lifted.Restrictions) > 0 {
+		return lifted
+	}
+	return nil
+}
+
+func printOutboxes(cmd *cobra.Command, state *fsm.State, outboxes *clusterv1.LiftedRestrictions) {
+	if outboxes == nil {
+		return
+	}
+	cmd.PrintErrln("The relays of these outboxes stop if they have delivered rows since the snapshot:")
+	for _, outbox := range outboxes.Restrictions {
+		id, _ := fsm.ParseID(outbox.OrganisationId)
+		o, _ := state.Organisation(id)
+		cmd.PrintErrf("  %s in project %s of organisation %s\n", cli.Name(outbox.Name), outbox.ProjectName, cli.Name(o.Name))
+	}
+	if left := int(outboxes.Totals[string(fsm.RestrictionOutbox)]) - len(outboxes.Restrictions); left > 0 {
+		cmd.PrintErrf("  and %d more\n", left)
+	}
+	cmd.PrintErrln("For each of them, " + outboxes.Restrictions[0].Detail + ".")
 }
 
 func (r *restoring) explain(name string, err error) error {
