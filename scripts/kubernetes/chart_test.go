@@ -25,7 +25,7 @@ func TestChart(t *testing.T) {
 			"values": testValues, "quantities": testQuantities, "immutable": testImmutable, "expand": testExpand,
 			"scale": testScale, "failed-leave": testFailedLeave, "pause": testPause, "client-side": testClientSide,
 			"root-key": testRootKey, "own-secret": testOwnSecret, "template": testTemplate, "reinstall": testReinstall,
-			"previous": testPrevious, "previous-key": testPreviousKey, "invalid": testInvalid,
+			"previous": testPrevious, "previous-key": testPreviousKey, "invalid": testInvalid, "relay": testRelay,
 		} {
 			t.Run(version+"/"+name, func(t *testing.T) {
 				t.Parallel()
@@ -74,6 +74,31 @@ func testValues(t *testing.T, r *release) {
 	}
 	r.expectSecret(secret)
 	r.expectJobs()
+}
+
+// Relays come and go without a restart of the nodes, also in a release whose values are those of a chart without relays.
+func testRelay(t *testing.T, r *release) {
+	r.helm("install", "remit", r.previousChart, "--create-namespace")
+	r.helm("upgrade", "remit", r.chart, "--reuse-values")
+	r.upgrade("replicas=3")
+	nodes := r.settle(3, 3)
+	relays := func(want int) {
+		r.await(fmt.Sprintf("there are %d relays", want), func() error {
+			var pods struct{ Items []any }
+			if r.get(corePath(r.namespace, "pods?labelSelector=app.kubernetes.io/name%3Dremit-relay"), &pods); len(pods.Items) != want {
+				return fmt.Errorf("there are %d", len(pods.Items))
+			}
+			return nil
+		})
+	}
+	r.upgrade("relay.enabled=true,relay.databaseSecret.name=database,relay.keySecret.name=relay,relay.settings.retention=720h")
+	relays(2)
+	if manifest := r.helm("get", "manifest", "remit"); !strings.Contains(manifest, `- "--retention=720h"`) {
+		t.Errorf("the setting is missing in %s", manifest)
+	}
+	r.upgrade("relay.enabled=false")
+	relays(0)
+	r.same("pods", nodes.pods, r.settle(3, 3).pods)
 }
 
 // The API server normalises quantities.
@@ -339,6 +364,16 @@ func testInvalid(t *testing.T, r *release) {
 		"certManager.issuerRef.kind=Issuer": "'name' required",
 	} {
 		r.rejects(want, "template", "remit", r.chart, "--set", values)
+	}
+	for values, want := range map[string]string{
+		"relay.databaseSecret.name=":    "relay.databaseSecret needs the name and key",
+		"relay.keySecret.key=":          "relay.keySecret needs the name and key",
+		"relay.replicas=0":              "minimum: got 0, want 1",
+		"relay.settings.database=a":     "set relay.databaseSecret",
+		"relay.settings.addr=a":         "managed by the chart",
+		"relay.settings.pollInterval=a": "did you mean relay.settings.poll-interval?",
+	} {
+		r.rejects(want, "template", "remit", r.chart, "--set", "relay.enabled=true,relay.databaseSecret.name=a,relay.keySecret.name=a,"+values)
 	}
 	empty := filepath.Join(t.TempDir(), "values.yaml")
 	must(t, os.WriteFile(empty, []byte("settings:\nhosts:\nextraVolumes:\n"), 0o600))

@@ -24,7 +24,7 @@ import (
 )
 
 // controllers are those that act on the chart's objects. Without the node controllers, pods can be bound to a node that does not exist.
-const controllers = "statefulset,job,disruption,garbagecollector,serviceaccount,persistentvolume-binder,pvc-protection"
+const controllers = "statefulset,deployment,replicaset,job,disruption,garbagecollector,serviceaccount,persistentvolume-binder,pvc-protection"
 
 // A controlPlane is a real etcd, kube-apiserver and kube-controller-manager, found on PATH. They listen on loopback only.
 type controlPlane struct {

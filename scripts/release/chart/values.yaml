@@ -52,6 +52,22 @@ serviceMonitor:
   enabled: false
   labels: {} # for example {release: prometheus}, if your Prometheus selects by label
 
+# Relays of remit sync, which deliver a PostgreSQL outbox to this cluster. Create the outbox's tables and the API key first.
+# They share image, imagePullSecrets, nodeSelector, tolerations and priorityClassName with the nodes.
+relay:
+  enabled: false
+  replicas: 2 # for availability
+  databaseSecret: {name: "", key: url} # an existing Secret with the PostgreSQL URL
+  keySecret: {name: "", key: key} # an existing Secret with a project key that has the admin role editor
+  settings: {} # flags of remit sync, without the leading dashes
+  resources:
+    requests: {cpu: 100m, memory: 128Mi}
+    limits: {memory: 1Gi}
+  extraVolumes: [] # for example the database's CA, which the URL names in sslrootcert
+  extraVolumeMounts: []
+  podAnnotations: {}
+  podLabels: {}
+
 # DNS domain of the Kubernetes cluster. Set it only if pods cannot resolve names such as remit.default.svc.
 clusterDomain: ""
 fullnameOverride: "" # replaces the release name in object names; cannot change after the install

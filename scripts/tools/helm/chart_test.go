@@ -73,7 +73,10 @@ func variants(t *testing.T) map[string]string {
 			"storage.className=fast,clusterDomain=example.com,podAnnotations.a=b,podLabels.a=b,nodeSelector.a=b,tolerations[0].operator=Exists," +
 			"affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].key=a," +
 			"affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms[0].matchExpressions[0].operator=Exists," +
-			"priorityClassName=high,settings.drain=20s,settings.snapshot-threshold=1000000,settings.authzen-resource={/a,/b}",
+			"priorityClassName=high,settings.drain=20s,settings.snapshot-threshold=1000000,settings.authzen-resource={/a,/b}," + relayValues +
+			",relay.settings.retention=720h,relay.podLabels.a=b,relay.podAnnotations.a=b," +
+			"relay.extraVolumes[0].name=db,relay.extraVolumes[0].configMap.name=db,relay.extraVolumeMounts[0].name=db,relay.extraVolumeMounts[0].mountPath=/db",
+		"relay": relayValues + ",certManager.issuerRef.name=mine",
 	} {
 		parsed, err := strvals.Parse(values)
 		if err == nil {
@@ -171,7 +174,7 @@ func TestSettings(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, help)
 	}
-	known := map[string]bool{"REMIT_ADDR": true, "REMIT_KEY": true, "REMIT_KEY_FILE": true} // of the other commands
+	known := map[string]bool{"REMIT_ADDR": true, "REMIT_KEY": true, "REMIT_KEY_FILE": true, "REMIT_DATABASE_FILE": true} // of the other commands
 	for _, flag := range regexp.MustCompile(`(?m)^ +--([a-z-]+)`).FindAllSubmatch(help, -1) {
 		variable := "REMIT_" + strings.ToUpper(strings.ReplaceAll(string(flag[1]), "-", "_"))
 		known[variable] = true

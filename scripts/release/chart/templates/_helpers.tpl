@@ -10,6 +10,12 @@ app.kubernetes.io/name: remit
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
+{{/* Another name, because the nodes' selector is immutable and would match any additional label. */}}
+{{- define "remit.relaySelector" -}}
+app.kubernetes.io/name: remit-relay
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
 {{- define "remit.labels" -}}
 {{ include "remit.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}

@@ -17,6 +17,23 @@
 {{- end }}
 {{- end }}
 
+{{- if (.Values.relay).enabled }}
+{{- range $secret, $content := dict "databaseSecret" "the PostgreSQL URL" "keySecret" "an API key with the admin role editor" }}
+{{- if not (and (dig $secret "name" "" $.Values.relay) (dig $secret "key" "" $.Values.relay)) }}
+{{- fail (printf "relay.%s needs the name and key of an existing Secret with %s" $secret $content) }}
+{{- end }}
+{{- end }}
+{{- range $flag, $_ := .Values.relay.settings }}
+{{- if not (regexMatch "^[a-z][a-z-]*[a-z]$" $flag) }}
+{{- fail (printf "relay.settings.%s is not a flag of remit sync: did you mean relay.settings.%s?" $flag ($flag | kebabcase | trimAll "-" | trimPrefix "remit-")) }}
+{{- else if has $flag (list "key" "database") }}
+{{- fail (printf "relay.settings.%s is a secret: store it in a Secret and set relay.%sSecret" $flag $flag) }}
+{{- else if has $flag (list "addr" "tls-ca" "metrics-addr") }}
+{{- fail (printf "relay.settings.%s is managed by the chart and cannot be set" $flag) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{- with lookup "apps/v1" "StatefulSet" $namespace $name }}
 {{- $claim := (first .spec.volumeClaimTemplates).spec }}
 {{- $size := $claim.resources.requests.storage }}
