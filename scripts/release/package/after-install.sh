@@ -11,6 +11,10 @@ esac
 if [ ! -e /etc/remit/remit.env ]; then
 	install -m 640 -g remit /usr/share/remit/remit.env /etc/remit/remit.env
 fi
+# Only systemd reads it, so a node on this machine does not get the database password.
+if [ ! -e /etc/remit/relay.env ]; then
+	install -m 600 /usr/share/remit/relay.env /etc/remit/relay.env
+fi
 
 [ -d /run/systemd/system ] || exit 0 # in a container, for example
 systemctl daemon-reload || true
@@ -18,6 +22,8 @@ if [ "$upgrade" ]; then
 	# Waits until the node has finished its calls, and the new one takes some. It reads its data first.
 	timeout 300 systemctl try-restart remit.service ||
 		echo "remit: the node does not run yet. To see why: journalctl -u remit" >&2
+	systemctl try-restart remit-relay.service ||
+		echo "remit: the relay did not restart. To see why: journalctl -u remit-relay" >&2
 elif [ -f /etc/systemd/system/remit.service ]; then
 	echo "remit: /etc/systemd/system/remit.service is there already, and is used instead of the service of this package."
 	echo "To change that: https://github.com/remit-io/remit/blob/main/docs/operations/upgrade.md#upgrade"

@@ -9,7 +9,7 @@ if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
 fi
 if [ "$1" = purge ]; then
-	rm -f /etc/remit/remit.env
+	rm -f /etc/remit/remit.env /etc/remit/relay.env
 fi
 for folder in /var/lib/remit /var/log/remit /etc/remit; do
 	if [ -n "$(ls -A "$folder" 2>/dev/null)" ]; then

@@ -6,6 +6,8 @@ remove | 0) ;;
 *) exit 0 ;; # an upgrade
 esac
 if command -v systemctl >/dev/null; then
-	[ ! -d /run/systemd/system ] || systemctl stop remit.service || true
-	systemctl --quiet disable remit.service || true
+	for unit in remit-relay.service remit.service; do
+		[ ! -d /run/systemd/system ] || systemctl stop "$unit" || true
+		systemctl --quiet disable "$unit" || true
+	done
 fi

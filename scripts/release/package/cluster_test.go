@@ -66,6 +66,7 @@ func testUpgradeOfCluster(t *testing.T, remit, after string) {
 		if m.run("systemctl show remit --property MainPID") == process {
 			t.Errorf("%s: the upgrade left the old program running", m.name)
 		}
+		m.want("systemctl is-active remit-relay", "inactive")
 		await(t, "all nodes are healthy, apart from their versions", func() (string, error) {
 			members, err := healthy()
 			if len(healthyOrMixed.FindAllString(members, -1)) == len(nodes) {

@@ -92,6 +92,8 @@ func (p Program) describe(format string) *nfpm.Info {
 		p.file(p.Binary, "/usr/bin/remit", 0o755),
 		p.file(p.source("remit.service"), "/usr/lib/systemd/system/remit.service", 0o644),
 		p.file(p.source("remit.env"), "/usr/share/remit/remit.env", 0o644),
+		p.file(p.source("remit-relay.service"), "/usr/lib/systemd/system/remit-relay.service", 0o644),
+		p.file(p.source("relay.env"), "/usr/share/remit/relay.env", 0o644),
 		p.file(p.source("remit.1"), "/usr/share/man/man1/remit.1", 0o644),
 		p.file(filepath.Join(p.Root, "LICENSE"), "/usr/share/doc/remit/copyright", 0o644),
 		p.file(filepath.Join(p.Completions, "remit.bash"), "/usr/share/bash-completion/completions/remit", 0o644),

@@ -10,19 +10,19 @@ import (
 
 const rootKey = "0123456789abcdef0123456789abcdef"
 
-// fillIn does what remit.env asks for: it takes away the # before settings, and writes their values.
-func (m *machine) fillIn(settings map[string]string) {
+// fillIn does what a settings file asks for: it takes away the # before settings, and writes their values.
+func (m *machine) fillIn(path string, settings map[string]string) {
 	m.t.Helper()
-	text := m.read("/etc/remit/remit.env")
+	text := m.read(path)
 	for name, value := range settings {
 		line := regexp.MustCompile("(?m)^#?" + name + "=.*$")
 		place := line.FindStringIndex(text)
 		if place == nil {
-			m.t.Fatalf("remit.env has no line for %s", name)
+			m.t.Fatalf("%s has no line for %s", path, name)
 		}
 		text = text[:place[0]] + name + "=" + value + text[place[1]:]
 	}
-	m.write("/etc/remit/remit.env", text)
+	m.write(path, text)
 }
 
 const ready = "curl --silent --fail --max-time 5 http://127.0.0.1:7600/readyz"
@@ -96,13 +96,13 @@ func (m *machine) live(install, upgrade string) {
 	m.want("systemctl show remit --property NRestarts,ActiveState", "NRestarts=0\nActiveState=active")
 	m.await("systemctl status says it, too", "systemctl show remit --property StatusText | grep 'not ready: .*cluster'")
 
-	m.fillIn(map[string]string{
+	m.fillIn("/etc/remit/remit.env", map[string]string{
 		"REMIT_BOOTSTRAP_EXPECT": "1", "REMIT_ROOT_KEY": rootKey, "REMIT_AUDIT_LOG": "/var/log/remit/audit.jsonl",
 	})
 	m.run("systemctl restart remit && systemctl enable remit")
 	m.await("the node is ready", ready)
 	m.run("remit permission create document.read --key " + rootKey)
-	m.secure()
+	m.secure("remit")
 
 	process := m.run("systemctl show remit --property MainPID")
 	m.run("systemctl reload remit")
@@ -114,14 +114,21 @@ func (m *machine) live(install, upgrade string) {
 	m.await("the node is ready after a restart of the machine", ready)
 	m.run("remit permission get document.read --key " + rootKey)
 
-	settings := m.read("/etc/remit/remit.env")
+	m.startRelay()
+	relay := m.run("systemctl show remit-relay --property MainPID")
+
+	settings := m.run("cat /etc/remit/*.env")
 	process = m.run("systemctl show remit --property MainPID")
 	m.run(upgrade + " </dev/null")
 	m.await("the node is ready after an upgrade", ready)
 	if m.run("systemctl show remit --property MainPID") == process {
 		m.t.Error("the upgrade left the old program running")
 	}
-	if m.read("/etc/remit/remit.env") != settings {
+	if m.run("systemctl show remit-relay --property MainPID") == relay {
+		m.t.Error("the upgrade left the old relay running")
+	}
+	m.deliver("ben")
+	if m.run("cat /etc/remit/*.env") != settings {
 		m.t.Error("the upgrade changed the settings")
 	}
 	m.run("remit permission get document.read --key " + rootKey)
@@ -171,10 +178,10 @@ AmbientCapabilities=CAP_NET_BIND_SERVICE
 }
 
 // secure reads how much the service may do: from 0, nothing, to 10.
-func (m *machine) secure() {
+func (m *machine) secure(unit string) {
 	m.t.Helper()
-	report := m.output("systemd-analyze security remit --no-pager")
-	level := regexp.MustCompile(`exposure level for remit.service: ([0-9.]+)`).FindStringSubmatch(report)
+	report := m.output("systemd-analyze security --no-pager " + unit)
+	level := regexp.MustCompile(`exposure level for \S+: ([0-9.]+)`).FindStringSubmatch(report)
 	if level == nil {
 		m.t.Fatalf("systemd-analyze security: %s", report)
 	}
@@ -197,6 +204,7 @@ func (m *machine) rotate() {
 func (m *machine) removed(said string) {
 	m.t.Helper()
 	m.want("pgrep --exact remit", "")
+	m.want("find /etc/systemd/system -name 'remit*'", "")
 	m.run("test ! -e /usr/bin/remit && test -s /var/lib/remit/raft.db && test -s /var/log/remit/audit.jsonl && getent passwd remit")
 	if !strings.Contains(said, "rm -r /var/lib/remit") {
 		m.t.Errorf("it does not say where the data is:\n%s", said)

@@ -1,0 +1,41 @@
+package linuxpackage
+
+import "fmt"
+
+const (
+	database = "postgres://postgres@/postgres?host=/run/database"
+	psql     = "$(ls /usr/lib/postgresql/*/bin/psql | tail -1) '" + database + "' -qAtc "
+)
+
+// startRelay follows docs/operations/deploy.md, with a real PostgreSQL and the machine's node.
+func (m *machine) startRelay() {
+	m.t.Helper()
+	m.want("systemctl is-enabled remit-relay", "disabled")
+	m.want("systemctl is-active remit-relay", "inactive")
+	m.want("stat --format '%U:%G %a' /etc/remit/relay.env", "root:root 600")
+	m.run("systemd-analyze verify /usr/lib/systemd/system/remit-relay.service")
+
+	m.run(`set -e
+		tools=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
+		install -d -o nobody /run/database
+		runuser -u nobody -- $tools/initdb -D /run/database/data -U postgres -A trust --no-sync
+		runuser -u nobody -- $tools/pg_ctl -D /run/database/data -o '-c listen_addresses= -k /run/database' -l /run/database/log start`)
+	key := m.run("remit key create relay --admin-role editor --key " + rootKey + " 2>/dev/null")
+	m.fillIn("/etc/remit/relay.env", map[string]string{"REMIT_DATABASE": database, "REMIT_KEY": key})
+
+	// It fails until the tables exist.
+	m.run("systemctl enable --now remit-relay")
+	m.await("the relay is restarted", "test $(systemctl show remit-relay --property NRestarts --value) -gt 0")
+	m.run("set -a && . /etc/remit/relay.env && remit sync init")
+	m.deliver("anna")
+	m.run("curl --silent --fail http://127.0.0.1:7605/metrics | grep ^remit_sync_up")
+	m.secure("remit-relay")
+}
+
+// deliver grants a permission through the outbox.
+func (m *machine) deliver(user string) {
+	m.t.Helper()
+	m.run(psql + fmt.Sprintf(`"INSERT INTO remit_outbox (ordering_key, request) VALUES ('/ws/1', '{\"changes\": [
+		{\"grant\": {\"user_id\": \"%s\", \"resource_uri\": \"/ws/1\", \"permissions\": [\"document.read\"]}}]}')"`, user))
+	m.await("the relay delivers a row", "remit check "+user+" document.read --on /ws/1 --key "+rootKey)
+}
