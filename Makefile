@@ -115,8 +115,9 @@ clients/backstage/node_modules/.installed: clients/backstage/package-lock.json
 	cd clients/backstage && npm ci
 	touch $@
 
-test-monitoring: ## test the metrics and alerts with a real Prometheus (needs prometheus and promtool)
+test-monitoring: ## test the metrics and alerts with a real Prometheus (needs prometheus, promtool and postgresql)
 	promtool check rules docs/monitoring/alerts.yml
+	promtool test rules server/metrics/testdata/alerts_test.yml
 	REMIT_TEST_PROMETHEUS=prometheus $(GO) test -count=1 -timeout 5m -run TestPrometheus ./cmd/remit/e2e
 
 test-openapi: build ## send valid and invalid requests generated from /openapi.json (needs Python)
@@ -210,7 +211,7 @@ test-release: ## build a release for one platform twice, compare both, and run i
 	$(GO) -C scripts/release test -count=1 .
 
 # Network, mounts and processes of the test are its own, and go with it.
-test-packages: build ## install the packages on machines with systemd, and upgrade a cluster (needs root, systemd, rpm and logrotate)
+test-packages: build ## install the packages on machines with systemd, and upgrade a cluster (needs root, systemd, rpm, logrotate and postgresql)
 	REMIT_TEST_PACKAGES=1 $(GO) -C scripts/release test -count=1 -timeout 9m \
 		-exec 'unshare --net --mount --pid --fork --kill-child --mount-proc' ./package
 

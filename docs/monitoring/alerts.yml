@@ -1,15 +1,16 @@
-# Alerting rules for remit. Scrape each cluster as one job whose name starts with remit.
+# Alerting rules for remit. Scrape each cluster as one job whose name starts with remit, and the relays of each outbox as one
+# job whose name starts with remit-relay or remit-sync.
 # docs/operations/monitoring.md explains how to respond to each alert.
 groups:
   - name: remit
     rules:
       - alert: RemitNodeDown
-        expr: up{job=~"remit.*"} == 0
+        expr: up{job=~"remit.*", job!~"remit-(relay|sync).*"} == 0
         for: 30s
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} cannot be scraped"}
       - alert: RemitNoLeader
-        expr: count by (job) (up{job=~"remit.*"}) unless on (job) remit_raft_leader == 1
+        expr: count by (job) (up{job=~"remit.*", job!~"remit-(relay|sync).*"}) unless on (job) remit_raft_leader == 1
         for: 30s
         labels: {severity: critical}
         annotations: {summary: "The cluster has no leader and cannot accept writes"}
@@ -82,3 +83,37 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The data exceeds 90 % of the limit set by the smallest node's memory"}
+      # A replica that cannot follow retries at least every ten seconds. A single failure does not last long enough to fire.
+      - alert: RemitLocalReplicasFail
+        expr: sum by (job, reason) (rate(remit_calls_total{method="ReplicaService/Follow", reason!~"OK|CANCELLED"}[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Local replicas cannot follow the cluster: {{ $labels.reason }}"}
+  - name: remit-relay
+    rules:
+      # The last day's samples keep an outbox known after its relays have left service discovery.
+      - alert: RemitOutboxHasNoRelay
+        expr: group by (job) (up{job=~"remit-(relay|sync).*"} or last_over_time(remit_sync_up[1d])) unless on (job) remit_sync_up == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "No relay of {{ $labels.job }} is delivering, so revocations do not take effect"}
+      - alert: RemitRelayDown
+        expr: (up{job=~"remit-(relay|sync).*"} == 0 or remit_sync_up == 0) and on (job) remit_sync_up == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "Relay {{ $labels.instance }} of {{ $labels.job }} cannot be scraped or cannot deliver"}
+      # All relays of an outbox report the same backlog.
+      - alert: RemitOutboxLags
+        expr: max by (job) (remit_sync_lag_seconds) > 30
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "The oldest pending row of {{ $labels.job }} has waited for {{ $value | humanizeDuration }}"}
+      - alert: RemitOutboxRowsAreRejected
+        expr: max by (job) (remit_sync_rows{state="rejected"}) > 0
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.job }} has {{ $value }} rejected rows, which block their ordering keys"}
+      - alert: RemitOutboxBacklogIsUnknown
+        expr: group by (job) (remit_sync_up == 1) unless on (job) remit_sync_lag_seconds
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The relays of {{ $labels.job }} cannot count its rows, so the alerts for lag and rejected rows cannot fire"}

@@ -85,6 +85,14 @@ func TestMetricsOfDocuments(t *testing.T) {
 		}
 	}
 	name := regexp.MustCompile(`\b(remit|go|process)_[a-z0-9_]+`)
+	// A relay needs a database. TestPrometheus scrapes a real one.
+	relay, err := os.ReadFile("../../cmd/remit/internal/dbsync/metrics.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, metric := range name.FindAllString(string(relay), -1) {
+		exists[metric] = true
+	}
 	files, err := filepath.Glob("../../docs/monitoring/*")
 	if err != nil || len(files) < 3 {
 		t.Fatalf("found %q: %v", files, err)

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,11 +15,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/scripts/harness"
 )
 
-// TestPrometheus lets a real Prometheus watch three nodes, with the files of docs/monitoring. It understands all
-// that the dashboard asks, and the alert about a dead node fires when one is killed.
+// TestPrometheus lets a real Prometheus watch three nodes and a relay, with the files of docs/monitoring. It understands all
+// that the dashboard asks, and the alerts fire for a rejected local replica, a rejected row, a dead relay and a dead node.
 func TestPrometheus(t *testing.T) {
 	path := os.Getenv("REMIT_TEST_PROMETHEUS")
 	if path == "" {
@@ -27,13 +29,23 @@ func TestPrometheus(t *testing.T) {
 	f := newFleet(t, 3)
 	f.form(inOrder(3))
 	writers := startWriters(t, 3, func(writer int) *fleetNode { return f.nodes[writer] })
-	prometheus := startPrometheus(t, path, f)
+	relay := startRelay(t, f.nodes[0])
+	prometheus := startPrometheus(t, path, f, relay.metrics)
+	fires := func(alert string) {
+		t.Helper()
+		eventually(t, alert+" fires", func() bool {
+			return prometheus.count(fmt.Sprintf(`ALERTS{alertname=%q, alertstate="firing"}`, alert)) == 1
+		})
+	}
 
 	eventually(t, "Prometheus hears of every node", func() bool { return prometheus.count(`up{job="remit"} == 1`) == 3 })
 	eventually(t, "it knows the leader", func() bool { return prometheus.count(`remit_raft_leader == 1`) == 1 })
 	eventually(t, "it sees calls", func() bool { return prometheus.count(`sum(rate(remit_calls_total{reason="OK"}[10s])) > 0`) == 1 })
+	eventually(t, "it sees the relay", func() bool {
+		return prometheus.count(`remit_sync_up == 1 and rate(remit_sync_delivered_rows_total[10s])`) == 1
+	})
 	for _, query := range dashboardQueries(t) {
-		if prometheus.count(query) == 0 && !strings.Contains(query, `reason!="OK"`) && !strings.Contains(query, "remit_check_") {
+		if prometheus.count(query) == 0 && !strings.Contains(query, `reason!`) && !strings.Contains(query, "remit_check_") {
 			t.Errorf("the dashboard shows nothing for %s", query)
 		}
 	}
@@ -41,6 +53,20 @@ func TestPrometheus(t *testing.T) {
 		t.Errorf("%d alerts fire for a healthy cluster", n)
 	}
 	writers.stop()
+
+	client, err := remit.New(remit.Config{Addresses: []string{f.nodes[0].process.GRPC}, Key: rootKey, Project: "unknown", LocalReplica: true})
+	noError(t, err)
+	defer client.Close()
+	fires("RemitLocalReplicasFail")
+
+	relay.insert(`{"changes": [{"grant": {"user_id": "anna", "resource_uri": "/ws/1", "permissions": ["unknown"]}}]}`)
+	fires("RemitOutboxRowsAreRejected")
+	relay.kill()
+	fires("RemitOutboxHasNoRelay")
+	if n := prometheus.count(`ALERTS{alertname=~"RemitNodeDown|RemitNoLeader", job="remit-relay"}`); n > 0 {
+		t.Errorf("%d alerts take the relay for a node", n)
+	}
+
 	killed := f.other(f.leader(f.nodes[0]))
 	killed.process.kill()
 	eventually(t, "the alert fires", func() bool {
@@ -58,7 +84,7 @@ func dashboardQueries(t *testing.T) (queries []string) {
 	}
 	for _, panel := range dashboard.Panels {
 		for _, target := range panel.Targets {
-			queries = append(queries, strings.NewReplacer("$job", "remit", "$__rate_interval", "10s").Replace(target.Expr))
+			queries = append(queries, strings.NewReplacer("$job", "remit", "$outbox", ".+", "$__rate_interval", "10s").Replace(target.Expr))
 		}
 	}
 	return queries
@@ -73,6 +99,62 @@ func monitoring(t *testing.T, file string) []byte {
 	return text
 }
 
+func unusedAddress(t *testing.T) string {
+	t.Helper()
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	noError(t, err)
+	defer listener.Close()
+	return listener.Addr().String()
+}
+
+// A relayProcess is remit sync, with a PostgreSQL server of its own.
+type relayProcess struct {
+	metrics string
+	insert  func(request string)
+	kill    func()
+}
+
+func startRelay(t *testing.T, n *fleetNode) relayProcess {
+	t.Helper()
+	tools, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	dir, err := os.MkdirTemp("", "remit-pg-") // the path of a socket must be short
+	noError(t, errors.Join(err, os.Chmod(dir, 0o777)))
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	postgres := func(tool string, args ...string) {
+		t.Helper()
+		if len(tools) > 0 {
+			tool = filepath.Join(tools[0], tool)
+		}
+		if os.Geteuid() == 0 { // PostgreSQL does not run as root
+			tool, args = "runuser", append([]string{"-u", "nobody", "--", tool}, args...)
+		}
+		cmd := exec.Command(tool, args...)
+		cmd.Dir = dir
+		if output, err := cmd.CombinedOutput(); err != nil {
+			t.Fatalf("%s: %v\n%s", cmd, err, output)
+		}
+	}
+	postgres("initdb", "-D", "data", "-U", "postgres", "-A", "trust", "--no-sync")
+	postgres("pg_ctl", "-D", "data", "-o", "-c listen_addresses= -k "+dir, "-l", "log", "start")
+	t.Cleanup(func() { postgres("pg_ctl", "-D", "data", "-m", "immediate", "stop") })
+
+	database, metrics := "postgres://postgres@/postgres?host="+dir, unusedAddress(t)
+	env := []string{"REMIT_DATABASE=" + database, "REMIT_ADDR=" + n.process.GRPC, "REMIT_KEY=" + rootKey}
+	_, err = runRemit(t, env, "sync", "init")
+	noError(t, err)
+	cmd := exec.Command(builtBinary(t), "sync", "--metrics-addr", metrics)
+	cmd.Env, cmd.Stderr, cmd.SysProcAttr = env, t.Output(), harness.DieWithParent()
+	noError(t, cmd.Start())
+	kill := func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait()
+	}
+	t.Cleanup(kill)
+	return relayProcess{metrics: metrics, kill: kill, insert: func(request string) {
+		postgres("psql", database, "-c", "INSERT INTO remit_outbox (ordering_key, request) VALUES ('/ws/1', '"+request+"')")
+	}}
+}
+
 // A prometheusServer is a running Prometheus.
 type prometheusServer struct {
 	t   *testing.T
@@ -81,26 +163,23 @@ type prometheusServer struct {
 
 // startPrometheus starts it with the configuration of the documentation, which is made quicker: the test
 // cannot wait as long as an engineer wants to be left in peace.
-func startPrometheus(t *testing.T, path string, f *fleet) *prometheusServer {
+func startPrometheus(t *testing.T, path string, f *fleet, relay string) *prometheusServer {
 	t.Helper()
 	dir := t.TempDir()
 	var targets []string
 	for _, n := range f.nodes {
 		targets = append(targets, fmt.Sprintf("%q", n.process.Metrics))
 	}
-	config := strings.NewReplacer(`"127.0.0.1:7604"`, strings.Join(targets, ", "), "scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s").Replace(string(monitoring(t, "prometheus.yml")))
-	alerts := regexp.MustCompile(`for: 30s`).ReplaceAllString(string(monitoring(t, "alerts.yml")), "for: 2s")
+	config := strings.NewReplacer(`"127.0.0.1:7604"`, strings.Join(targets, ", "), "targets: []", fmt.Sprintf("targets: [%q]", relay),
+		"scrape_interval: 15s", "scrape_interval: 1s\n  evaluation_interval: 1s").Replace(string(monitoring(t, "prometheus.yml")))
+	alerts := regexp.MustCompile(`for: (30s|1m)`).ReplaceAllString(string(monitoring(t, "alerts.yml")), "for: 2s")
+	alerts = regexp.MustCompile(`(ReplicaService/Follow.*\s+for:) 5m`).ReplaceAllString(alerts, "$1 2s")
 	for name, text := range map[string]string{"prometheus.yml": config, "alerts.yml": alerts} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
 	}
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := listener.Addr().String()
-	listener.Close()
+	addr := unusedAddress(t)
 	cmd := exec.CommandContext(t.Context(), path, "--config.file="+filepath.Join(dir, "prometheus.yml"), "--storage.tsdb.path="+filepath.Join(dir, "data"), "--web.listen-address="+addr)
 	cmd.SysProcAttr = harness.DieWithParent()
 	output, err := os.Create(filepath.Join(dir, "log"))
