@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,37 +34,50 @@ const (
 //
 // The reason of its error is NotApplied, OutcomeUnknown, DiskLow or COMMAND_TOO_LARGE.
 func (n *Node) Apply(ctx context.Context, command []byte) (result any, revision uint64, err error) {
+	wait, err := n.Submit(ctx, command)
+	if err != nil {
+		return nil, 0, err
+	}
+	return wait()
+}
+
+// Submit is Apply in two steps, so that one caller's commands can share a commit. They enter the log in the order of the calls, but
+// a later one can be applied although an earlier one was not. If Submit fails, the command is never applied.
+func (n *Node) Submit(ctx context.Context, command []byte) (wait func() (result any, revision uint64, err error), err error) {
 	if len(command) > MaxCommandSize {
-		return nil, 0, commandTooLarge.With(len(command), MaxCommandSize)
+		return nil, commandTooLarge.With(len(command), MaxCommandSize)
 	}
-	if err := ctx.Err(); err != nil {
-		return nil, 0, because(errNotApplied, err)
-	}
-	if err := n.Err(); err != nil {
-		return nil, 0, because(errNotApplied, err)
+	if err := cmp.Or(ctx.Err(), n.Err()); err != nil {
+		return nil, because(errNotApplied, err)
 	}
 	if _, leads := n.leaderTerm(); !leads {
-		return nil, 0, errNotLeader
+		return nil, errNotLeader
 	}
 	if err := n.space.refusal(); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	size := int64(len(command))
 	if err := n.takeTurn(ctx, size); err != nil {
-		return nil, 0, err
+		return nil, err
 	}
 	start := time.Now()
-	future, entered, err := n.proposals.propose(ctx, command, func() { n.applying.Release(size) })
-	switch {
-	case err != nil && !entered:
-		return nil, 0, because(errNotApplied, err)
-	case err != nil:
-		return nil, 0, applyError(err)
+	p, err := n.proposals.submit(ctx, command, func() { n.applying.Release(size) })
+	if err != nil {
+		return nil, because(errNotApplied, err)
 	}
-	if n.cfg.OnCommit != nil {
-		n.cfg.OnCommit(time.Since(start))
-	}
-	return future.Response(), future.Index(), nil
+	return func() (any, uint64, error) {
+		future, entered, err := n.proposals.await(ctx, p)
+		switch {
+		case err != nil && !entered:
+			return nil, 0, because(errNotApplied, err)
+		case err != nil:
+			return nil, 0, applyError(err)
+		}
+		if n.cfg.OnCommit != nil {
+			n.cfg.OnCommit(time.Since(start))
+		}
+		return future.Response(), future.Index(), nil
+	}, nil
 }
 
 // takeTurn waits until a command of so many bytes may enter the log.

@@ -33,19 +33,23 @@ func newProposals(n *raftNode, commits *commitNews) *proposals {
 	return &proposals{n, commits, make(chan *proposal, maxProposals), make(chan *proposal, maxProposals)}
 }
 
-// propose replicates a command and waits until it is applied. entered says whether it may have got
-// into the log. done is called when nobody holds the command any more, which may be later.
-func (q *proposals) propose(ctx context.Context, command []byte, done func()) (future raft.ApplyFuture, entered bool, err error) {
+// submit queues a command for the log. done is called when nobody holds the command any more.
+func (q *proposals) submit(ctx context.Context, command []byte, done func()) (*proposal, error) {
 	p := &proposal{command: command, applied: make(chan error, 1), done: done}
 	select {
 	case q.waiting <- p:
+		return p, nil
 	case <-ctx.Done():
 		done()
-		return nil, false, ctx.Err()
+		return nil, ctx.Err()
 	case <-q.ctx.Done():
 		done()
-		return nil, false, q.Err()
+		return nil, q.Err()
 	}
+}
+
+// await waits until a command is applied. entered says whether it may have got into the log.
+func (q *proposals) await(ctx context.Context, p *proposal) (future raft.ApplyFuture, entered bool, err error) {
 	select {
 	case err := <-p.applied:
 		return p.future, true, err

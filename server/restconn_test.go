@@ -95,6 +95,7 @@ var routes = map[string]struct{ verb, path string }{
 	"UnlinkResource":      {"POST", "/resources/unlink"},
 	"SetDisplayName":      {"POST", "/resources/display-name"},
 	"GetCursor":           {"GET", "/cursor"},
+	"ApplySequence":       {"POST", "/sequence"},
 	"SetCursor":           {"POST", "/cursor"},
 	"CloseResource":       {"POST", "/resources/close"},
 	"OpenResource":        {"POST", "/resources/open"},

@@ -214,6 +214,7 @@ var tenantCalls = map[string][]tenantCall{
 	"ChangesService/UnlinkResource": {own(`"resourceUri": "{ws}/f/2", "parentUri": "{ws}/f/1"`, `"changed":true`)},
 	"ChangesService/SetDisplayName": {own(`"resourceUri": "{ws}/f/2", "displayName": "New"`, `"changed":true`)},
 	"ChangesService/GetCursor":      denied(`"name": "outbox"`),
+	"ChangesService/ApplySequence":  denied(`"transactions": [{"changes": [{"set_cursor": {"name": "outbox", "value": "1"}}]}]`),
 	"ChangesService/SetCursor":      denied(`"name": "outbox", "value": "1"`),
 	"ChangesService/CloseResource":  {own(`"resourceUri": "{ws}/docs"`, `"changed":true`)},
 	"ChangesService/OpenResource":   {own(`"resourceUri": "{ws}/closed"`, `"changed":true`)},

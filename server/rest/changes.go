@@ -22,6 +22,7 @@ func changesRoutes(conn grpc.ClientConnInterface) []route {
 	client := changesv1.NewChangesServiceClient(conn)
 	return []route{
 		service.at("/changes", methods{http.MethodPost: unary(client.Apply)}),
+		service.at("/sequence", methods{http.MethodPost: unary(client.ApplySequence)}),
 		service.at("/principals/{principal_id}", methods{http.MethodDelete: unary(client.RemovePrincipal)}),
 		service.at("/resources/remove-principal", methods{http.MethodPost: unary(client.RemovePrincipalFromResource)}),
 		service.at("/resources", methods{http.MethodDelete: unary(client.RemoveResource)}),

@@ -5057,6 +5057,118 @@ func (x *SetCursorResponse) GetToken() string {
 	return ""
 }
 
+// ApplySequenceRequest contains transactions to apply in order.
+type ApplySequenceRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The project name. Optional with a project key.
+	ProjectName string `protobuf:"bytes,1,opt,name=project_name,json=projectName,proto3" json:"project_name,omitempty"`
+	// The transactions, 1 to 1,000, which together have the limits of one. Each can have only changes,
+	// reason, on_behalf_of and operation. Each has one set_cursor change, which expects the value that
+	// the previous transaction sets. No value can occur twice.
+	Transactions  []*ApplyRequest `protobuf:"bytes,2,rep,name=transactions,proto3" json:"transactions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplySequenceRequest) Reset() {
+	*x = ApplySequenceRequest{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplySequenceRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplySequenceRequest) ProtoMessage() {}
+
+func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
+func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *ApplySequenceRequest) GetProjectName() string {
+	if x != nil {
+		return x.ProjectName
+	}
+	return ""
+}
+
+func (x *ApplySequenceRequest) GetTransactions() []*ApplyRequest {
+	if x != nil {
+		return x.Transactions
+	}
+	return nil
+}
+
+// ApplySequenceResponse contains the results of all transactions.
+type ApplySequenceResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The responses, in the order of the transactions. Their results are empty if they exceed 3 MiB.
+	Responses []*ApplyResponse `protobuf:"bytes,1,rep,name=responses,proto3" json:"responses,omitempty"`
+	// The revision token of the last transaction.
+	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ApplySequenceResponse) Reset() {
+	*x = ApplySequenceResponse{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ApplySequenceResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ApplySequenceResponse) ProtoMessage() {}
+
+func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
+func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
+	if x != nil {
+		return x.Responses
+	}
+	return nil
+}
+
+func (x *ApplySequenceResponse) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
 var File_proto_changes_v1_changes_service_proto protoreflect.FileDescriptor
 
 const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
@@ -5510,7 +5622,13 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0eexpected_value\x18\x03 \x01(\tR\rexpectedValue\x12\x14\n" +
 	"\x05value\x18\x04 \x01(\tR\x05value\")\n" +
 	"\x11SetCursorResponse\x12\x14\n" +
-	"\x05token\x18\x01 \x01(\tR\x05token2\x9e\n" +
+	"\x05token\x18\x01 \x01(\tR\x05token\"w\n" +
+	"\x14ApplySequenceRequest\x12!\n" +
+	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12<\n" +
+	"\ftransactions\x18\x02 \x03(\v2\x18.changes.v1.ApplyRequestR\ftransactions\"f\n" +
+	"\x15ApplySequenceResponse\x127\n" +
+	"\tresponses\x18\x01 \x03(\v2\x19.changes.v1.ApplyResponseR\tresponses\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token2\xf4\n" +
 	"\n" +
 	"\x0eChangesService\x12<\n" +
 	"\x05Apply\x12\x18.changes.v1.ApplyRequest\x1a\x19.changes.v1.ApplyResponse\x12Z\n" +
@@ -5528,7 +5646,8 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\x0eUnlinkResource\x12!.changes.v1.UnlinkResourceRequest\x1a\".changes.v1.UnlinkResourceResponse\x12W\n" +
 	"\x0eSetDisplayName\x12!.changes.v1.SetDisplayNameRequest\x1a\".changes.v1.SetDisplayNameResponse\x12H\n" +
 	"\tGetCursor\x12\x1c.changes.v1.GetCursorRequest\x1a\x1d.changes.v1.GetCursorResponse\x12H\n" +
-	"\tSetCursor\x12\x1c.changes.v1.SetCursorRequest\x1a\x1d.changes.v1.SetCursorResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
+	"\tSetCursor\x12\x1c.changes.v1.SetCursorRequest\x1a\x1d.changes.v1.SetCursorResponse\x12T\n" +
+	"\rApplySequence\x12 .changes.v1.ApplySequenceRequest\x1a!.changes.v1.ApplySequenceResponseB6Z4github.com/remit-io/remit/proto/changes/v1;changesv1b\x06proto3"
 
 var (
 	file_proto_changes_v1_changes_service_proto_rawDescOnce sync.Once
@@ -5542,7 +5661,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -5591,72 +5710,74 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*GetCursorResponse)(nil),                                   // 44: changes.v1.GetCursorResponse
 	(*SetCursorRequest)(nil),                                    // 45: changes.v1.SetCursorRequest
 	(*SetCursorResponse)(nil),                                   // 46: changes.v1.SetCursorResponse
-	(*v1.PaginationRequest)(nil),                                // 47: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 48: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 49: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 50: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 51: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 52: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 53: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 54: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 55: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 56: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 57: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 58: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 59: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 60: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 61: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 62: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 63: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 64: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 65: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 66: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 67: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 68: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 69: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 70: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 71: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 72: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 73: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 74: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 75: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 76: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 77: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 78: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 79: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 80: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 81: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 82: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 83: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 84: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 85: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 86: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 87: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 88: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 89: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 90: history.v1.Event
-	(v13.Consistency)(0),                                        // 91: organisation.v1.Consistency
-	(*v11.Link)(nil),                                            // 92: permissions.v1.Link
+	(*ApplySequenceRequest)(nil),                                // 47: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 48: changes.v1.ApplySequenceResponse
+	(*v1.PaginationRequest)(nil),                                // 49: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 50: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 51: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 52: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 53: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 54: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 55: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 56: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 57: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 58: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 59: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 60: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 61: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 62: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 63: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 64: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 65: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 66: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 67: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 68: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 69: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 70: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 71: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 72: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 73: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 74: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 75: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 76: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 77: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 78: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 79: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 80: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 81: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 82: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 83: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 84: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 85: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 86: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 87: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 88: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 89: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 90: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 91: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 92: history.v1.Event
+	(v13.Consistency)(0),                                        // 93: organisation.v1.Consistency
+	(*v11.Link)(nil),                                            // 94: permissions.v1.Link
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	47,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	49,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	48,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	49,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	50,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	51,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	52,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	53,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	54,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	55,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	56,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	57,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	58,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	59,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	60,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	61,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	50,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	51,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	52,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	53,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	54,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	55,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	56,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	57,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	58,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	59,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	60,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	61,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	62,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	63,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
 	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
 	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
 	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
@@ -5664,12 +5785,12 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
 	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
 	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	62,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	63,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	64,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	65,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	66,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	67,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	64,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	65,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	66,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	67,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	68,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	69,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
 	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
 	37,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
 	39,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
@@ -5678,105 +5799,109 @@ var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	7,   // 36: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
 	5,   // 37: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
 	6,   // 38: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	68,  // 39: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	70,  // 39: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
 	6,   // 40: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
 	6,   // 41: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	69,  // 42: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	69,  // 43: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	69,  // 44: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	70,  // 45: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	71,  // 46: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	72,  // 47: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	73,  // 48: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	74,  // 49: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	75,  // 50: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	76,  // 51: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	77,  // 52: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	78,  // 53: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	79,  // 54: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	80,  // 55: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	81,  // 56: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	82,  // 57: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	83,  // 58: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	71,  // 42: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	71,  // 43: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	71,  // 44: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	72,  // 45: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	73,  // 46: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	74,  // 47: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	75,  // 48: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	76,  // 49: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	77,  // 50: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	78,  // 51: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	79,  // 52: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	80,  // 53: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	81,  // 54: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	82,  // 55: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	83,  // 56: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	84,  // 57: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	85,  // 58: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
 	9,   // 59: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
 	13,  // 60: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
 	15,  // 61: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
 	24,  // 62: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
 	17,  // 63: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
 	19,  // 64: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	84,  // 65: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	85,  // 66: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	86,  // 67: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	87,  // 68: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	88,  // 69: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	89,  // 70: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	86,  // 65: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	87,  // 66: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	88,  // 67: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	89,  // 68: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	90,  // 69: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	91,  // 70: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
 	11,  // 71: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
 	38,  // 72: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
 	40,  // 73: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
 	42,  // 74: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
 	46,  // 75: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	69,  // 76: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	47,  // 77: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	90,  // 78: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	71,  // 76: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	49,  // 77: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	92,  // 78: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
 	22,  // 79: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
 	5,   // 80: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	47,  // 81: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	91,  // 82: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	49,  // 81: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	93,  // 82: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
 	36,  // 83: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	68,  // 84: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	70,  // 84: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	31,  // 85: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
 	27,  // 86: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
 	36,  // 87: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	48,  // 88: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	51,  // 89: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	56,  // 90: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	50,  // 88: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	53,  // 89: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	58,  // 90: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
 	35,  // 91: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
 	33,  // 92: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
 	34,  // 93: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	92,  // 94: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	94,  // 94: changes.v1.Definitions.links:type_name -> permissions.v1.Link
 	32,  // 95: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	51,  // 96: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	56,  // 97: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	51,  // 98: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	69,  // 99: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	91,  // 100: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 101: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,   // 102: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10,  // 103: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12,  // 104: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14,  // 105: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16,  // 106: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18,  // 107: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20,  // 108: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23,  // 109: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25,  // 110: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28,  // 111: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	37,  // 112: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	39,  // 113: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	41,  // 114: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	43,  // 115: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	45,  // 116: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	4,   // 117: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,   // 118: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11,  // 119: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13,  // 120: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15,  // 121: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17,  // 122: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19,  // 123: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21,  // 124: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24,  // 125: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26,  // 126: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29,  // 127: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	38,  // 128: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	40,  // 129: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	42,  // 130: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	44,  // 131: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	46,  // 132: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	117, // [117:133] is the sub-list for method output_type
-	101, // [101:117] is the sub-list for method input_type
-	101, // [101:101] is the sub-list for extension type_name
-	101, // [101:101] is the sub-list for extension extendee
-	0,   // [0:101] is the sub-list for field type_name
+	53,  // 96: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	58,  // 97: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	53,  // 98: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	71,  // 99: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	93,  // 100: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 101: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	4,   // 102: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	0,   // 103: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	8,   // 104: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	10,  // 105: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	12,  // 106: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	14,  // 107: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	16,  // 108: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	18,  // 109: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	20,  // 110: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	23,  // 111: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	25,  // 112: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	28,  // 113: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	37,  // 114: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	39,  // 115: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	41,  // 116: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	43,  // 117: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	45,  // 118: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	47,  // 119: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	4,   // 120: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	9,   // 121: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	11,  // 122: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	13,  // 123: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	15,  // 124: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	17,  // 125: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	19,  // 126: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	21,  // 127: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	24,  // 128: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	26,  // 129: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	29,  // 130: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	38,  // 131: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	40,  // 132: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	42,  // 133: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	44,  // 134: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	46,  // 135: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	48,  // 136: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	120, // [120:137] is the sub-list for method output_type
+	103, // [103:120] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -5883,7 +6008,7 @@ func file_proto_changes_v1_changes_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   47,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -37,6 +37,7 @@ const (
 	ChangesService_SetDisplayName_FullMethodName              = "/changes.v1.ChangesService/SetDisplayName"
 	ChangesService_GetCursor_FullMethodName                   = "/changes.v1.ChangesService/GetCursor"
 	ChangesService_SetCursor_FullMethodName                   = "/changes.v1.ChangesService/SetCursor"
+	ChangesService_ApplySequence_FullMethodName               = "/changes.v1.ChangesService/ApplySequence"
 )
 
 // ChangesServiceClient is the client API for ChangesService service.
@@ -105,6 +106,12 @@ type ChangesServiceClient interface {
 	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
 	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
 	SetCursor(ctx context.Context, in *SetCursorRequest, opts ...grpc.CallOption) (*SetCursorResponse, error)
+	// ApplySequence applies several transactions in order, much faster than one call each. Every
+	// transaction has its own revision, author and event in the history, and must advance the same
+	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
+	// metadata.transaction, and earlier ones stay applied. After an error, including CURSOR_MOVED on a
+	// retry, the cursor tells how many were applied.
+	ApplySequence(ctx context.Context, in *ApplySequenceRequest, opts ...grpc.CallOption) (*ApplySequenceResponse, error)
 }
 
 type changesServiceClient struct {
@@ -278,6 +285,16 @@ func (c *changesServiceClient) SetCursor(ctx context.Context, in *SetCursorReque
 	return out, nil
 }
 
+func (c *changesServiceClient) ApplySequence(ctx context.Context, in *ApplySequenceRequest, opts ...grpc.CallOption) (*ApplySequenceResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ApplySequenceResponse)
+	err := c.cc.Invoke(ctx, ChangesService_ApplySequence_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // ChangesServiceServer is the server API for ChangesService service.
 // All implementations should embed UnimplementedChangesServiceServer
 // for forward compatibility.
@@ -344,6 +361,12 @@ type ChangesServiceServer interface {
 	// transaction to apply a batch exactly once. It then also fails if a preceding removal or move is
 	// too large to finish. Cursors are not recorded in the history, and an undo does not rewind them.
 	SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error)
+	// ApplySequence applies several transactions in order, much faster than one call each. Every
+	// transaction has its own revision, author and event in the history, and must advance the same
+	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
+	// metadata.transaction, and earlier ones stay applied. After an error, including CURSOR_MOVED on a
+	// retry, the cursor tells how many were applied.
+	ApplySequence(context.Context, *ApplySequenceRequest) (*ApplySequenceResponse, error)
 }
 
 // UnimplementedChangesServiceServer should be embedded to have
@@ -400,6 +423,9 @@ func (UnimplementedChangesServiceServer) GetCursor(context.Context, *GetCursorRe
 }
 func (UnimplementedChangesServiceServer) SetCursor(context.Context, *SetCursorRequest) (*SetCursorResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method SetCursor not implemented")
+}
+func (UnimplementedChangesServiceServer) ApplySequence(context.Context, *ApplySequenceRequest) (*ApplySequenceResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ApplySequence not implemented")
 }
 func (UnimplementedChangesServiceServer) testEmbeddedByValue() {}
 
@@ -698,6 +724,24 @@ func _ChangesService_SetCursor_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _ChangesService_ApplySequence_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ApplySequenceRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ChangesServiceServer).ApplySequence(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ChangesService_ApplySequence_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ChangesServiceServer).ApplySequence(ctx, req.(*ApplySequenceRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // ChangesService_ServiceDesc is the grpc.ServiceDesc for ChangesService service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -764,6 +808,10 @@ var ChangesService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SetCursor",
 			Handler:    _ChangesService_SetCursor_Handler,
+		},
+		{
+			MethodName: "ApplySequence",
+			Handler:    _ChangesService_ApplySequence_Handler,
 		},
 	},
 	Streams: []grpc.StreamDesc{

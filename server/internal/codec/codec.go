@@ -128,7 +128,7 @@ func (c messages) read(data mem.BufferSlice, r *Received) error {
 	defer whole.Free()
 	limit, kind := MaxValues, protoreflect.MessageDescriptor(nil)
 	switch message.(type) {
-	case *changesv1.ApplyRequest, *changesv1.ImportRequest: // whose changes and rows have them
+	case *changesv1.ApplyRequest, *changesv1.ApplySequenceRequest, *changesv1.ImportRequest: // whose changes and rows have them
 		limit, kind = maxNestedValues, message.(proto.Message).ProtoReflect().Descriptor()
 	}
 	if countValues(whole.ReadOnlyData(), kind, limit) > limit {

@@ -114,6 +114,11 @@ var (
 	ConditionEmpty = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "a precondition is empty: set one of its fields, such as grant_exists")
 	ChangeAlone    = reason.New(codes.InvalidArgument, "CHANGE_NOT_ALONE",
 		"an API key cannot be created together with other changes, because only the first response contains its secret: use a separate request")
+	TransactionsNotNamed = reason.New(codes.InvalidArgument, "INVALID_BATCH_SIZE", "the request has %s transactions: send 1 to %s at a time", "count", "most")
+	SequenceFields       = reason.New(codes.InvalidArgument, "INVALID_SEQUENCE",
+		"a transaction in a sequence can have only changes, reason, on_behalf_of and operation: remove the other fields")
+	SequenceBroken = reason.New(codes.InvalidArgument, "INVALID_SEQUENCE",
+		"a transaction in a sequence needs one set_cursor change, which takes the same cursor from the previous transaction's value to a new one")
 	ReasonOfChange = reason.New(codes.InvalidArgument, "REASON_OF_CHANGE",
 		"an individual change cannot have its own reason or person: set them on the request, which applies them to all of its changes")
 	ExpiryWrong        = reason.New(codes.InvalidArgument, "INVALID_END", "%q %s: expected %s", "until", "", "")

@@ -206,7 +206,8 @@ var Rules = map[string]Rule{
 
 	"AccessService/ListEndings": {Reach: InProject, Rights: []Right{{"principal.list", organisation}, {"principal.assignment.list", organisation}, {"apiKeys.list", projectInPath}}},
 
-	"ChangesService/Apply": {Reach: InProject, Note: "each change requires the admin permissions of the equivalent single call"},
+	"ChangesService/Apply":         {Reach: InProject, Note: "each change requires the admin permissions of the equivalent single call"},
+	"ChangesService/ApplySequence": {Reach: InProject, Note: "each change requires the admin permissions of the equivalent single call"},
 	"ChangesService/RemovePrincipal": {Reach: InProject, Rights: []Right{{"principal.assignment.list", principal}},
 		Note: "also the admin permissions to revoke each grant and to change each group"},
 	"ChangesService/RemovePrincipalFromResource": {Reach: InProject, Rights: []Right{{"principal.assignment.delete", resource}},

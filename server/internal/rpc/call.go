@@ -119,7 +119,11 @@ func (c *Call) nameOrigin(ctx context.Context) error {
 		}
 		message.Set(field, protoreflect.ValueOfString(text))
 	}
-	UnixLines(message)
+	return c.validateOrigin()
+}
+
+func (c *Call) validateOrigin() error {
+	UnixLines(c.Request.(proto.Message).ProtoReflect())
 	reason, person, operation := ReasonOf(c.Request)
 	if err := fsm.ValidateOrigin(reason, person, c.State.Level); err != nil {
 		return err

@@ -77,7 +77,11 @@ func (cs *Writer) replicate(ctx context.Context, c *Call, command *fsm.Command) 
 		return nil, "", err
 	}
 	c.ReleaseTurn()
-	applied, revision, err := cs.States.Log.Apply(ctx, data)
+	return c.settle(cs.States.Log.Apply(ctx, data))
+}
+
+// settle interprets what the log returns for a call's command.
+func (c *Call) settle(applied any, revision uint64, err error) (*fsm.Result, string, error) {
 	if err != nil {
 		exhausted := reason.DiskLow.Is(err)
 		return nil, "", &AttemptError{NotApplied: exhausted || reason.NotApplied.Is(err), exhausted: exhausted, Cause: err}

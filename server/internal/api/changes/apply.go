@@ -45,7 +45,7 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 	if err := s.checkSize(req); err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(req.Changes, func(change *changesv1.Change) bool { return change != nil && change.Until != nil }) {
+	if hasExpiry(req) {
 		c.Now = s.clock.Now(ctx)
 	}
 	t, err := s.dryRunAll(ctx, c, req, nil)
@@ -57,6 +57,10 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 		return &changesv1.ApplyResponse{Effect: effect, Token: s.States.TokenOf(c.State)}, err
 	}
 	return s.commit(ctx, c, t)
+}
+
+func hasExpiry(req *changesv1.ApplyRequest) bool {
+	return slices.ContainsFunc(req.Changes, func(change *changesv1.Change) bool { return change != nil && change.Until != nil })
 }
 
 // replayApply answers changes that were made before: one as if it had come alone. Of several, nothing but that is known.
@@ -87,7 +91,10 @@ func (s *Service) replayApply(c *rpc.Call, req *changesv1.ApplyRequest, id fsm.I
 
 // prepareApply names everyone in each change.
 func prepareApply(c *rpc.Call) error {
-	changes := c.Request.(*changesv1.ApplyRequest).Changes
+	return nameEveryone(c.Request.(*changesv1.ApplyRequest).Changes)
+}
+
+func nameEveryone(changes []*changesv1.Change) error {
 	for i, change := range changes {
 		if _, request := ChangeOf(change); request != nil {
 			if err := rpc.NameEveryone(request); err != nil {
@@ -190,6 +197,11 @@ func (s *Service) commit(ctx context.Context, c *rpc.Call, t *transaction) (*cha
 	if err != nil {
 		return nil, err
 	}
+	return t.respond(ctx, token)
+}
+
+// respond runs the handlers of an applied transaction again.
+func (t *transaction) respond(ctx context.Context, token string) (*changesv1.ApplyResponse, error) {
 	resp := &changesv1.ApplyResponse{Results: make([]*changesv1.Result, len(t.parts)), Token: token}
 	for i, p := range t.parts {
 		response, err := p.run(ctx)
@@ -294,7 +306,15 @@ func resultOf(name protoreflect.Name, response proto.Message) *changesv1.Result 
 
 // inChange says which of several changes an error is about.
 func inChange(number, of int, err error) error {
-	if open := (*rpc.AttemptError)(nil); of == 1 || errors.As(err, &open) {
+	if of == 1 {
+		return err
+	}
+	return numbered(fsm.PartNumber, number, err)
+}
+
+// numbered adds a number to the message and the metadata of an error, unless the outcome is open.
+func numbered(name string, number int, err error) error {
+	if open := (*rpc.AttemptError)(nil); errors.As(err, &open) {
 		return err
 	}
 	failed := rpc.StatusOf(err)
@@ -302,6 +322,6 @@ func inChange(number, of int, err error) error {
 	if metadata == nil {
 		metadata = map[string]string{}
 	}
-	metadata[fsm.PartNumber] = fmt.Sprint(number)
-	return reason.Error(status.Code(failed), reason.Of(failed), fmt.Sprintf("change %d: %s", number, rpc.MessageOf(failed)), metadata)
+	metadata[name] = fmt.Sprint(number)
+	return reason.Error(status.Code(failed), reason.Of(failed), fmt.Sprintf("%s %d: %s", name, number, rpc.MessageOf(failed)), metadata)
 }

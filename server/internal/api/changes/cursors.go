@@ -22,13 +22,15 @@ func (s *Service) SetCursor(ctx context.Context, req *changesv1.SetCursorRequest
 	return &changesv1.SetCursorResponse{Token: token}, err
 }
 
+func setsCursor(c *changesv1.Change) bool { return c.GetSetCursor() != nil }
+
 // smallestShare is the least part of a bulk call that a batch with a cursor counts as, and what each costly change in it adds.
 const smallestShare = 0.01
 
 // shareOfApply charges a consumer's batch by its size. It sends many small ones, and gets no more changes a minute than an import.
 func (s *Service) shareOfApply(request any) float64 {
 	req := request.(*changesv1.ApplyRequest)
-	if req.DryRun || len(req.Changes) < 2 || !slices.ContainsFunc(req.Changes, func(c *changesv1.Change) bool { return c.GetSetCursor() != nil }) {
+	if req.DryRun || len(req.Changes) < 2 || !slices.ContainsFunc(req.Changes, setsCursor) {
 		return 1
 	}
 	share := max(float64(s.weighApply(req).Names)/maxChangeNames, float64(len(req.Changes))/MaxChanges)

@@ -9,6 +9,7 @@ import (
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/ratelimit"
 	"github.com/remit-io/remit/server/usage"
 )
 
@@ -43,6 +44,10 @@ func (s *Service) Operations() rpc.Operations {
 		"Apply": {
 			Runs: rpc.AsWrite, Replay: rpc.ReplayWith(s.replayApply), Prepare: prepareApply, Class: classOfApply, Weigh: s.weighApply, Bulk: true,
 			Patterns: rpc.PatternsOf(patternsOfApply), Share: s.shareOfApply,
+		},
+		"ApplySequence": { // its cursor makes a retry safe
+			Runs: rpc.AsWrite, Prepare: prepareSequence, Class: func(any) ratelimit.Class { return ratelimit.Bulk }, Bulk: true,
+			Weigh: ofAllChanges(s.weighApply), Share: ofAllChanges(s.shareOfApply), Patterns: ofAllChanges(rpc.PatternsOf(patternsOfApply)),
 		},
 		"RemovePrincipal": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipal), Change: rpc.AsChange("remove_principal", s.RemovePrincipal),

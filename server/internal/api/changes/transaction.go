@@ -91,30 +91,39 @@ func changesNames(body fsm.Body) bool {
 	return true
 }
 
-// writeTransaction writes the parts: one as if it had come alone, several as a transaction.
+// writeTransaction writes the parts.
 func (s *Service) writeTransaction(ctx context.Context, c *rpc.Call, t *transaction) (token string, err error) {
-	c.DryRun = t.dryRun
+	result, token, err := s.Write(ctx, c, t.body(c))
+	if err == nil {
+		t.applied(result, token)
+	}
+	return token, err
+}
+
+func (t *transaction) isAlone() bool { return len(t.parts) == 1 && t.unchanged == nil }
+
+// body returns what a call writes: one part as if it had come alone, several as a transaction.
+func (t *transaction) body(c *rpc.Call) fsm.Body {
+	if c.DryRun = t.dryRun; t.isAlone() {
+		only := t.parts[0].command
+		c.Requires, c.Until = only.Envelope.Requires, only.Envelope.Until
+		return only.Body
+	}
 	transaction := &fsm.Transaction{}
 	for _, p := range t.parts {
 		transaction.Parts = append(transaction.Parts, p.command)
 	}
-	alone := len(t.parts) == 1 && t.unchanged == nil
 	if t.unchanged != nil {
 		transaction.Parts = append(transaction.Parts, &fsm.Command{Body: t.unchanged})
 	}
-	var body fsm.Body = transaction
-	if alone {
-		only := t.parts[0].command
-		body, c.Requires, c.Until = only.Body, only.Envelope.Requires, only.Envelope.Until
-	}
-	result, token, err := s.Write(ctx, c, body)
-	if err != nil {
-		return "", err
-	}
+	return transaction
+}
+
+// applied gives each part its result.
+func (t *transaction) applied(result *fsm.Result, token string) {
 	for i, p := range t.parts {
-		if p.token, p.result = token, result; !alone {
+		if p.token, p.result = token, result; !t.isAlone() {
 			p.result = &result.Parts[i]
 		}
 	}
-	return token, nil
 }

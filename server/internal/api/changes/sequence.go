@@ -1,0 +1,133 @@
+package changes
+
+import (
+	"cmp"
+	"context"
+	"runtime"
+	"slices"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/problem"
+	"github.com/remit-io/remit/server/internal/rpc"
+)
+
+const maxTransactions = 1000
+
+// transactionNumber is the metadata that names the transaction which has failed.
+const transactionNumber = "transaction"
+
+// ApplySequence dry-runs each transaction after the previous one, and then replicates all of them at once.
+func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenceRequest) (*changesv1.ApplySequenceResponse, error) {
+	c, all := rpc.CallOf(ctx), allChanges(req)
+	if err := s.checkSize(all); err != nil {
+		return nil, err
+	}
+	if hasExpiry(all) {
+		c.Now = s.clock.Now(ctx)
+	}
+	var (
+		sequence = s.Sequence(c)
+		accepted []*transaction
+		rejected error
+		took     time.Duration
+	)
+	for _, one := range req.Transactions {
+		t, err := s.addStep(ctx, sequence, req.ProjectName, one, s.Most-took)
+		if rejected = err; err != nil {
+			break
+		}
+		accepted, took = append(accepted, t), took+t.took
+		runtime.Gosched() // checks go first
+	}
+	written, err := sequence.Write(ctx)
+	resp := new(changesv1.ApplySequenceResponse)
+	for i, w := range written {
+		accepted[i].applied(w.Result, w.Token)
+		response, err := accepted[i].respond(ctx, w.Token)
+		if err != nil {
+			return nil, err
+		}
+		resp.Responses, resp.Token = append(resp.Responses, response), w.Token
+	}
+	if err := cmp.Or(err, rejected); err != nil {
+		return nil, numbered(transactionNumber, len(written)+1, err)
+	}
+	if proto.Size(resp) > convert.MaxPageBytes {
+		for _, response := range resp.Responses {
+			response.Results = nil
+		}
+	}
+	return resp, nil
+}
+
+// addStep adds a transaction whose dry run succeeds within the time that is left.
+func (s *Service) addStep(ctx context.Context, sequence *rpc.Sequence, project string, one *changesv1.ApplyRequest, left time.Duration) (*transaction, error) {
+	// The request stays as it was sent, for another attempt.
+	req := &changesv1.ApplyRequest{ProjectName: project, Changes: one.Changes, Reason: one.Reason, OnBehalfOf: one.OnBehalfOf, Operation: one.Operation}
+	step, err := sequence.Step(req)
+	if err != nil {
+		return nil, err
+	}
+	t, err := s.dryRunAll(ctx, step, req, nil)
+	switch {
+	case err != nil:
+		return nil, err
+	case t.took > left:
+		return nil, problem.ChangesTooSlow.With((s.Most - left + t.took).Round(time.Millisecond))
+	}
+	return t, sequence.Add(ctx, step, t.body(step))
+}
+
+// prepareSequence names everyone in each change, and requires the chain of cursor values by which a transaction fails unless the
+// previous one was applied.
+func prepareSequence(c *rpc.Call) error {
+	req := c.Request.(*changesv1.ApplySequenceRequest)
+	if n := len(req.Transactions); n == 0 || n > maxTransactions {
+		return problem.TransactionsNotNamed.With(n, maxTransactions)
+	}
+	var previous *changesv1.SetCursorRequest
+	seen := map[string]bool{}
+	for i, one := range req.Transactions {
+		cursor, err := onlyCursor(one), nameEveryone(one.GetChanges())
+		seen[cursor.GetExpectedValue()] = true
+		switch {
+		case cursor == nil || seen[cursor.Value] || cmp.Or(cursor.ProjectName, req.ProjectName) != req.ProjectName,
+			previous != nil && (cursor.Name != previous.Name || cursor.ExpectedValue != previous.Value):
+			err = problem.SequenceBroken.With()
+		case one.ProjectName != "" || one.DryRun || one.Pagination != nil || one.Everywhere:
+			err = problem.SequenceFields.With()
+		}
+		if previous = cursor; err != nil {
+			return numbered(transactionNumber, i+1, err)
+		}
+	}
+	return nil
+}
+
+// onlyCursor returns nil unless a transaction sets exactly one cursor.
+func onlyCursor(req *changesv1.ApplyRequest) *changesv1.SetCursorRequest {
+	changes := req.GetChanges()
+	i := slices.IndexFunc(changes, setsCursor)
+	if i < 0 || slices.ContainsFunc(changes[i+1:], setsCursor) {
+		return nil
+	}
+	return changes[i].GetSetCursor()
+}
+
+// allChanges returns one transaction with the changes of a sequence, which has its limits and its cost.
+func allChanges(req *changesv1.ApplySequenceRequest) *changesv1.ApplyRequest {
+	all := new(changesv1.ApplyRequest)
+	for _, one := range req.Transactions {
+		all.Changes = append(all.Changes, one.GetChanges()...)
+	}
+	return all
+}
+
+// ofAllChanges adapts a declaration of Apply to ApplySequence.
+func ofAllChanges[T any](ofApply func(request any) T) func(request any) T {
+	return func(request any) T { return ofApply(allChanges(request.(*changesv1.ApplySequenceRequest))) }
+}

@@ -1,0 +1,98 @@
+package rpc
+
+import (
+	"context"
+	"errors"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/seed"
+)
+
+// A pipeliningLog accepts a command before the previous one is applied, and keeps their order.
+type pipeliningLog interface {
+	Submit(ctx context.Context, command []byte) (wait func() (result any, revision uint64, err error), err error)
+}
+
+// A Sequence is several writes of one call, each a command of its own. The log can lose any of them and apply the next, so each must
+// fail by itself unless the previous one was applied.
+type Sequence struct {
+	writer   *Writer
+	call     *Call
+	state    *fsm.State // after the steps so far
+	steps    []*Call
+	commands [][]byte
+}
+
+// A Written is the outcome of a step that was applied.
+type Written struct {
+	Result *fsm.Result
+	Token  string
+}
+
+// Sequence begins the writes of a call.
+func (cs *Writer) Sequence(c *Call) *Sequence { return &Sequence{writer: cs, call: c, state: c.State} }
+
+// Step returns a call for the next write, which sees the effects of the earlier ones.
+func (s *Sequence) Step(request proto.Message) (*Call, error) {
+	c := s.call
+	caller, err := c.CallerAt(s.state)
+	if err != nil {
+		return nil, err
+	}
+	step := &Call{
+		State: s.state, Caller: caller, Method: c.Method, Op: c.Op, Request: request, NamesProject: true, PermsKey: c.PermsKey, Now: c.Now,
+		Origin: &origin{Request: seed.NewID(), Seed: c.Origin.Seed.Part(len(s.steps)), Peer: c.Origin.Peer}, turn: c.turn,
+	}
+	return step, step.validateOrigin()
+}
+
+// Add appends the write of a step.
+func (s *Sequence) Add(ctx context.Context, step *Call, body fsm.Body) error {
+	command := step.command(body)
+	trial, err := s.writer.dryRun(ctx, step, command)
+	if err != nil {
+		return err
+	}
+	data, err := command.Encode()
+	if err == nil {
+		s.state, s.steps, s.commands = trial.Next(), append(s.steps, step), append(s.commands, data)
+	}
+	return err
+}
+
+// Write replicates the steps. It returns the outcomes of those that were applied, and the error of the next one.
+func (s *Sequence) Write(ctx context.Context) (written []Written, err error) {
+	s.writer.LevelMu.RLock()
+	defer s.writer.LevelMu.RUnlock()
+	s.call.ReleaseTurn()
+	for i, wait := range s.submit(ctx) {
+		result, token, err := s.steps[i].settle(wait())
+		if open, ok := errors.AsType[*AttemptError](err); ok && i > 0 {
+			open.NotApplied = false // the earlier steps were
+		}
+		if s.call.settled = s.call.settled || s.steps[i].settled; err != nil {
+			return written, err
+		}
+		s.call.token, written = token, append(written, Written{result, token})
+	}
+	return written, nil
+}
+
+// submit returns a function for each command, which waits until it is applied.
+func (s *Sequence) submit(ctx context.Context) (waits []func() (any, uint64, error)) {
+	log, isPipelining := s.writer.States.Log.(pipeliningLog)
+	for _, command := range s.commands {
+		if !isPipelining {
+			waits = append(waits, func() (any, uint64, error) { return s.writer.States.Log.Apply(ctx, command) })
+			continue
+		}
+		wait, err := log.Submit(ctx, command)
+		if err != nil {
+			return append(waits, func() (any, uint64, error) { return nil, 0, err })
+		}
+		waits = append(waits, wait)
+	}
+	return waits
+}
