@@ -75,15 +75,22 @@ func TestProposalIsWithdrawn(t *testing.T) {
 	var held atomic.Int32
 	held.Add(2)
 	done := func() { held.Add(-1) }
+	submit := func(command string) *proposal {
+		p, err := q.submit(t.Context(), []byte(command), done)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return p
+	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if _, entered, err := q.propose(ctx, []byte("late"), done); entered || !errors.Is(err, context.Canceled) {
+	if _, entered, err := q.await(ctx, submit("late")); entered || !errors.Is(err, context.Canceled) {
 		t.Errorf("it may have entered the log: %v, %v", entered, err)
 	}
 	before := n.raft.LastIndex()
 	go q.enter()
 	go q.answer()
-	if _, _, err := q.propose(t.Context(), []byte("next"), done); err != nil {
+	if _, _, err := q.await(t.Context(), submit("next")); err != nil {
 		t.Fatal(err)
 	}
 	if got := n.raft.LastIndex() - before; got != 1 {

@@ -109,8 +109,8 @@ type ChangesServiceClient interface {
 	// ApplySequence applies several transactions in order, much faster than one call each. Every
 	// transaction has its own revision, author and event in the history, and must advance the same
 	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
-	// metadata.transaction, and earlier ones stay applied. After an error, including CURSOR_MOVED on a
-	// retry, the cursor tells how many were applied.
+	// metadata.transaction. After an error, including CURSOR_MOVED on a retry, the cursor tells how
+	// many were applied.
 	ApplySequence(ctx context.Context, in *ApplySequenceRequest, opts ...grpc.CallOption) (*ApplySequenceResponse, error)
 }
 
@@ -364,8 +364,8 @@ type ChangesServiceServer interface {
 	// ApplySequence applies several transactions in order, much faster than one call each. Every
 	// transaction has its own revision, author and event in the history, and must advance the same
 	// cursor. The call is not atomic: it stops at the first transaction that fails, whose number is in
-	// metadata.transaction, and earlier ones stay applied. After an error, including CURSOR_MOVED on a
-	// retry, the cursor tells how many were applied.
+	// metadata.transaction. After an error, including CURSOR_MOVED on a retry, the cursor tells how
+	// many were applied.
 	ApplySequence(context.Context, *ApplySequenceRequest) (*ApplySequenceResponse, error)
 }
 

@@ -2,12 +2,9 @@ package dbsync
 
 import (
 	"fmt"
-	"io"
 	"strconv"
-	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
@@ -19,63 +16,6 @@ func (e *endpoints) say(cmd *cobra.Command, value any, lines ...string) error {
 		return cli.WriteIndented(cmd.OutOrStdout(), value)
 	}
 	return cli.WriteLines(cmd, lines)
-}
-
-func newSchemaCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "schema",
-		Short: "Print the SQL that creates the outbox tables",
-		Long:  `Prints the SQL that remit sync init runs, so that you can add it to your own migrations.`,
-		Example: `  remit sync schema
-  remit sync schema > remit_outbox.sql`,
-		Args: cli.ExactArgs(),
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			_, err := io.WriteString(cmd.OutOrStdout(), outbox.Schema)
-			return err
-		},
-	}
-}
-
-func (e *endpoints) newInitCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "init",
-		Short: "Create the outbox tables",
-		Long:  `Creates the outbox tables in the first schema of the search path, unless they exist.`,
-		Example: `  remit sync init
-  remit sync init --database postgres://app@localhost/app`,
-		Args: cli.ExactArgs(),
-		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			if err := db.Init(cmd.Context()); err != nil {
-				return err
-			}
-			return e.say(cmd, struct{}{}, "the outbox tables are ready")
-		}),
-	}
-}
-
-func (e *endpoints) newStatusCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "status",
-		Short: "Show undelivered rows",
-		Long:  `Counts the pending, blocked and rejected rows, and lists the first 100 rejected ones with their errors.`,
-		Example: `  remit sync status
-  remit sync status -o json`,
-		Args: cli.ExactArgs(),
-		RunE: e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
-			s, err := db.Status(cmd.Context())
-			if err != nil {
-				return err
-			}
-			lines := []string{fmt.Sprintf("%d pending, %d blocked, %d rejected", s.Pending, s.Blocked, s.Rejected)}
-			if s.Pending > 0 {
-				lines[0] += fmt.Sprintf("; the oldest pending row has waited %s", time.Duration(s.LagSeconds*1000)*time.Millisecond)
-			}
-			for _, r := range s.RejectedRows {
-				lines = append(lines, fmt.Sprintf("row %d blocks %s: %s", r.ID, cli.Name(r.OrderingKey), cli.Printable(r.Error)))
-			}
-			return e.say(cmd, s, lines...)
-		}),
-	}
 }
 
 func rowID(text string) (int64, error) {
@@ -124,7 +64,7 @@ func (e *endpoints) newSkipCommand() *cobra.Command {
 		Use:   "skip ROW",
 		Short: "Delete a rejected row",
 		Long: `Deletes a rejected row, which unblocks the later rows with its ordering key. remit then lacks the row's
-changes, including any revocations, so run remit sync reconcile afterwards.`,
+changes, so run remit sync reconcile afterwards. Its revocations have taken effect only in per-key order.`,
 		Example: `  remit sync skip 1042
   remit sync skip 1042 --yes`,
 		Args: cli.ExactArgs("ROW"),
@@ -147,30 +87,4 @@ changes, including any revocations, so run remit sync reconcile afterwards.`,
 	}
 	confirm.AddFlag(cmd)
 	return cmd
-}
-
-func (e *endpoints) newResetCommand() *cobra.Command {
-	return &cobra.Command{
-		Use:   "reset",
-		Short: "Resume delivery after a restore",
-		Long: `Relays stop if remit or the database is restored from a backup. This command lets them continue, and
-queues the rows that remit has lost again, as far as they are retained. Run remit sync reconcile afterwards.`,
-		Example: `  remit sync reset
-  remit sync reset --project staging`,
-		Args: cli.ExactArgs(),
-		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
-			if err := findProject(cmd.Context(), o, conn); err != nil {
-				return err
-			}
-			rows, diverged, err := o.Reset(cmd.Context())
-			if err != nil {
-				return err
-			}
-			line := "remit and the database are at the same batch: nothing changed"
-			if diverged {
-				line = "reset the position, and queued " + cli.Count(int(rows), "row") + " again: run remit sync reconcile to fix what else differs"
-			}
-			return e.say(cmd, map[string]any{"changed": diverged, "queued": rows}, line)
-		}),
-	}
 }

@@ -25,7 +25,7 @@ import (
 // endpoints are the two sides, as the flags name them.
 type endpoints struct {
 	*api.Connection
-	url string
+	url, schema string
 }
 
 // NewCommand returns remit sync.
@@ -39,16 +39,17 @@ remit_outbox, in its own transaction, and the relay delivers each row to remit e
 order. It runs until you stop it, and retries through outages of either side. Run two for availability.
 
 A row that remit rejects is kept with its error. It blocks later rows with the same ordering key until
-you retry or skip it.
+you retry or skip it. With remit sync init --order per-key, their revocations still take effect.
 
 The database URL can also be read from the file that REMIT_DATABASE_FILE names.`,
-		Example: `  remit sync init --database postgres://app@localhost/app
+		Example: `  remit sync init --order per-key --database postgres://app@localhost/app
   remit sync --database postgres://app@localhost/app --metrics-addr 127.0.0.1:7605`,
-	}, newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
+	}, e.newSchemaCommand(), e.newInitCommand(), e.newStatusCommand(), e.newRetryCommand(), e.newSkipCommand(), e.newResetCommand(), e.newReconcileCommand())
 	cmd.RunE = e.withRemit(r.run)
 	c.AddFlags(cmd)
 	cmd.PersistentFlags().StringVar(&e.url, "database", "", "PostgreSQL `URL`; prefer the environment variable, because other users of this machine can see flags")
-	cli.OfferEnv(cmd.PersistentFlags(), "database")
+	cmd.PersistentFlags().StringVar(&e.schema, "database-schema", "", "`name` of the schema that has the outbox tables, if it is not in the search path")
+	cli.OfferEnv(cmd.PersistentFlags(), "database", "database-schema")
 	cmd.Flags().DurationVar(&r.pollInterval, "poll-interval", 20*time.Millisecond, "how often to look for new rows")
 	cmd.Flags().DurationVar(&r.retention, "retention", 7*24*time.Hour, "how long to keep delivered rows")
 	cmd.Flags().StringVar(&r.metricsAddr, "metrics-addr", "", "serve Prometheus metrics at /metrics on this `address`, such as 127.0.0.1:7605")
@@ -73,7 +74,7 @@ func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []st
 		if e.url == "" {
 			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database")
 		}
-		db, err := outbox.Open(cmd.Context(), e.url)
+		db, err := outbox.Open(cmd.Context(), e.url, outbox.Options{Schema: e.schema, Writable: cmd.Name() == "sync"})
 		if err != nil {
 			return cli.Usagef("%v", err)
 		}
@@ -94,7 +95,7 @@ func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox, grpc.Clie
 		}
 		defer client.Close()
 		conn := statusConn{client.Conn()}
-		return plain(run(cmd, &outbox.Outbox{Database: db, Remit: changesv1.NewChangesServiceClient(conn), Project: e.Project}, conn))
+		return plain(run(cmd, &outbox.Outbox{Database: db, Remit: changesv1.NewChangesServiceClient(conn), Conn: conn, Project: e.Project}, conn))
 	})
 }
 

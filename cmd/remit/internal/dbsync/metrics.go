@@ -19,6 +19,7 @@ type metrics struct {
 	db        *outbox.Database
 	up        prometheus.Gauge
 	delivered prometheus.Counter
+	warnings  prometheus.Counter
 	rows, lag *prometheus.Desc
 }
 
@@ -27,8 +28,11 @@ func newMetrics(db *outbox.Database) *metrics {
 		db:        db,
 		up:        prometheus.NewGauge(prometheus.GaugeOpts{Name: "remit_sync_up", Help: "1 if the relay can deliver rows."}),
 		delivered: prometheus.NewCounter(prometheus.CounterOpts{Name: "remit_sync_delivered_rows_total", Help: "Rows that this relay has delivered."}),
-		rows:      prometheus.NewDesc("remit_sync_rows", "Undelivered rows, by state.", []string{"state"}, nil),
-		lag:       prometheus.NewDesc("remit_sync_lag_seconds", "Age of the oldest pending row.", nil, nil),
+		warnings: prometheus.NewCounter(prometheus.CounterOpts{
+			Name: "remit_sync_warnings_total", Help: "Rows that got a warning from this relay, such as for revoking a role that does not exist.",
+		}),
+		rows: prometheus.NewDesc("remit_sync_rows", "Undelivered rows, by state.", []string{"state"}, nil),
+		lag:  prometheus.NewDesc("remit_sync_lag_seconds", "Age of the oldest pending row.", nil, nil),
 	}
 }
 
@@ -58,7 +62,7 @@ func (m *metrics) serve(address string) (stop func(), err error) {
 		return nil, err
 	}
 	registry, mux := prometheus.NewRegistry(), http.NewServeMux()
-	registry.MustRegister(m, m.up, m.delivered)
+	registry.MustRegister(m, m.up, m.delivered, m.warnings)
 	// Scrapes must leave two connections of the pool for deliveries.
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{MaxRequestsInFlight: 2}))
 	server := &http.Server{Handler: mux, ReadTimeout: scrapeTimeout, WriteTimeout: 2 * scrapeTimeout}

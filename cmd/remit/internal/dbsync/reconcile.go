@@ -152,16 +152,16 @@ func (r *reconciler) compare(cmd *cobra.Command, o *outbox.Outbox, session *outb
 		return nil, err
 	}
 	defer func() { _ = snapshot.Rollback(ctx) }()
-	if session != nil {
-		if err := session.Drain(ctx, snapshot); err != nil {
-			return nil, err
-		}
-	}
 	desired, err := r.Read(ctx, snapshot)
 	if err != nil {
 		return nil, err
 	}
 	_ = snapshot.Rollback(ctx) // it has written nothing, and would hold back vacuum
+	if session != nil {
+		if err := session.Drain(ctx, snapshot); err != nil {
+			return nil, err
+		}
+	}
 	if result.Outbox, err = o.Status(ctx); err != nil {
 		return nil, err
 	}

@@ -1,7 +1,12 @@
 package dbsync
 
 import (
+	"fmt"
 	"log/slog"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -40,6 +45,10 @@ func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientC
 		logger.Error("a row was rejected, and blocks its ordering key: run remit sync retry or remit sync skip",
 			"row", r.ID, "ordering_key", r.OrderingKey, "reason", r.Reason, "error", r.Error)
 	}
+	o.OnWarning = func(w outbox.Warning) {
+		m.warnings.Inc()
+		logger.Warn("a row has a warning", "row", w.ID, "ordering_key", w.OrderingKey, "warning", w.Warning)
+	}
 	h := &health{logger: logger, metrics: m}
 	for err := findProject(ctx, o, conn); err != nil; err = findProject(ctx, o, conn) {
 		if outbox.IsMisconfigured(err) {
@@ -50,7 +59,11 @@ func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientC
 		}
 	}
 	h.logger = logger.With("project", o.Project)
-	return (&outbox.Relay{Outbox: o, PollInterval: f.pollInterval, Retention: f.retention, OnResult: h.report}).Run(ctx)
+	host, _ := os.Hostname()
+	return (&outbox.Relay{
+		Outbox: o, Name: fmt.Sprintf("%s/%d", strings.Trim(strconv.QuoteToASCII(host), `"`), os.Getpid()),
+		PollInterval: f.pollInterval, Retention: f.retention, OnResult: h.report, OnLayout: h.inspect,
+	}).Run(ctx)
 }
 
 // health logs when the relay starts or stops working, and repeats an error at intervals.
@@ -59,6 +72,22 @@ type health struct {
 	metrics *metrics
 	isUp    bool
 	warned  time.Time
+	notices []string
+}
+
+// inspect logs each risk of the tables once.
+func (h *health) inspect(layout *outbox.Layout) {
+	notices := noticesOf(layout)
+	for _, notice := range notices {
+		if !slices.Contains(h.notices, notice) {
+			h.logger.Warn(notice)
+		}
+	}
+	h.notices = notices
+}
+
+func noticesOf(layout *outbox.Layout) []string {
+	return slices.DeleteFunc([]string{layout.Exposure(), layout.Risk()}, func(notice string) bool { return notice == "" })
 }
 
 func (h *health) report(err error) {

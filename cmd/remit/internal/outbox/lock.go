@@ -9,41 +9,43 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-var errLocked = errors.New("another process holds the lock")
-
 const (
 	// lockKey is "remi" and the table, so that outboxes in several schemas are independent.
 	lockKey = `x'72656d69'::int, 'remit_outbox'::regclass::oid::int`
-	// beginLock lets PostgreSQL release the lock of a process that hangs or is cut off.
-	beginLock = `BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '5s'`
-	heartbeat = time.Second
+	// unlocked is true unless a process has paused the relays. It keeps that from happening until its statement ends.
+	unlocked = ` pg_try_advisory_xact_lock_shared(` + lockKey + `) `
+
+	keepAlive = time.Second
+	// poolTimeout is how long a second connection may take before the pool counts as having only one.
+	poolTimeout = 3 * time.Second
 )
 
-// lock takes the advisory lock. Its own transaction holds it, which also works through a connection pooler.
-func (d *Database) lock(ctx context.Context, wait bool) (unlock func(), err error) {
-	limited, cancel := context.WithTimeout(ctx, queryTimeout)
-	defer cancel()
-	tx, err := d.pool.BeginTx(limited, pgx.TxOptions{BeginQuery: beginLock})
+// pauseRelays takes the advisory lock in a transaction of its own, which also works through a connection pooler. If that leaves no
+// connection for the work, it does without: a relay that interferes then makes the next compare-and-set fail.
+func (d *Database) pauseRelays(ctx context.Context) (resume func(), isPaused bool, err error) {
+	tx, err := d.pool.BeginTx(ctx, pgx.TxOptions{BeginQuery: begin})
 	if err != nil {
-		return nil, explain(err)
-	}
-	locked := true
-	if wait {
-		_, err = tx.Exec(ctx, `SELECT pg_advisory_xact_lock(`+lockKey+`)`)
-	} else {
-		err = tx.QueryRow(limited, `SELECT pg_try_advisory_xact_lock(`+lockKey+`)`).Scan(&locked)
-	}
-	if err != nil || !locked {
-		_ = tx.Rollback(limited) // if it fails, the connection is closed
-		if err == nil {
-			return nil, errLocked
-		}
-		return nil, explain(err)
+		return nil, false, d.explain(err)
 	}
 	var holder sync.WaitGroup
-	done := make(chan struct{})
+	done, b := make(chan struct{}), new(pgx.Batch)
+	d.configure(b, settings{"idle_in_transaction_session_timeout": "5s"}) // releases the lock of a process that hangs or is cut off
+	b.Queue(`SELECT pg_advisory_xact_lock(` + lockKey + `)`)
+	err = d.explain(tx.SendBatch(ctx, b).Close())
 	holder.Go(func() { hold(ctx, tx, done) })
-	return func() { close(done); holder.Wait() }, nil
+	resume = func() { close(done); holder.Wait() }
+	if err == nil {
+		limited, cancel := context.WithTimeout(ctx, poolTimeout)
+		defer cancel()
+		if err = d.query(limited, ignore, `SELECT`); err == nil {
+			return resume, true, nil
+		}
+		if errors.Is(limited.Err(), context.DeadlineExceeded) {
+			err = ctx.Err()
+		}
+	}
+	resume()
+	return func() {}, false, err
 }
 
 // hold keeps a transaction alive until done is closed. A lost lock needs no handling: the next compare-and-set fails if it matters.
@@ -58,7 +60,7 @@ func hold(ctx context.Context, tx pgx.Tx, done <-chan struct{}) {
 		case <-done:
 			try(tx.Rollback)
 			return
-		case <-time.After(heartbeat):
+		case <-time.After(keepAlive):
 			try(tx.Conn().Ping)
 		}
 	}

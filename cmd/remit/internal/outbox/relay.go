@@ -15,44 +15,59 @@ import (
 )
 
 const (
-	// upkeepInterval is how often a relay verifies its position and tidies the table.
-	upkeepInterval = 5 * time.Second
-	retryInterval  = 500 * time.Millisecond
+	// verifyInterval is how often a relay verifies its position and sends a heartbeat.
+	verifyInterval = 2 * time.Second
+	// tidyInterval is how often it tidies the table. It also notices retried rows then.
+	tidyInterval  = time.Second
+	retryInterval = 500 * time.Millisecond
 )
 
 // A Relay delivers rows until it is stopped. It polls, because NOTIFY would serialize the application's commits.
 type Relay struct {
 	*Outbox
+	Name         string // by which remit sync status shows it; unique among the relays
 	PollInterval time.Duration
 	Retention    time.Duration // of delivered rows
-	// OnResult gets the error of each round, or nil.
+	// OnResult gets the error of each round, or nil. OnLayout gets the layout after each verification.
 	OnResult func(error)
+	OnLayout func(*Layout)
 
-	verified, tidied time.Time
-	epoch            string // of the tokens in the database
+	session   *Session // nil unless this relay sent the latest batch that it knows of
+	isBacklog bool
+	floor     int64
+	epoch     string // of the tokens in the database
+	// seen is the position of the other relays, since seenAt.
+	seen                               string
+	seenAt, verified, tidied, reported time.Time
+	wasUp                              bool
 }
 
 // Run returns nil when the context ends. It fails only if it is misconfigured from the start, and retries everything else.
 func (r *Relay) Run(ctx context.Context) error {
 	for hasWorked := false; ; {
 		began := time.Now()
-		isBacklog, err := r.round(ctx)
+		err := r.round(ctx)
 		if ctx.Err() != nil {
+			r.signOff(ctx)
 			return nil
 		}
-		if errors.Is(err, errLocked) || errors.Is(err, ErrSuperseded) {
-			isBacklog, err = false, nil
+		if err != nil {
+			r.session, r.isBacklog = nil, false
 		}
+		if errors.Is(err, ErrSuperseded) {
+			err = nil
+		}
+		problem := r.report(ctx, err)
 		if !hasWorked && IsMisconfigured(err) {
 			return err
 		}
 		hasWorked = hasWorked || err == nil
-		r.OnResult(err)
-		pause := r.PollInterval - time.Since(began)
+		r.OnResult(problem)
+		pause := min(r.PollInterval, verifyInterval) - time.Since(began)
 		if err != nil {
-			// A relay that cannot reach remit must not hold the lock while it finds that out.
+			// A relay that cannot reach remit must not begin batches while it finds that out.
 			pause, r.verified = retryInterval, time.Time{}
-		} else if isBacklog {
+		} else if r.isBacklog {
 			continue
 		}
 		select {
@@ -72,32 +87,63 @@ func IsMisconfigured(err error) bool {
 	return errors.Is(err, ErrDiverged) || code == codes.Unauthenticated || code == codes.Unimplemented || isPermanent(err)
 }
 
-// round delivers the first pages, unless another process is at work. It reports whether more is likely to wait.
-func (r *Relay) round(ctx context.Context) (isBacklog bool, err error) {
-	if err := r.upkeep(ctx); err != nil {
-		return false, err
+// report sends a heartbeat if one is due, and returns all that keeps the relay from delivering every row.
+func (r *Relay) report(ctx context.Context, err error) error {
+	layout := r.layout.Load()
+	if layout == nil {
+		return err
 	}
-	var next *int64
-	if err := r.indexed(ctx, into(&next), `SELECT id`+deliverable+`ORDER BY id + 0 LIMIT 1`); err != nil || next == nil {
-		return false, err
+	if err = cmp.Or(err, layout.Blindness()); layout.IsCurrent && (time.Since(r.reported) >= verifyInterval || r.wasUp != (err == nil)) {
+		err = cmp.Or(err, r.heartbeat(ctx, r.Name, err))
+		r.reported, r.wasUp = time.Now(), err == nil
 	}
-	err = r.inSession(ctx, false, func(s *Session) error {
-		// Later pages are read and parsed while remit applies the first.
-		pages, read, began := make(chan []*row, queryPages), make(chan error, 1), time.Now()
-		go func() { read <- r.readPages(ctx, pages) }()
-		var err error
-		for page := range pages {
-			if err == nil && (!isBacklog || time.Since(began) < upkeepInterval) { // others may wait for the lock
-				isBacklog, err = len(page) == pageRows, s.deliver(ctx, page)
-			}
-		}
-		return cmp.Or(err, <-read)
-	})
-	return isBacklog, err
+	return err
 }
 
-func (r *Relay) upkeep(ctx context.Context) error {
-	if time.Since(r.verified) >= upkeepInterval {
+// round sends the next rows, unless another process is at work.
+func (r *Relay) round(ctx context.Context) (err error) {
+	if err := r.upkeep(ctx); err != nil {
+		return err
+	}
+	if !r.isBacklog {
+		if found, err := r.hasWork(ctx, r.floor); !found {
+			return err
+		}
+		if ok, err := r.acquire(ctx); !ok {
+			return err
+		}
+	}
+	r.isBacklog, err = r.session.round(ctx)
+	return err
+}
+
+// acquire reports whether the relay has a session. It leaves the work to another relay for as long as that one makes progress. A lock
+// would take a second connection, which a small pool does not have.
+func (r *Relay) acquire(ctx context.Context) (ok bool, err error) {
+	st, err := r.state(ctx)
+	if err != nil || st.isPaused {
+		return false, err
+	}
+	if r.session != nil && r.session.value == st.value && st.inFlight == nil {
+		return true, nil
+	}
+	position, patience := st.name+st.value, time.Duration(0)
+	if r.session = nil; st.inFlight != nil {
+		position, patience = st.inFlight.Value, st.inFlight.patience()
+	}
+	if position != r.seen {
+		r.seen, r.seenAt = position, time.Now()
+		return false, nil
+	}
+	if time.Since(r.seenAt) < patience {
+		return false, nil
+	}
+	r.session, err = r.takeOver(ctx, st)
+	return err == nil, err
+}
+
+func (r *Relay) upkeep(ctx context.Context) (err error) {
+	if time.Since(r.verified) >= verifyInterval {
 		cursor, err := r.verify(ctx)
 		if err != nil {
 			return err
@@ -105,22 +151,27 @@ func (r *Relay) upkeep(ctx context.Context) error {
 		if err := r.renewTokens(ctx, cursor); err != nil {
 			return err
 		}
-		r.verified = time.Now()
+		r.OnLayout(r.layout.Load())
+		if r.verified = time.Now(); r.session != nil {
+			r.session.noSequences = false
+		}
 	}
-	if time.Since(r.tidied) < upkeepInterval {
+	if time.Since(r.tidied) < tidyInterval {
 		return nil
 	}
-	if more, err := r.park(ctx); more || err != nil {
-		return err
+	// Each step does a bounded amount of work, so that deliveries go on in between. Somebody may have deleted a rejected row with SQL.
+	isDone := true
+	for _, step := range []func(context.Context) (bool, error){r.park, r.unpark, func(ctx context.Context) (bool, error) { return r.prune(ctx, r.Retention) }} {
+		more, err := step(ctx)
+		if err != nil {
+			return err
+		}
+		isDone = isDone && !more
 	}
-	if err := r.unpark(ctx); err != nil { // somebody may have deleted a rejected row with SQL
-		return err
+	if r.floor, err = r.nextFloor(ctx, r.floor); isDone {
+		r.tidied = time.Now()
 	}
-	if more, err := r.prune(ctx, r.Retention); more || err != nil {
-		return err
-	}
-	r.tidied = time.Now()
-	return nil
+	return err
 }
 
 // renewTokens replaces the tokens that remit no longer accepts. A restore or recovery starts a new epoch, even if it loses no batch.

@@ -1,0 +1,209 @@
+package outbox
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
+)
+
+func isTooSlow(err error) bool { return reason.Metadata(err)["took"] != "" }
+
+// blame returns the change that an error names. Its fields are nil if it names none, or the cursor.
+func (t *transaction) blame(err error) origin {
+	metadata := reason.Metadata(err)
+	n, _ := strconv.Atoi(cmp.Or(metadata["removal"], metadata["change"]))
+	if t.endsInRemoval {
+		n-- // the cursor came first
+	}
+	if n < 1 || n > len(t.origins) {
+		return origin{}
+	}
+	return t.origins[n-1]
+}
+
+// messageOf returns the text of an error without the numbers of the relay's own request.
+func messageOf(err error) string {
+	message := status.Convert(err).Message()
+	for _, name := range []string{"transaction", "change"} {
+		message = strings.TrimPrefix(message, name+" "+reason.Metadata(err)[name]+": ")
+	}
+	return message
+}
+
+// repair changes the plans of a transaction that remit has rejected, or gives its row a verdict. It returns an error that is not a row's.
+func (t *transaction) repair(err error) error {
+	r, culprit, why, metadata := t.rows[0], t.blame(err), reason.Of(err), reason.Metadata(err)
+	p := culprit.part
+	switch {
+	case len(t.rows) > 1 && p != nil:
+		culprit.row.alone = true
+	case len(t.rows) > 1:
+		t.rows[len(t.rows)/2].isFirst = true
+	case len(t.origins) == 0, p == nil && metadata["change"] != "" && !isTooSlow(err): // the cursor has failed
+		return err
+	case isTooSlow(err) && len(t.origins) <= batchChanges/10: // the leader has stalled
+		return err
+	case p != nil && !isTooSlow(err) && r.repair(p, err):
+	case r.isBlocked:
+		r.isolate(t, p, err)
+	case why == groupBeingDeleted:
+		if p == nil || !slices.ContainsFunc(r.parts[:slices.Index(r.parts, p)], mayDeleteGroup) {
+			return err
+		}
+		r.verdict = &Rejected{Reason: why, Error: fmt.Sprintf("change %d: group %q is still being deleted: delete it in one row, and use its name again in the next",
+			p.index+1, metadata["group"])}
+	case p == nil:
+		r.verdict = &Rejected{Reason: why, Error: messageOf(err)}
+	case p.kind == mask:
+		r.verdict = &Rejected{Reason: why, Error: "cannot keep the revocation of a later row in effect: " + messageOf(err)}
+	default:
+		r.verdict = &Rejected{Reason: why, Error: fmt.Sprintf("change %d: %s", p.index+1, messageOf(err))}
+	}
+	return nil
+}
+
+func mayDeleteGroup(p *part) bool {
+	return p.change.GetDeleteGroup() != nil || p.change.GetRemoveResource() != nil
+}
+
+// repair changes a part that has failed, if the row can do without it as it is.
+func (r *row) repair(p *part, err error) (ok bool) {
+	switch why := reason.Of(err); {
+	case why == "INVALID_END" && reason.Metadata(err)["now"] != "": // by the leader's clock
+		p.change, ok = expired(p.change)
+		return ok
+	case why == "CURSOR_AFTER_REMOVAL" && p.kind == mask:
+		return r.dropGrantsUnder(p.change)
+	case why == "CURSOR_AFTER_REMOVAL":
+		r.end, r.repeatsEnd, r.alone = p, true, true
+	case p.change.GetSetDisplayName() != nil:
+		r.repairDisplayName(p, err)
+	case isGone(err) && restrictionOf(p.change) != nil:
+		if r.dropGone(p, err) && p.kind != mask && !r.isBlocked {
+			r.warn("change %d: %s, so nothing was taken away: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
+		}
+	case p.kind == probe:
+		if p.change = nil; isGone(err) {
+			r.warn("change %d: %s, so nothing was deleted: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
+		}
+	case p.kind == mask && status.Code(err) == codes.InvalidArgument: // it was never in effect
+		r.splitOrDrop(p)
+	default:
+		return false
+	}
+	return true
+}
+
+// isolate applies all of a blocked row's restrictions that remit accepts. One is dropped only once it has failed as the first.
+func (r *row) isolate(t *transaction, p *part, err error) {
+	first := t.origins[0].part
+	switch r.alone = true; {
+	case p == nil && len(t.origins) > 1:
+		r.end, r.repeatsEnd = t.origins[len(t.origins)/2-1].part, false
+	case p != nil && p != first:
+		r.end, r.repeatsEnd = r.parts[slices.Index(r.parts, p)-1], false
+	case r.splitOrDrop(first):
+		r.warn("change %d could not be applied early: %s", first.index+1, messageOf(err))
+	}
+}
+
+// repairDisplayName first tries the name that a node of an earlier release can store, and then does without it.
+func (r *row) repairDisplayName(p *part, err error) {
+	const levelOfShortNames = 22
+	name := p.change.GetSetDisplayName().DisplayName
+	if cleaned := fsm.CleanDisplayName(name, levelOfShortNames); cleaned != name {
+		p.change = proto.CloneOf(p.change)
+		p.change.GetSetDisplayName().DisplayName = cleaned
+		return
+	}
+	p.change = nil
+	r.warn("change %d: the display name was not set: %s", p.index+1, messageOf(err))
+}
+
+// goneFields are the metadata that name what is missing, by reason.
+var goneFields = map[string]string{
+	"ROLE_NOT_FOUND": "role", "PERMISSION_NOT_FOUND": "permission", "GROUP_NOT_FOUND": "group", "API_KEY_NOT_FOUND": "key", "LINK_NOT_FOUND": "parent",
+}
+
+func isGone(err error) bool { return goneFields[reason.Of(err)] != "" }
+
+func whatIsGone(err error) string {
+	field := goneFields[reason.Of(err)]
+	name := reason.Metadata(err)[field]
+	if field == "parent" {
+		field = "the link to"
+	}
+	return fmt.Sprintf("%s %q does not exist", field, name)
+}
+
+// dropGone removes what does not exist from a restriction, which keeps its effect on the rest. It returns false if it has only split it.
+func (r *row) dropGone(p *part, err error) bool {
+	field := goneFields[reason.Of(err)]
+	name, change := reason.Metadata(err)[field], proto.CloneOf(p.change)
+	revoke := change.GetRevoke()
+	switch {
+	case change.GetLinkResource() != nil:
+		p.change = withoutPrevious(change)
+	case revoke == nil:
+		p.change = nil
+	case field == "role" && slices.Contains(revoke.Roles, name):
+		revoke.Roles, p.change = slices.DeleteFunc(revoke.Roles, equals(name)), change
+	case field == "permission" && slices.Contains(revoke.Permissions, name):
+		revoke.Permissions, p.change = slices.DeleteFunc(revoke.Permissions, equals(name)), change
+	default:
+		return r.splitOrDrop(p)
+	}
+	if revoke != nil && len(revoke.Roles)+len(revoke.Permissions) == 0 {
+		p.change = nil
+	}
+	return true
+}
+
+func equals(name string) func(string) bool { return func(other string) bool { return other == name } }
+
+func withoutPrevious(move *changesv1.Change) *changesv1.Change {
+	link := proto.CloneOf(move)
+	link.GetLinkResource().PreviousParentUri = nil
+	return link
+}
+
+// splitOrDrop replaces a restriction by two that each have half of its names, or drops it if it has only one.
+func (r *row) splitOrDrop(p *part) (dropped bool) {
+	first, second := proto.CloneOf(p.change), proto.CloneOf(p.change)
+	halve := func(a, b *[]string) { *a, *b = (*a)[:len(*a)/2], (*b)[len(*b)/2:] }
+	switch a, b := first.GetRevoke(), second.GetRevoke(); {
+	case len(a.GetRoles()) > 0 && len(a.GetPermissions()) > 0:
+		a.Roles, b.Permissions = nil, nil
+	case len(a.GetRoles()) > 1:
+		halve(&a.Roles, &b.Roles)
+	case len(a.GetPermissions()) > 1:
+		halve(&a.Permissions, &b.Permissions)
+	case len(first.GetRemoveMembers().GetMembers()) > 1:
+		halve(&first.GetRemoveMembers().Members, &second.GetRemoveMembers().Members)
+	default:
+		p.change = nil
+		return true
+	}
+	p.change, r.parts = second, slices.Insert(r.parts, slices.Index(r.parts, p), &part{first, p.index, p.kind})
+	return false
+}
+
+// dropGrantsUnder drops the row's grants that a removal would take again, if they are too many for it. It reports whether there were any.
+func (r *row) dropGrantsUnder(removal *changesv1.Change) (ok bool) {
+	for _, p := range r.parts {
+		if g := p.change.GetGrant(); g != nil && takes(removal, grantKeyOf(g), nil) {
+			p.change, ok = nil, true
+		}
+	}
+	return ok
+}
