@@ -62,7 +62,7 @@ func (s *syncRig) toggle(ctx context.Context, n int) error {
 	f, marker, old := newSyncFact(n, syncTenants), fmt.Sprint("fact", n), fmt.Sprint("/version/", version-1)
 	request := syncRequest(fmt.Sprintf(`{"require": {"grant_exists": {"principal_id": %q, "resource_uri": %q}}}`, marker, old),
 		syncAccess("revoke", marker, old), syncOnce(marker, fmt.Sprint("/version/", version)), []string{f.remove, f.add}[version%2])
-	if _, err := tx.Exec(syncInsert, f.tenant, request); err != nil {
+	if _, err := tx.Exec(syncInsert, f.tenant, syncWith(request, "on_behalf_of", fmt.Sprint("user", rand.N(3)))); err != nil {
 		return err
 	}
 	if err := harness.Sleep(ctx, rand.N(50*time.Millisecond)); err != nil || rand.N(10) == 0 { // IDs commit out of order, or never
@@ -73,11 +73,18 @@ func (s *syncRig) toggle(ctx context.Context, n int) error {
 
 func TestSyncThroughCrashes(t *testing.T) {
 	t.Parallel()
+	t.Run(string(perKey), func(t *testing.T) { testCrashes(t, perKey) })
+	if testsize.Of(0, 1) > 0 {
+		t.Run(string(global), func(t *testing.T) { testCrashes(t, global) })
+	}
+}
+
+func testCrashes(t *testing.T, order syncOrder) {
 	kills := testsize.Of(2, 5)
 	dir := memoryDir(t)
 	// With asynchronous commits, a crash loses the latest transactions, which remit must then not have either.
 	pg, nodes := newPostgres(t, dir, "fsync=off", "synchronous_commit=off"), startSyncCluster(t, dir)
-	s := newSyncRig(t, pg, nodes...)
+	s := newSyncRig(t, pg, order, nodes...)
 	relays := []syncRelay{s.relay(), s.relay()}
 	s.exec(`CREATE TABLE facts (id int PRIMARY KEY, version int)`)
 	for n := range syncFacts {
@@ -103,9 +110,11 @@ func TestSyncThroughCrashes(t *testing.T) {
 	control := s.separately()
 	for round := range kills {
 		t.Logf("round %d of %d", round+1, kills)
-		i := control.awaitBatch(relays, &budget)
-		relays[i].Kill()
-		relays[i] = s.relay()
+		control.awaitBatch(relays, &budget)
+		for _, r := range relays {
+			r.Kill()
+		}
+		relays = []syncRelay{s.relay(), s.relay()}
 
 		leader, err := nodes.Leader(ctx, s.node.Client)
 		must(t, err)
@@ -142,19 +151,15 @@ func (s *syncRig) separately() *syncRig {
 	return &other
 }
 
-// awaitBatch waits until the relays have caught up and another batch is in flight. It returns the relay that holds the lock.
-func (s *syncRig) awaitBatch(relays []syncRelay, budget *atomic.Int64) (holder int) {
+// awaitBatch waits until the relays have caught up and another batch is in flight.
+func (s *syncRig) awaitBatch(relays []syncRelay, budget *atomic.Int64) {
 	s.t.Helper()
 	s.drained()
 	must(s.t, harness.Until(s.t.Context(), harness.Timeout, time.Millisecond, "no batch is in flight", func() (bool, error) {
 		budget.Store(100)
-		name := s.value(`SELECT coalesce(min(application_name), '') FROM pg_locks JOIN pg_stat_activity USING (pid), remit_outbox_state
-			WHERE locktype = 'advisory' AND in_flight IS NOT NULL`)
-		holder = slices.IndexFunc(relays, func(r syncRelay) bool { return r.metrics == name })
-		return holder >= 0, nil
+		return s.value(`SELECT `+s.inFlight()+` FROM remit_outbox_state`) == "true", nil
 	}))
 	if slices.ContainsFunc(relays, func(r syncRelay) bool { return !r.Running() }) {
 		s.t.Fatal("a relay has exited")
 	}
-	return holder
 }

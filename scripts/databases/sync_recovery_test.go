@@ -20,7 +20,7 @@ func (s *syncRig) killAfterApply(id string) {
 	r.Kill()
 	s.awaitValue("0", `SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE application_name = $1`, r.metrics)
 	must(s.t, lock.Rollback())
-	s.awaitValue("true", `SELECT in_flight IS NOT NULL FROM remit_outbox_state`)
+	s.awaitValue("true", `SELECT `+s.inFlight()+` FROM remit_outbox_state`)
 }
 
 func (s *syncRig) testKilled() {

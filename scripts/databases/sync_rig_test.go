@@ -28,13 +28,19 @@ type syncRig struct {
 	t           *testing.T
 	db          *sql.DB
 	node        *harness.Node
+	pg          *postgresServer
+	order       syncOrder
 	schema, url string
 	env         []string
 }
 
-func newSyncRig(t *testing.T, pg *postgresServer, nodes ...*harness.Node) *syncRig {
+type syncOrder string
+
+const global, perKey syncOrder = "global", "per-key"
+
+func newSyncRig(t *testing.T, pg *postgresServer, order syncOrder, nodes ...*harness.Node) *syncRig {
 	t.Helper()
-	s := &syncRig{t: t, node: nodes[0], schema: "s" + strings.ToLower(rand.Text())}
+	s := &syncRig{t: t, node: nodes[0], pg: pg, order: order, schema: "s" + strings.ToLower(rand.Text())}
 	s.url = "postgres://postgres:" + syncPassword + "@/postgres?port=5432&host=" + pg.dir + "&search_path=" + s.schema
 	var addresses []string
 	for _, n := range nodes {
@@ -45,7 +51,7 @@ func newSyncRig(t *testing.T, pg *postgresServer, nodes ...*harness.Node) *syncR
 	s.db.SetMaxOpenConns(25)
 	s.db.SetMaxIdleConns(25)
 	s.exec("CREATE SCHEMA " + s.schema)
-	s.prints("ready", "sync init")
+	s.prints("ready", "sync init --order "+string(order))
 	must(t, s.node.CreatePermissions(t.Context(), harness.Permission))
 	return s
 }
@@ -64,6 +70,10 @@ func startSyncCluster(t *testing.T, dir string) (nodes harness.Cluster[*harness.
 	t.Cleanup(nodes.Kill)
 	must(t, nodes.Form(context.Background()))
 	return nodes
+}
+
+func (s *syncRig) inFlight() string {
+	return map[syncOrder]string{global: "in_flight", perKey: "in_flight_per_key"}[s.order] + " IS NOT NULL"
 }
 
 func (s *syncRig) command(ctx context.Context, line string, env ...string) *exec.Cmd {
@@ -204,7 +214,8 @@ func (s *syncRig) deliver(key string, changes ...string) {
 // drained waits until all rows so far are delivered.
 func (s *syncRig) drained() {
 	s.t.Helper()
-	s.settles(s.value(`SELECT max(id) FROM remit_outbox`), "delivered")
+	last := s.value(`SELECT max(id) FROM remit_outbox`)
+	s.awaitValue("false", `SELECT EXISTS (SELECT FROM remit_outbox WHERE delivered_at IS NULL AND NOT parked AND id + 0 <= $1)`, last)
 	if errors := s.value(`SELECT coalesce(min(error), '') FROM remit_outbox WHERE error IS NOT NULL`); errors != "" {
 		s.t.Fatalf("a row was rejected: %s", errors)
 	}

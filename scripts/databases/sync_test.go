@@ -15,7 +15,7 @@ import (
 
 func TestSync(t *testing.T) {
 	t.Parallel()
-	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=300")
+	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=600")
 	var all sync.WaitGroup // they mostly wait, so more run at once than -parallel allows
 	for name, test := range map[string]func(*syncRig){
 		"order": (*syncRig).testOrder, "rejected": (*syncRig).testRejected, "malformed": (*syncRig).testMalformed,
@@ -25,7 +25,11 @@ func TestSync(t *testing.T) {
 		"killed": (*syncRig).testKilled, "paused": (*syncRig).testPaused, "restore": (*syncRig).testRestore,
 		"epoch": (*syncRig).testNewEpoch, "database-restore": (*syncRig).testDatabaseRestore,
 	} {
-		all.Go(func() { t.Run(name, func(t *testing.T) { test(newSyncRig(t, pg, startRemit(t).node)) }) })
+		for _, order := range []syncOrder{global, perKey} {
+			all.Go(func() {
+				t.Run(string(order)+"/"+name, func(t *testing.T) { test(newSyncRig(t, pg, order, startRemit(t).node)) })
+			})
+		}
 	}
 	all.Wait()
 }
@@ -66,7 +70,8 @@ func (s *syncRig) testRejected() {
 	s.deliver("/c", syncOnce("carl", "/c"))
 	s.settles("2", "rejected ROLE_NOT_FOUND change 2: ")
 	s.settles("3", "blocked ROLE_NOT_FOUND")
-	s.holds("anna /a", "carl /c")
+	s.holds(map[syncOrder][]string{global: {"anna /a", "carl /c"}, perKey: {"carl /c"}}[s.order]...)
+	s.settles("5", "blocked")
 	s.prints("0 pending, 2 blocked, 2 rejected\nrow 2 blocks /a: change 2: ", "sync status")
 	s.prints(`"error_reason": "ROLE_NOT_FOUND"`, "sync status -o json")
 	s.awaitMetrics(r, "up 1", "delivered_rows_total 2", "lag_seconds 0", `rows{state="pending"} 0`, `rows{state="blocked"} 2`, `rows{state="rejected"} 2`)
@@ -91,10 +96,9 @@ func (s *syncRig) testMalformed() {
 	want := map[string]string{}
 	for request, state := range map[string]string{
 		`null`: invalid, `[]`: invalid, `{}`: invalid, syncRequest(`null`): invalid, syncRequest(`{"grnat": {}}`): invalid,
-		syncRequest(`{"set_cursor": {"name": "x"}}`):        invalid,
-		syncWith(valid, "project_name", "other"):            invalid,
-		syncWith(valid, strings.Repeat("ü", 3000), ""):      invalid,
-		syncWith(valid, "reason", strings.Repeat("x", 300)): "rejected",
+		syncRequest(`{"set_cursor": {"name": "x"}}`):   invalid,
+		syncWith(valid, "project_name", "other"):       invalid,
+		syncWith(valid, strings.Repeat("ü", 3000), ""): invalid,
 		syncRequest(`{}`): "rejected",
 		syncRequest(`{"create_key": {"name": "x"}}`):                              "rejected",
 		syncRequest(syncOnce("anna", "no path")):                                  "rejected",

@@ -36,7 +36,8 @@ type Relay struct {
 	isBacklog bool
 	floor     int64
 	epoch     string // of the tokens in the database
-	// seen is the position of the other relays, since seenAt.
+	// seen is the position of the other relays, since seenAt. It is empty at the start and after an error: the relay then takes over
+	// at once, because waiting would count as working.
 	seen                               string
 	seenAt, verified, tidied, reported time.Time
 	wasUp                              bool
@@ -66,7 +67,7 @@ func (r *Relay) Run(ctx context.Context) error {
 		pause := min(r.PollInterval, verifyInterval) - time.Since(began)
 		if err != nil {
 			// A relay that cannot reach remit must not begin batches while it finds that out.
-			pause, r.verified = retryInterval, time.Time{}
+			pause, r.verified, r.seen = retryInterval, time.Time{}, ""
 		} else if r.isBacklog {
 			continue
 		}
@@ -131,11 +132,13 @@ func (r *Relay) acquire(ctx context.Context) (ok bool, err error) {
 	if r.session = nil; st.inFlight != nil {
 		position, patience = st.inFlight.Value, st.inFlight.patience()
 	}
-	if position != r.seen {
+	switch previous := r.seen; {
+	case previous == "":
+		r.seen = position
+	case previous != position:
 		r.seen, r.seenAt = position, time.Now()
 		return false, nil
-	}
-	if time.Since(r.seenAt) < patience {
+	case time.Since(r.seenAt) < patience:
 		return false, nil
 	}
 	r.session, err = r.takeOver(ctx, st)
