@@ -23,7 +23,7 @@ const transactionNumber = "transaction"
 // ApplySequence dry-runs each transaction after the previous one, and then replicates all of them at once.
 func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenceRequest) (*changesv1.ApplySequenceResponse, error) {
 	c, all := rpc.CallOf(ctx), allChanges(req)
-	if err := s.checkSize(all); err != nil {
+	if err := cmp.Or(validateSequence(req), s.checkSize(all)); err != nil {
 		return nil, err
 	}
 	if hasExpiry(all) {
@@ -82,28 +82,34 @@ func (s *Service) addStep(ctx context.Context, sequence *rpc.Sequence, project s
 	return t, sequence.Add(ctx, step, t.body(step))
 }
 
-// prepareSequence names everyone in each change, and requires the chain of cursor values by which a transaction fails unless the
-// previous one was applied.
+// prepareSequence names everyone in each change.
 func prepareSequence(c *rpc.Call) error {
-	req := c.Request.(*changesv1.ApplySequenceRequest)
+	for i, one := range c.Request.(*changesv1.ApplySequenceRequest).Transactions {
+		if err := nameEveryone(one.GetChanges()); err != nil {
+			return numbered(transactionNumber, i+1, err)
+		}
+	}
+	return nil
+}
+
+// validateSequence requires the chain of cursor values by which a transaction fails unless the previous one was applied.
+func validateSequence(req *changesv1.ApplySequenceRequest) error {
 	if n := len(req.Transactions); n == 0 || n > maxTransactions {
 		return problem.TransactionsNotNamed.With(n, maxTransactions)
 	}
 	var previous *changesv1.SetCursorRequest
 	seen := map[string]bool{}
 	for i, one := range req.Transactions {
-		cursor, err := onlyCursor(one), nameEveryone(one.GetChanges())
+		cursor := onlyCursor(one)
 		seen[cursor.GetExpectedValue()] = true
 		switch {
 		case cursor == nil || seen[cursor.Value] || cmp.Or(cursor.ProjectName, req.ProjectName) != req.ProjectName,
 			previous != nil && (cursor.Name != previous.Name || cursor.ExpectedValue != previous.Value):
-			err = problem.SequenceBroken.With()
+			return numbered(transactionNumber, i+1, problem.SequenceBroken.With())
 		case one.ProjectName != "" || one.DryRun || one.Pagination != nil || one.Everywhere:
-			err = problem.SequenceFields.With()
+			return numbered(transactionNumber, i+1, problem.SequenceFields.With())
 		}
-		if previous = cursor; err != nil {
-			return numbered(transactionNumber, i+1, err)
-		}
+		previous = cursor
 	}
 	return nil
 }
