@@ -117,3 +117,9 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "The relays of {{ $labels.job }} cannot count its rows, so the alerts for lag and rejected rows cannot fire"}
+      # increase alone would miss what a new relay counts before its first scrape.
+      - alert: RemitOutboxRowsHaveWarnings
+        expr: >-
+          sum by (job) ((remit_sync_warnings_total unless remit_sync_warnings_total offset 1h) or increase(remit_sync_warnings_total[1h])) > 0
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.job }} delivered rows with warnings in the last hour, so a revocation may have missed its target"}

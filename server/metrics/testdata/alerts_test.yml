@@ -31,6 +31,7 @@ tests:
       - {series: 'remit_sync_lag_seconds{job="remit-relay", instance="1"}', values: 0x30}
       - {series: 'remit_sync_rows{job="remit-relay", instance="1", state="rejected"}', values: 0x30}
       - {series: 'remit_sync_rows{job="remit-relay", instance="1", state="pending"}', values: 9x30}
+      - {series: 'remit_sync_warnings_total{job="remit-relay", instance="1"}', values: 0x30}
     promql_expr_test:
       - expr: *firing
         eval_time: 20m
@@ -173,6 +174,38 @@ tests:
         eval_time: 20m
         exp_samples:
           - {labels: '{alertname="RemitOutboxBacklogIsUnknown", job="remit-relay-b"}', value: 1}
+
+  - name: a warning
+    interval: 1m
+    input_series:
+      - {series: 'up{job="remit-relay", instance="1"}', values: 1x180}
+      - {series: 'remit_sync_up{job="remit-relay", instance="1"}', values: 1x180}
+      - {series: 'remit_sync_lag_seconds{job="remit-relay", instance="1"}', values: 0x180}
+      - {series: 'remit_sync_warnings_total{job="remit-relay", instance="1"}', values: 0x70 1x110}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 70m
+      - expr: *firing
+        eval_time: 72m
+        exp_samples:
+          - {labels: '{alertname="RemitOutboxRowsHaveWarnings", job="remit-relay"}', value: 1}
+      - expr: *firing
+        eval_time: 140m
+
+  - name: a warning before the first scrape
+    interval: 1m
+    input_series:
+      - {series: 'up{job="remit-relay", instance="1"}', values: 1x90}
+      - {series: 'remit_sync_up{job="remit-relay", instance="1"}', values: 1x90}
+      - {series: 'remit_sync_lag_seconds{job="remit-relay", instance="1"}', values: 0x90}
+      - {series: 'remit_sync_warnings_total{job="remit-relay", instance="1"}', values: 1x90}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="RemitOutboxRowsHaveWarnings", job="remit-relay"}', value: 1}
+      - expr: *firing
+        eval_time: 70m
 
   - name: local replicas reconnect, exit and reload once
     interval: 1m
