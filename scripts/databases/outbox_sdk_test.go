@@ -1,17 +1,20 @@
 package databases
 
 import (
+	"context"
 	"database/sql"
 	"errors"
-	"os"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	sdk "github.com/remit-io/remit/clients/remit"
 	"github.com/remit-io/remit/clients/remit/remitoutbox"
+	"github.com/remit-io/remit/scripts/harness"
 )
 
 // An outboxDriver is one way for an application to reach PostgreSQL.
@@ -44,11 +47,15 @@ func outboxDrivers(t *testing.T, source string) map[string]outboxDriver {
 	}
 }
 
+func outboxSchema(t *testing.T) string {
+	schema, err := harness.Run(harness.Command(t.Context(), nil, "../../bin/remit", "sync", "schema"))
+	must(t, err)
+	return schema
+}
+
 func TestGoOutboxStates(t *testing.T) {
 	db := startPostgres(t)
-	schema, err := os.ReadFile("../../cmd/remit/internal/outbox/schema.sql")
-	must(t, err)
-	_, err = db.Exec(string(schema))
+	_, err := db.Exec(outboxSchema(t))
 	must(t, err)
 	_, err = db.Exec("INSERT INTO remit_outbox_tokens VALUES ('stale', 1, 'stale'), ('', 2, 'reconciled'), ('a', 3, 'older'), ('b''', 4, 'newer'), ('c', 5, 'other')")
 	must(t, err)
@@ -108,5 +115,78 @@ func TestGoOutboxStates(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// beforeQuery calls a function before each query of a pool.
+type beforeQuery struct {
+	*pgxpool.Pool
+	do func()
+}
+
+func (b beforeQuery) QueryRow(ctx context.Context, query string, args ...any) pgx.Row {
+	b.do()
+	return b.Pool.QueryRow(ctx, query, args...)
+}
+
+func TestGoOutboxLabelsAndWarningsInSQLASCII(t *testing.T) {
+	server := startPostgres(t)
+	_, err := server.Exec("CREATE DATABASE ascii ENCODING 'SQL_ASCII' TEMPLATE template0")
+	must(t, err)
+	source := postgresSource(server.address["host"].(string)) + " dbname=ascii"
+	db := open(t, "postgres", source)
+	exec := func(query string, args ...any) {
+		t.Helper()
+		_, err := db.Exec(query, args...)
+		must(t, err)
+	}
+	exec(outboxSchema(t))
+	const deliver = "UPDATE remit_outbox SET delivered_at = now(), token = 'done', warning = 'zoë ' || id WHERE delivered_at IS NULL"
+	enqueue := func(db remitoutbox.DB, key string) int64 {
+		t.Helper()
+		const label = "zoë\u2028😀\x00\x01\xff"
+		changes := []sdk.Change{sdk.SetDisplayName{Resource: "/zoë", Name: label}}
+		id, err := remitoutbox.Enqueue(t.Context(), db, remitoutbox.Entry{OrderingKey: key, Changes: changes, Reason: label})
+		must(t, err)
+		return id
+	}
+	expect := func(got remitoutbox.Result, err error, ids ...int64) {
+		t.Helper()
+		var want []string
+		for _, id := range ids {
+			want = append(want, "zoë "+strconv.FormatInt(id, 10))
+		}
+		if err != nil || got.Token != "done" || !slices.Equal(got.Warnings, want) {
+			t.Errorf("got %q, want the warnings %q: %v", got, want, err)
+		}
+	}
+	exec("INSERT INTO remit_outbox_tokens VALUES ('/zoë', 1, 'done')")
+	drivers := outboxDrivers(t, source)
+	var id int64
+	for _, driver := range drivers {
+		id = enqueue(driver.pool, "/zoë")
+		exec(deliver)
+		got, err := remitoutbox.WaitResult(t.Context(), driver.pool, id, 0)
+		expect(got, err, id)
+		got, err = remitoutbox.WaitAllResult(t.Context(), driver.pool, "/zoë", 0)
+		expect(got, err)
+	}
+
+	pool, err := pgxpool.New(t.Context(), source)
+	must(t, err)
+	defer pool.Close()
+	first, _, last := enqueue(remitoutbox.Pgx(pool), "/zoë"), enqueue(remitoutbox.Pgx(pool), "other"), enqueue(remitoutbox.Pgx(pool), "/zoë")
+	queries := 0
+	got, err := remitoutbox.WaitAllResult(t.Context(), remitoutbox.Pgx(beforeQuery{pool, func() {
+		if queries++; queries == 2 {
+			exec(deliver)
+		}
+	}}), "/zoë", 0)
+	expect(got, err, first, last)
+
+	exec("ALTER VIEW remit_outbox_status RENAME warning TO absent") // as in an earlier release
+	for _, driver := range drivers {
+		got, err := remitoutbox.WaitResult(t.Context(), driver.pool, id, 0)
+		expect(got, err)
 	}
 }

@@ -15,6 +15,16 @@ const maxId = '9223372036854775807';
 // One branch for each partial index, so that it reads no delivered rows.
 const before = 'SELECT max(id + 0) FROM remit_outbox WHERE ordering_key = $1 AND id + 0 < $2';
 const lastQueued = `SELECT greatest((${before} AND delivered_at IS NULL AND NOT parked), (${before} AND parked))::text AS id`;
+const queuedRange = `SELECT min(id)::text AS first, max(id)::text AS last FROM (
+  SELECT id FROM remit_outbox WHERE ordering_key = $1 AND delivered_at IS NULL AND NOT parked
+  UNION ALL SELECT id FROM remit_outbox WHERE ordering_key = $1 AND parked) queued`;
+
+// NULL in a view that an earlier release created, which lacks the column.
+const warning = "to_jsonb(s) ->> 'warning'";
+const warningsInRange = `SELECT string_agg(${warning}, chr(10) ORDER BY id) AS warning
+  FROM remit_outbox_status s WHERE ordering_key = $1 AND id BETWEEN $2 AND $3`;
+
+const labels = new Set(['description', 'display_name', 'reason']);
 
 /** A client or pool of `pg`, or anything else with its `query` method. */
 export interface Queryable {
@@ -30,10 +40,23 @@ export interface Row {
   request: string;
 }
 
+/** Describes delivered rows. */
+export interface Result<Token = string> {
+  /** The revision token. */
+  token: Token;
+  /**
+   * A line for each row that took away something that does not exist. Log them: if a role's name is misspelt, for
+   * example, the access remains.
+   */
+  warnings: string[];
+}
+
 /**
- * Returns a row to insert with an ORM.
+ * Returns a row to insert with an ORM. In display names, descriptions and the reason, NUL and lone surrogates are
+ * dropped.
  *
- * @param orderingKey Usually the tenant. A rejected row blocks later rows with the same key.
+ * @param orderingKey Usually the tenant. A rejected row blocks later rows with the same key, except for their
+ *   revocations if the outbox was created with `--order per-key`.
  */
 export function row(orderingKey: string, changes: readonly Change[], options: RowOptions = {}): Row {
   rejectMisplaced(options);
@@ -41,7 +64,12 @@ export function row(orderingKey: string, changes: readonly Change[], options: Ro
     throw invalid('INVALID_BATCH_SIZE', `the row has ${changes.length} changes: expected 1 to ${maxChanges}`);
   }
   const request = { changes: changeFields(changes), reason: options.reason, on_behalf_of: options.onBehalfOf };
-  return { ordering_key: validKey(orderingKey), request: JSON.stringify(request) };
+  return { ordering_key: validKey(orderingKey), request: JSON.stringify(request, cleanLabel) };
+}
+
+/** Removes only what jsonb cannot store. The relay does the rest. */
+function cleanLabel(field: string, value: unknown): unknown {
+  return labels.has(field) && isString(value) ? value.replace(/\p{Surrogate}/gu, '').replaceAll('\0', '') : value;
 }
 
 /** Inserts a row and returns its ID. Pass the connection of your transaction: a pool would commit the row on its own. */
@@ -63,6 +91,15 @@ export async function enqueue(
  * @throws {RemitError} `OUTBOX_ROW_REJECTED`, `OUTBOX_ROW_BLOCKED`, `OUTBOX_ROW_NOT_FOUND` or `OUTBOX_TIMEOUT`.
  */
 export async function wait(db: Queryable, id: string | number | bigint, options: CallOptions = {}): Promise<string> {
+  return (await waitResult(db, id, options)).token;
+}
+
+/** Like `wait`, and also returns the row's warning. */
+export async function waitResult(
+  db: Queryable,
+  id: string | number | bigint,
+  options: CallOptions = {},
+): Promise<Result> {
   return withTimeout(options, { row: String(id) }, (signal) => poll(db, String(id), signal));
 }
 
@@ -76,16 +113,42 @@ export async function waitAll(
   options: CallOptions = {},
 ): Promise<string | undefined> {
   const awaited: { row?: string } = {};
+  return withTimeout(options, awaited, (signal) => pollAll(db, orderingKey, awaited, signal));
+}
+
+/**
+ * Like `waitAll`, and also returns the warnings of the rows that were still queued when it was called. Your own row may be
+ * delivered before that, so use `waitResult` for its warning.
+ */
+export async function waitAllResult(
+  db: Queryable,
+  orderingKey: string,
+  options: CallOptions = {},
+): Promise<Result<string | undefined>> {
+  const awaited: { row?: string } = {};
   return withTimeout(options, awaited, async (signal) => {
-    // A row with a lower ID can have been committed, and so be delivered, later.
-    for (;;) {
-      const last = await queryOne(db, lastQueued, [validKey(orderingKey), awaited.row ?? maxId]);
-      signal.throwIfAborted();
-      if (last?.id === null) return token(db, orderingKey);
-      awaited.row = column(last, 'id');
-      await poll(db, awaited.row, signal);
-    }
+    const queued = await queryOne(db, queuedRange, [validKey(orderingKey)]);
+    const latest = await pollAll(db, orderingKey, awaited, signal);
+    if (queued?.first === null) return { token: latest, warnings: [] };
+    const found = await queryOne(db, warningsInRange, [orderingKey, column(queued, 'first'), column(queued, 'last')]);
+    return { token: latest, warnings: warningsOf(found) };
   });
+}
+
+async function pollAll(
+  db: Queryable,
+  orderingKey: string,
+  awaited: { row?: string },
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  // A row with a lower ID can have been committed, and so be delivered, later.
+  for (;;) {
+    const last = await queryOne(db, lastQueued, [validKey(orderingKey), awaited.row ?? maxId]);
+    signal.throwIfAborted();
+    if (last?.id === null) return token(db, orderingKey);
+    awaited.row = column(last, 'id');
+    await poll(db, awaited.row, signal);
+  }
 }
 
 async function withTimeout<T>(
@@ -117,18 +180,22 @@ export async function token(db: Queryable, ...orderingKeys: string[]): Promise<s
   return latest && column(latest, 'token');
 }
 
-async function poll(db: Queryable, id: string, signal: AbortSignal): Promise<string> {
-  const sql = 'SELECT state, token, rejected_id::text, error_reason, error FROM remit_outbox_status WHERE id = $1';
+async function poll(db: Queryable, id: string, signal: AbortSignal): Promise<Result> {
+  const sql = `SELECT state, token, rejected_id::text, error_reason, error, ${warning} AS warning FROM remit_outbox_status s WHERE id = $1`;
   for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(2 * pauseMs, maxPauseMs)) {
     const status = await queryOne(db, sql, [id]);
     if (!status) {
       const message = `outbox row ${id} does not exist: it is not committed yet, or was rolled back, skipped or pruned`;
       throw new RemitError('NOT_FOUND', 'OUTBOX_ROW_NOT_FOUND', message, { row: id });
     }
-    if (status.state === 'delivered') return column(status, 'token');
+    if (status.state === 'delivered') return { token: column(status, 'token'), warnings: warningsOf(status) };
     if (status.state === 'rejected' || status.state === 'blocked') throw rejection(id, status);
     await sleep(pauseMs, { signal });
   }
+}
+
+function warningsOf(record: Answer | undefined): string[] {
+  return isString(record?.warning) ? record.warning.split('\n') : [];
 }
 
 function rejection(id: string, status: Answer): RemitError {

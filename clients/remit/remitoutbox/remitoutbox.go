@@ -20,6 +20,7 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/clients/remit"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -30,6 +31,7 @@ const (
 	// RowRejected means that remit rejected the row. The metadata has row, rejected_row and error_reason.
 	RowRejected = "OUTBOX_ROW_REJECTED"
 	// RowBlocked means that remit rejected an earlier row with the same ordering key. The metadata is the same.
+	// In per-key order, the revocations of a rejected or blocked row are already in effect.
 	RowBlocked = "OUTBOX_ROW_BLOCKED"
 	// RowNotFound means that the row is uncommitted, or was rolled back, skipped or pruned.
 	RowNotFound = "OUTBOX_ROW_NOT_FOUND"
@@ -70,9 +72,11 @@ func Pgx[R scanner](db interface {
 	return DB{func(ctx context.Context, query string, args ...any) scanner { return db.QueryRow(ctx, query, args...) }, isTransaction}
 }
 
-// An Entry is a transaction for remit.
+// An Entry is a transaction for remit. In its display names, descriptions and reason, NUL and invalid UTF-8 are
+// dropped, so that they cannot fail your transaction.
 type Entry struct {
-	// OrderingKey is usually the tenant. A rejected row blocks the later rows with the same key.
+	// OrderingKey is usually the tenant. A rejected row blocks the later rows with the same key, except for
+	// their revocations if the outbox was created with --order per-key.
 	OrderingKey        string
 	Changes            []remit.Change
 	Reason, OnBehalfOf string // for the history
@@ -89,13 +93,34 @@ func (e Entry) Row() (Row, error) {
 	if len(e.Changes) == 0 {
 		return Row{}, invalid("INVALID_BATCH_SIZE", "the entry has 0 changes: add at least one")
 	}
+	changes := remit.ChangeMessages(e.Changes)
+	for _, change := range changes {
+		cleanLabels(change.ProtoReflect())
+	}
 	request, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(&changesv1.ApplyRequest{
-		Changes: remit.ChangeMessages(e.Changes), Reason: e.Reason, OnBehalfOf: e.OnBehalfOf,
+		Changes: changes, Reason: cleanLabel(e.Reason), OnBehalfOf: e.OnBehalfOf,
 	})
 	if err != nil {
 		return Row{}, invalid("INVALID_TEXT", "the entry contains a string that is not valid UTF-8: "+err.Error())
 	}
 	return Row{e.OrderingKey, string(request)}, nil
+}
+
+func cleanLabels(message protoreflect.Message) {
+	for field, value := range message.Range {
+		switch {
+		case field.IsList() || field.IsMap():
+		case field.Message() != nil:
+			cleanLabels(value.Message())
+		case field.Name() == "display_name" || field.Name() == "description":
+			message.Set(field, protoreflect.ValueOfString(cleanLabel(value.String())))
+		}
+	}
+}
+
+// cleanLabel removes only what jsonb cannot store. The relay does the rest.
+func cleanLabel(text string) string {
+	return strings.ReplaceAll(strings.ToValidUTF8(text, ""), "\x00", "")
 }
 
 func emptyKey() error {
@@ -126,11 +151,29 @@ func Enqueue(ctx context.Context, tx DB, entry Entry) (id int64, err error) {
 // Wait waits until a committed row is delivered, and returns its revision token. A timeout of 0 means 10
 // seconds. It needs a pool or a connection, because a transaction may never see the delivery.
 func Wait(ctx context.Context, db DB, id int64, timeout time.Duration) (token string, err error) {
+	result, err := WaitResult(ctx, db, id, timeout)
+	return result.Token, err
+}
+
+// A Result describes delivered rows.
+type Result struct {
+	// Token is the revision token.
+	Token string
+	// Warnings has a line for each row that took away something that does not exist. Log them: if a role's name is
+	// misspelt, for example, the access remains.
+	Warnings []string
+}
+
+// WaitResult is like [Wait], and also returns the row's warning.
+func WaitResult(ctx context.Context, db DB, id int64, timeout time.Duration) (Result, error) {
 	if db.isTransaction {
-		return "", inTransaction()
+		return Result{}, inTransaction()
 	}
 	return waitUntil(ctx, db, id, time.Now().Add(cmp.Or(timeout, defaultTimeout)))
 }
+
+// warning is NULL in a view that an earlier release created, which lacks the column.
+const warning = "to_jsonb(s) ->> 'warning'"
 
 // lastQueued has a branch for each partial index, so that it reads no delivered rows.
 const lastQueued = `SELECT greatest(
@@ -160,17 +203,54 @@ func WaitAll(ctx context.Context, db DB, orderingKey string, timeout time.Durati
 	}
 }
 
-func waitUntil(ctx context.Context, db DB, id int64, deadline time.Time) (string, error) {
+const (
+	queuedRange = `SELECT min(id), max(id) FROM (
+	SELECT id FROM remit_outbox WHERE ordering_key = $1 AND delivered_at IS NULL AND NOT parked
+	UNION ALL SELECT id FROM remit_outbox WHERE ordering_key = $1 AND parked) queued`
+	warningsInRange = "SELECT string_agg(" + warning + ", chr(10) ORDER BY id) FROM remit_outbox_status s WHERE ordering_key = $1 AND id BETWEEN $2 AND $3"
+)
+
+// WaitAllResult is like [WaitAll], and also returns the warnings of the rows that were still queued when it was called.
+// Your own row may be delivered before that, so use [WaitResult] for its warning.
+func WaitAllResult(ctx context.Context, db DB, orderingKey string, timeout time.Duration) (Result, error) {
+	if db.isTransaction {
+		return Result{}, inTransaction()
+	}
+	bounded, cancel := context.WithTimeout(ctx, cmp.Or(timeout, defaultTimeout)+queryGrace)
+	defer cancel()
+	var first, last sql.NullInt64
+	if err := db.queryRow(bounded, queuedRange, orderingKey).Scan(&first, &last); err != nil {
+		return Result{}, fmt.Errorf("remit: cannot read the outbox: %w", err)
+	}
+	token, err := WaitAll(ctx, db, orderingKey, timeout)
+	if err != nil || !first.Valid {
+		return Result{Token: token}, err
+	}
+	var warnings sql.NullString
+	if err := db.queryRow(bounded, warningsInRange, orderingKey, first.Int64, last.Int64).Scan(&warnings); err != nil {
+		return Result{}, fmt.Errorf("remit: cannot read the outbox's warnings: %w", err)
+	}
+	return Result{token, lines(warnings.String)}, nil
+}
+
+func lines(text string) []string {
+	if text == "" {
+		return nil
+	}
+	return strings.Split(text, "\n")
+}
+
+func waitUntil(ctx context.Context, db DB, id int64, deadline time.Time) (Result, error) {
 	bounded, cancel := context.WithDeadline(ctx, deadline.Add(queryGrace))
 	defer cancel()
 	for pause := firstPause; ; pause = min(2*pause, maxPause) {
-		switch token, err := poll(bounded, db, id); {
-		case token != "" || err != nil && bounded.Err() == nil:
-			return token, err
+		switch result, err := poll(bounded, db, id); {
+		case result.Token != "" || err != nil && bounded.Err() == nil:
+			return result, err
 		case ctx.Err() != nil:
-			return "", fmt.Errorf("remit: stopped waiting for outbox row %d, which stays queued: %w", id, ctx.Err())
+			return Result{}, fmt.Errorf("remit: stopped waiting for outbox row %d, which stays queued: %w", id, ctx.Err())
 		case !time.Now().Before(deadline):
-			return "", rowError(codes.DeadlineExceeded, Timeout, id,
+			return Result{}, rowError(codes.DeadlineExceeded, Timeout, id,
 				"was not delivered in time, and stays queued: check that it is committed and that remit sync is running")
 		}
 		select {
@@ -181,28 +261,28 @@ func waitUntil(ctx context.Context, db DB, id int64, deadline time.Time) (string
 }
 
 // poll returns no token and no error for a pending row.
-func poll(ctx context.Context, db DB, id int64) (string, error) {
+func poll(ctx context.Context, db DB, id int64) (Result, error) {
 	// The join always has a result, because drivers differ in their error for no rows.
-	const query = "SELECT state, token, rejected_id::text, error_reason, error FROM (SELECT) one LEFT JOIN remit_outbox_status ON id = $1"
-	var state, delivered, rejected, cause, message sql.NullString
-	if err := db.queryRow(ctx, query, id).Scan(&state, &delivered, &rejected, &cause, &message); err != nil {
-		return "", fmt.Errorf("remit: cannot read outbox row %d: %w", id, err)
+	const query = "SELECT state, token, rejected_id::text, error_reason, error, " + warning + " FROM (SELECT) one LEFT JOIN remit_outbox_status s ON id = $1"
+	var state, delivered, rejected, cause, message, warnings sql.NullString
+	if err := db.queryRow(ctx, query, id).Scan(&state, &delivered, &rejected, &cause, &message, &warnings); err != nil {
+		return Result{}, fmt.Errorf("remit: cannot read outbox row %d: %w", id, err)
 	}
 	var err *remit.Error
 	switch state.String {
 	case "delivered":
-		return delivered.String, nil
+		return Result{delivered.String, lines(warnings.String)}, nil
 	case "":
-		return "", rowError(codes.NotFound, RowNotFound, id, "does not exist: it is uncommitted, or was rolled back, skipped or pruned")
+		return Result{}, rowError(codes.NotFound, RowNotFound, id, "does not exist: it is uncommitted, or was rolled back, skipped or pruned")
 	case "rejected":
 		err = rowError(codes.FailedPrecondition, RowRejected, id, "was rejected: %s", message.String)
 	case "blocked":
 		err = rowError(codes.FailedPrecondition, RowBlocked, id, "is blocked by row %s, which was rejected: %s", rejected.String, message.String)
 	default:
-		return "", nil
+		return Result{}, nil
 	}
 	err.Metadata["rejected_row"], err.Metadata["error_reason"] = rejected.String, cause.String
-	return "", err
+	return Result{}, err
 }
 
 func rowError(code codes.Code, reason string, id int64, format string, args ...any) *remit.Error {

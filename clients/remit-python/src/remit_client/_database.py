@@ -117,4 +117,6 @@ async def _async_execute(db: Any, query: Query) -> Row:
 
 
 def _as_tuple(row: Any) -> Row:
-    return tuple(row.values() if isinstance(row, Mapping) else row or ())
+    values = row.values() if isinstance(row, Mapping) else row or ()
+    # Text is bytes where the query converts it, and everywhere with psycopg's client encoding SQL_ASCII.
+    return tuple(str(v, "utf-8", "replace") if isinstance(v, bytes | memoryview) else v for v in values)

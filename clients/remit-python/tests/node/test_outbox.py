@@ -1,4 +1,5 @@
 import asyncio
+import json
 import subprocess
 from contextlib import closing
 
@@ -10,7 +11,7 @@ from psycopg.rows import dict_row
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, declarative_base
 
-from remit_client import Grant, RemitError, outbox
+from remit_client import CreateGroup, Grant, RemitError, SetDisplayName, outbox
 
 
 @pytest.fixture(scope="module")
@@ -111,3 +112,89 @@ def test_a_reconciliation_gives_every_key_a_token(url):
     with psycopg.connect(url) as db, db.transaction(force_rollback=True):
         db.execute("INSERT INTO remit_outbox_tokens VALUES ('old', 1, 'a'), ('', 2, 'b'), ('new', 3, 'c')")
         assert [outbox.token(db, key) for key in ("none", "old", "new")] == ["b", "b", "c"]
+
+
+LABEL, CLEANED = "zoë\u2028😀\0\x01\ud800!\udc00", "zoë\u2028😀\x01!"
+
+
+@pytest.fixture(scope="module")
+def ascii_url(node, url):
+    """A database without a relay."""
+    with psycopg.connect(url, autocommit=True) as db:
+        db.execute("CREATE DATABASE ascii ENCODING 'SQL_ASCII' TEMPLATE template0")
+    url = url.replace("/postgres?", "/ascii?")
+    node.cli("sync", "init", "--database", url)
+    return url
+
+
+@pytest.fixture
+def relay(ascii_url):
+    """Runs the statements of a relay."""
+    with psycopg.connect(ascii_url, autocommit=True, client_encoding="utf8") as db:
+        db.execute("TRUNCATE remit_outbox, remit_outbox_tokens RESTART IDENTITY")
+        db.execute("INSERT INTO remit_outbox_tokens VALUES ('/zoë', 1, 'done')")
+        yield db.execute
+
+
+DELIVER = "UPDATE remit_outbox SET delivered_at = now(), token = 'done', warning = 'zoë ' || id"
+
+
+@pytest.mark.parametrize("name", DRIVERS)
+def test_sql_ascii(ascii_url, relay, name):
+    # SQLAlchemy itself cannot connect with the client encoding SQL_ASCII.
+    db = DRIVERS[name](ascii_url + ("&client_encoding=utf8" if name in ("session", "connection") else ""))
+    if name == "django":
+        db.settings_dict["NAME"] = "ascii"
+    with closing(db):
+        changes = [SetDisplayName("/zoë", LABEL), CreateGroup("group:zoë", description=LABEL)]
+        row = outbox.enqueue(db, "/zoë", changes, reason=LABEL)
+        db.commit()
+        [stored] = relay("SELECT request FROM remit_outbox").fetchone()
+        assert stored == json.loads(outbox.row("/zoë", changes, reason=LABEL)["request"])
+        display, group = stored["changes"]
+        assert stored["reason"] == display["set_display_name"]["display_name"] == CLEANED
+        assert group["create_group"] == {"name": "group:zoë", "description": CLEANED}
+
+        relay("UPDATE remit_outbox SET error_reason = 'WHY', error = 'no zoë'")
+        with pytest.raises(RemitError, match=r"\(no zoë\).*OUTBOX_ROW_REJECTED") as caught:
+            outbox.wait(db, row)
+        assert caught.value.metadata["error_reason"] == "WHY"
+        relay(DELIVER)
+        assert outbox.wait_result(db, row) == outbox.Result("done", ("zoë 1",))
+        assert outbox.wait(db, row) == outbox.wait_all(db, "/zoë") == outbox.token(db, "/zoë") == "done"
+
+
+def test_a_row_has_no_escapes_that_sql_ascii_rejects(relay):
+    row = outbox.row("key", [Grant("zoë😀", "/a", roles="reader")])
+    relay("INSERT INTO remit_outbox (ordering_key, request) VALUES (%(ordering_key)s, %(request)s)", row)
+
+
+def test_the_client_encoding_does_not_limit_a_row(url):
+    with psycopg.connect(url, client_encoding="latin1") as db, db.transaction(force_rollback=True):
+        outbox.enqueue(db, "key", [SetDisplayName("/a", LABEL)])
+
+
+@pytest.mark.parametrize("identifier", ["a\0", "a\ud800"])
+def test_identifiers_are_not_cleaned(url, identifier):
+    for name, author in (identifier, "anna"), ("anna", identifier):
+        with psycopg.connect(url) as db, pytest.raises(psycopg.DataError), db.transaction():
+            outbox.enqueue(db, "key", [Grant(name, "/a", roles="reader")], on_behalf_of=author)
+
+
+def test_warnings(ascii_url, relay, monkeypatch):
+    with psycopg.connect(ascii_url, autocommit=True) as db:
+        for key in "/zoë", "/zoë", "other", "/zoë":
+            outbox.enqueue(db, key, [Grant("anna", "/a", roles="reader")])
+        relay(f"{DELIVER} WHERE id = 1")
+        monkeypatch.setattr("time.sleep", lambda _: relay(DELIVER))
+        assert outbox.wait_all_result(db, "/zoë") == outbox.Result("done", ("zoë 2", "zoë 4"))
+
+    async def main():
+        async with await psycopg.AsyncConnection.connect(ascii_url) as db:
+            assert await outbox.async_wait_result(db, 1) == outbox.Result("done", ("zoë 1",))
+            assert await outbox.async_wait_all_result(db, "/zoë") == outbox.Result("done")
+            relay("ALTER VIEW remit_outbox_status RENAME warning TO absent")  # as in an earlier release
+            assert await outbox.async_wait_result(db, 1) == outbox.Result("done")
+            relay("ALTER VIEW remit_outbox_status RENAME absent TO warning")
+
+    asyncio.run(main())

@@ -69,3 +69,45 @@ test('wait returns the token of a delivered row, or the error that blocks it', a
   assert.ok(reconciled && reconciled !== token);
   assert.equal(await outbox.token(db, tenant), reconciled);
 });
+
+test('labels and warnings, in a SQL_ASCII database', async (t) => {
+  await db.query("CREATE DATABASE ascii ENCODING 'SQL_ASCII' TEMPLATE template0 LOCALE_PROVIDER libc");
+  await node.cli('sync', 'init', '--database', database.replace('/postgres?', '/ascii?'));
+  const ascii = new Client({ ...postgres.connection, database: 'ascii' });
+  await ascii.connect();
+  t.after(() => ascii.end());
+
+  const [label, cleaned] = ['zoë\u2028😀\0\x01\ud800!\udc00', 'zoë\u2028😀\x01!'];
+  const changes = [
+    { kind: 'set_display_name', resource: '/zoë', name: label },
+    { kind: 'create_group', name: 'group:zoë', description: label },
+  ] as const;
+  for (const key of ['/zoë', '/zoë', 'other', '/zoë']) await outbox.enqueue(ascii, key, changes, { reason: label });
+  const request = {
+    changes: [
+      { set_display_name: { resource_uri: '/zoë', display_name: cleaned } },
+      { create_group: { name: 'group:zoë', description: cleaned } },
+    ],
+    reason: cleaned,
+  };
+  assert.deepEqual((await ascii.query('SELECT DISTINCT request FROM remit_outbox')).rows, [{ request }]);
+
+  const deliver = "UPDATE remit_outbox SET delivered_at = now(), token = 'done', warning = 'zoë ' || id";
+  await ascii.query(`${deliver} WHERE id = 1; INSERT INTO remit_outbox_tokens VALUES ('/zoë', 1, 'done')`);
+  assert.deepEqual(await outbox.waitResult(ascii, 1), { token: 'done', warnings: ['zoë 1'] });
+  // The connection runs the delivery after the first query of the wait.
+  const [all] = await Promise.all([outbox.waitAllResult(ascii, '/zoë'), ascii.query(deliver)]);
+  assert.deepEqual(all, { token: 'done', warnings: ['zoë 2', 'zoë 4'] });
+  assert.deepEqual(await outbox.waitAllResult(ascii, '/zoë'), { token: 'done', warnings: [] });
+  await ascii.query('ALTER VIEW remit_outbox_status RENAME warning TO absent'); // as in an earlier release
+  assert.deepEqual(await outbox.waitResult(ascii, 1), { token: 'done', warnings: [] });
+});
+
+test('identifiers are not cleaned', async () => {
+  for (const identifier of ['a\0', 'a\ud800']) {
+    await assert.rejects(outbox.enqueue(db, 'ws', [reader(identifier)]), { code: /^22P0[25]$/ });
+    await assert.rejects(outbox.enqueue(db, 'ws', [reader('anna')], { onBehalfOf: identifier }), {
+      code: /^22P0[25]$/,
+    });
+  }
+});
