@@ -67,13 +67,14 @@ class Access:
     def revoke(self, row: m.Row) -> None:
         self.changes += self._grant_and_revoke(row)[1:]
 
-    def enqueue(self) -> None:
-        if self.changes:
-            outbox.enqueue(self.db, self.tenant, self.changes, on_behalf_of=self.principal)
-            self.changes = []
+    def enqueue(self) -> int | None:
+        changes, self.changes = self.changes, []
+        return outbox.enqueue(self.db, self.tenant, changes, on_behalf_of=self.principal) if changes else None
 
-    def wait(self, timeout: float) -> None:
-        outbox.wait_all(self.db, self.tenant, timeout=timeout)
+    def wait(self, timeout: float, row_id: int | None = None) -> outbox.Result:
+        if row_id is None:
+            return outbox.wait_all_result(self.db, self.tenant, timeout=timeout)
+        return outbox.wait_result(self.db, row_id, timeout=timeout)
 
     def _grant_and_revoke(self, row: m.Row) -> tuple[rc.Change, rc.Change] | tuple[()]:
         match row:

@@ -1,5 +1,6 @@
 """One request's view of one workspace: it loads and saves only that workspace's rows."""
 
+import logging
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from functools import cached_property
@@ -13,6 +14,7 @@ from .authz import Access, RemitError
 from .models import Folder, Member, Row, Share, TenantRow, User, Workspace
 
 T = TypeVar("T", bound=TenantRow)
+log = logging.getLogger(__name__)
 
 DELIVERY_TIMEOUT = 10.0
 NOT_FOUND = "This page does not exist, or you do not have access to it."
@@ -38,16 +40,21 @@ class Tenant:
         document could be moved into a folder that is private only in the database.
         """
         self.db.refresh(self.workspace, with_for_update=True)
-        self.access.wait(DELIVERY_TIMEOUT)
+        self._wait()
 
     def commit(self) -> None:
         """Commit the rows with their outbox row, and return only once the change is in effect."""
-        self.access.enqueue()
+        row_id = self.access.enqueue()
         self.db.commit()
         try:
-            self.access.wait(DELIVERY_TIMEOUT)
+            self._wait(row_id)
         except RemitError as error:
             raise PendingError from error
+
+    def _wait(self, row_id: int | None = None) -> None:
+        # A revocation that names something missing is delivered, but may not have removed what it was meant to.
+        for warning in self.access.wait(DELIVERY_TIMEOUT, row_id).warnings:
+            log.warning("%s: %s", self.access.tenant, warning)
 
     def require(self, permission: str, row: Row, *, assistant: bool = False) -> None:
         held = self.access.permissions(row, assistant=assistant)
