@@ -82,7 +82,7 @@ def create_tables(url: str) -> Engine:
 @contextmanager
 def relay(binary: str, env: dict[str, str], url: str) -> Iterator[subprocess.Popen[bytes]]:
     env = {**env, "REMIT_DATABASE": url, "REMIT_KEY": create_key(binary, env, "relay", "editor")}
-    subprocess.run([binary, "sync", "init"], env=env, check=True, stdout=subprocess.DEVNULL)
+    subprocess.run([binary, "sync", "init", "--order", "per-key"], env=env, check=True, stdout=subprocess.DEVNULL)
     with running(binary, "sync", env=env) as process:
         yield process
 

@@ -11,7 +11,7 @@ from unittest.mock import patch
 import pytest
 import uvicorn
 from cluster import Cluster
-from remit_client import Remit
+from remit_client import Remit, Revoke
 from support import id_of
 
 from demo import services
@@ -139,6 +139,15 @@ def test_an_outsider_does_not_wait_for_the_workspace(system, anna, visit, worksp
     with paused(system.relay):
         responses = [user.submit(f"{workspace}/folders", name="a") for user in (anna, visit("ben"), visit("hana"))]
     assert [response.status_code for response in responses] == [202, 503, 404]
+
+
+def test_a_warning_is_logged(anna, workspace, caplog):
+    def misspell(access, row):
+        access.changes.append(Revoke("user:1", access.tenant, roles="veiwer"))
+
+    with patch.object(authz.Access, "grant", misspell):
+        anna.do(f"{workspace}/folders", name="a")
+    assert "veiwer" in caplog.text
 
 
 def test_the_assistant_cannot_summarize_what_it_cannot_read(system, anna, workspace):

@@ -1,4 +1,4 @@
-"""Validates writes before they are committed. An outbox row that remit rejects would block its workspace."""
+"""Validates writes before they are committed. An outbox row that remit rejects would make its workspace read-only."""
 
 from graphlib import CycleError, TopologicalSorter
 from typing import Annotated
