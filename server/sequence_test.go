@@ -69,7 +69,7 @@ func TestApplySequence(t *testing.T) {
 				{next, dryRun}, {next, {}}, {next, cursorStep("4", "6", "")}, {next, cursorStep("5", "4", "")}, {next, cursorStep("5", "5", "")},
 				{next, cursorStep("6", "7", "", cursorStep("5", "6", "").Changes...)},
 			},
-			"INVALID_TEXT": {{cursorStep("4", "5", "a\tb")}},
+			"INVALID_NAME": {{cursorStep("4", "5", "a\tb")}},
 		} {
 			for _, all := range requests {
 				_, err := apply(all...)

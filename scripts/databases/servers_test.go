@@ -138,14 +138,21 @@ func newPostgres(t *testing.T, dir string, settings ...string) *postgresServer {
 	data := filepath.Join(dir, "data")
 	_, err := harness.Run(postgres(t, "initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "--locale=C", "--auth=trust", "--no-sync"))
 	must(t, err)
-	p := &postgresServer{dir: dir, args: []string{"-D", data, "-k", dir, "-p", "5432", "-c", "listen_addresses="}}
+	p := &postgresServer{dir: dir}
+	p.run(t, data, settings...)
+	return p
+}
+
+// run starts the server on existing data, until the test ends.
+func (p *postgresServer) run(t *testing.T, data string, settings ...string) {
+	t.Helper()
+	p.args = []string{"-D", data, "-k", p.dir, "-p", "5432", "-c", "listen_addresses="}
 	for _, setting := range settings {
 		p.args = append(p.args, "-c", setting)
 	}
 	t.Cleanup(func() { p.End(syscall.SIGQUIT, harness.Timeout) })
-	p.db = open(t, "postgres", postgresSource(dir))
+	p.db = open(t, "postgres", postgresSource(p.dir))
 	p.start(t)
-	return p
 }
 
 func (p *postgresServer) start(t *testing.T) {

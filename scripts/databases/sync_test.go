@@ -11,26 +11,44 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/testsize"
 )
 
 func TestSync(t *testing.T) {
 	t.Parallel()
-	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=600")
+	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=300")
 	var all sync.WaitGroup // they mostly wait, so more run at once than -parallel allows
-	for name, test := range map[string]func(*syncRig){
-		"order": (*syncRig).testOrder, "rejected": (*syncRig).testRejected, "malformed": (*syncRig).testMalformed,
-		"expiry": (*syncRig).testExpiry, "history": (*syncRig).testHistory, "pruning": (*syncRig).testPruning,
-		"limits": (*syncRig).testRateLimits, "configuration": (*syncRig).testConfiguration, "blocked": (*syncRig).testManyBlocked,
-		"large": (*syncRig).testLargeRows, "group": (*syncRig).testRecreatedGroup, "removal": (*syncRig).testRemovals,
-		"killed": (*syncRig).testKilled, "paused": (*syncRig).testPaused, "restore": (*syncRig).testRestore,
-		"epoch": (*syncRig).testNewEpoch, "database-restore": (*syncRig).testDatabaseRestore,
-	} {
-		for _, order := range []syncOrder{global, perKey} {
-			all.Go(func() {
-				t.Run(string(order)+"/"+name, func(t *testing.T) { test(newSyncRig(t, pg, order, startRemit(t).node)) })
-			})
+	running := make(chan struct{}, 10)
+	run := func(tests map[string]func(*syncRig), orders ...syncOrder) {
+		for name, test := range tests {
+			for _, order := range orders {
+				running <- struct{}{}
+				all.Go(func() {
+					defer func() { <-running }()
+					t.Run(string(order)+"/"+name, func(t *testing.T) { test(newSyncRig(t, pg, order, startRemit(t).node)) })
+				})
+			}
 		}
 	}
+	run(map[string]func(*syncRig){
+		"order": (*syncRig).testOrder, "rejected": (*syncRig).testRejected, "malformed": (*syncRig).testMalformed, "gone": (*syncRig).testGone,
+		"blocked": (*syncRig).testManyBlocked, "removal": (*syncRig).testRemovals, "killed": (*syncRig).testKilled,
+		"paused": (*syncRig).testPaused, "restore": (*syncRig).testRestore, "released": (*syncRig).testReleasedRelay,
+	}, global, perKey)
+	// These take the same paths in both orders, for the most part.
+	run(map[string]func(*syncRig){
+		"expiry": (*syncRig).testExpiry, "history": (*syncRig).testHistory, "pruning": (*syncRig).testPruning, "labels": (*syncRig).testLabels,
+		"limits": (*syncRig).testRateLimits, "configuration": (*syncRig).testConfiguration, "large": (*syncRig).testLargeRows,
+		"group": (*syncRig).testRecreatedGroup, "epoch": (*syncRig).testNewEpoch, "database-restore": (*syncRig).testDatabaseRestore,
+		"status": (*syncRig).testStatus, "cut-off": (*syncRig).testResetCutOff, "rls": (*syncRig).testRowLevelSecurity,
+		"serializable": (*syncRig).testSerializable, "snapshot": (*syncRig).testOldSnapshot, "sql-ascii": (*syncRig).testSQLASCII,
+		"pgbouncer": (*syncRig).testPgBouncer,
+	}, []syncOrder{perKey, global}[:min(testsize.Of(1, 2), 2)]...)
+	run(map[string]func(*syncRig){
+		"early": (*syncRig).testEarly, "early-renames": (*syncRig).testEarlyBesideRenames, "early-since": (*syncRig).testEarlyUnchangedSince,
+		"early-restore": (*syncRig).testEarlyAfterRestore, "fairness": (*syncRig).testFairness,
+	}, perKey)
+	run(map[string]func(*syncRig){"privileges": (*syncRig).testDefaultPrivileges, "upgrade": (*syncRig).testUpgrade}, global)
 	all.Wait()
 }
 

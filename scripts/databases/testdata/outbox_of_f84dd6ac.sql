@@ -1,0 +1,53 @@
+-- The application inserts ordering_key and request. remit sync sets the other columns.
+CREATE TABLE IF NOT EXISTS remit_outbox (
+    id           bigint GENERATED ALWAYS AS IDENTITY (CACHE 1) PRIMARY KEY, -- cached IDs would be out of order
+    ordering_key text NOT NULL CHECK (octet_length(ordering_key) BETWEEN 1 AND 2048),
+    request      jsonb NOT NULL,
+    bytes        integer GENERATED ALWAYS AS (octet_length(request::text)) STORED CONSTRAINT remit_outbox_request_check CHECK (bytes <= 1048576),
+    created_at   timestamptz NOT NULL DEFAULT clock_timestamp(),
+    progress     integer NOT NULL DEFAULT 0, -- changes already applied, in a row with a large removal
+    parked       boolean NOT NULL DEFAULT false, -- rejected or blocked, so polls need not read it
+    batch        bigint,
+    token        text,
+    delivered_at timestamptz,
+    error_reason text,
+    error        text
+);
+-- With id + 0, the planner cannot choose the primary key instead.
+CREATE INDEX IF NOT EXISTS remit_outbox_pending ON remit_outbox ((id + 0)) WHERE delivered_at IS NULL AND NOT parked;
+CREATE INDEX IF NOT EXISTS remit_outbox_parked ON remit_outbox (ordering_key, (id + 0)) WHERE parked;
+CREATE INDEX IF NOT EXISTS remit_outbox_rejected ON remit_outbox (ordering_key, (id + 0)) WHERE error IS NOT NULL;
+CREATE INDEX IF NOT EXISTS remit_outbox_delivered ON remit_outbox (delivered_at) WHERE delivered_at IS NOT NULL;
+
+-- The revision token of the latest delivery for each ordering key. The key '' has that of the latest reconciliation or
+-- reset, which applies to all keys: read it with your own, and use the token of the highest batch.
+CREATE TABLE IF NOT EXISTS remit_outbox_tokens (
+    ordering_key text PRIMARY KEY,
+    batch        bigint NOT NULL,
+    token        text NOT NULL
+);
+
+-- The relays' position, and the batch in flight.
+CREATE TABLE IF NOT EXISTS remit_outbox_state (
+    singleton    boolean PRIMARY KEY DEFAULT true CHECK (singleton),
+    cursor_name  text NOT NULL DEFAULT 'outbox-' || gen_random_uuid(),
+    cursor_value text NOT NULL DEFAULT '',
+    in_flight    jsonb
+);
+
+-- A blocked row has the error of the rejected row that it waits for.
+CREATE OR REPLACE VIEW remit_outbox_status AS
+SELECT o.id, o.ordering_key, o.created_at, o.token,
+    CASE
+        WHEN o.delivered_at IS NOT NULL THEN 'delivered'
+        WHEN r.id = o.id THEN 'rejected'
+        WHEN r.id IS NOT NULL THEN 'blocked'
+        ELSE 'pending'
+    END AS state,
+    r.id AS rejected_id, r.error_reason, r.error
+FROM remit_outbox o
+LEFT JOIN LATERAL (
+    SELECT id, error_reason, error FROM remit_outbox
+    WHERE error IS NOT NULL AND ordering_key = o.ordering_key AND id + 0 <= o.id AND o.delivered_at IS NULL
+    ORDER BY id + 0 DESC LIMIT 1
+) r ON true;
