@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -157,6 +158,19 @@ func (c *Transaction) EncodeMsgpack(e *msgpack.Encoder) error {
 	return e.Encode(&compressedTransaction{compressed})
 }
 
+// EncodeQuickly is Encode, but does not compress a small transaction: its Huffman tables take longer than applying it.
+func (c *Command) EncodeQuickly() ([]byte, error) {
+	const maxStoredParts, maxStoredBytes = 8, 4 << 10
+	var parts bytes.Buffer
+	t, ok := c.Body.(*Transaction)
+	if !ok || len(t.Parts) > maxStoredParts || t.writeParts(&parts) != nil || parts.Len() > maxStoredBytes {
+		return c.Encode()
+	}
+	data := bytes.NewBuffer(append(make([]byte, 0, 2*parts.Len()), commandFormat, byte(KindTransaction)))
+	err := msgpack.NewEncoder(data).Encode(&encoded{&c.Envelope, &compressedTransaction{codec.Store(parts.Bytes())}})
+	return seal(data.Bytes()), err
+}
+
 // writeParts writes each part as its kind, its length and the same map as that of a command.
 func (c *Transaction) writeParts(w io.Writer) (err error) {
 	var head, data []byte
@@ -205,11 +219,11 @@ func (c *Transaction) DecodeMsgpack(d *msgpack.Decoder) error {
 			return fmt.Errorf("part %d of a transaction is truncated", len(c.Parts)+1)
 		}
 		data = data[1+n:]
+		if kind == KindTransaction {
+			return fmt.Errorf("transactions cannot be nested")
+		}
 		part, ok := readFast(kind, data[:size])
 		if !ok {
-			if kind == KindTransaction {
-				return fmt.Errorf("transactions cannot be nested")
-			}
 			if part, err = readCommand(kind, data[:size]); err != nil {
 				return fmt.Errorf("part %d of a transaction, of kind %d: %w", len(c.Parts)+1, kind, err)
 			}

@@ -77,13 +77,19 @@ func (c *Command) appendFast(data []byte) (_ []byte, ok bool) {
 // requirementBytes is the least that a requirement takes.
 const requirementBytes = len("\x83\xaapermission\xa0\xa6prefix\xa0\xa8suffixes\xc0")
 
-// readFast reads what appendFast wrote. It returns false for everything else, which codec.Decode reads or rejects.
+// maxFastBytes bounds the other commands whose envelope readFast reads, since it copies them.
+const maxFastBytes = 4 << 10
+
+// readFast reads what appendFast wrote, and the same envelope in a small transaction or one of its parts. It returns false for
+// everything else, which codec.Decode reads or rejects.
 func readFast(kind Kind, data []byte) (*Command, bool) {
-	if kind != KindGrant && kind != KindRevoke {
+	isGrant := kind == KindGrant || kind == KindRevoke
+	isPart := int(kind) < len(commandTypes) && kind.is(inTransaction)
+	if !isGrant && (len(data) > maxFastBytes || kind != KindTransaction && !isPart) {
 		return nil, false
 	}
 	r := codec.NewUnpacker(string(data))
-	c, body := new(Command), new(PutGrant)
+	c := new(Command)
 	e := &c.Envelope
 	r.Raw("\x82\xa8envelope")
 	fields := r.Next() ^ msgpcode.FixedMapLow
@@ -122,7 +128,12 @@ func readFast(kind Kind, data []byte) (*Command, bool) {
 	if r.Has("\xa9operation") {
 		e.Operation, fields = r.Text(""), fields-1
 	}
-	r.Raw("\xa4body\x86")
+	if r.Raw("\xa4body"); !isGrant {
+		c.Body, _ = newBody(kind)
+		return c, fields == 0 && codec.Decode(data[len(data)-r.Len():], c.Body) == nil
+	}
+	body := new(PutGrant)
+	r.Raw("\x86")
 	body.Organisation = r.ID("\xacorganisation")
 	body.Project = r.ID("\xa7project")
 	body.Principal = r.Text("\xa9principal")

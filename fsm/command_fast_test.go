@@ -57,6 +57,32 @@ func TestFastCommands_Long(t *testing.T) {
 	}
 }
 
+// TestFastEnvelopes: the bodies of other commands are read by reflection, after the same envelope.
+func TestFastEnvelopes(t *testing.T) {
+	r := rand.New(rand.NewPCG(3, 2))
+	cursor := &Command{Envelope{Requires: []Requirement{{"a", "/b", []string{"/c"}}}}, &SetCursor{Name: "outbox", Value: "1"}}
+	for _, c := range []*Command{cursor, {Envelope{Request: randomID(r), OnBehalfOf: "anna", Content: 7}, &Transaction{Parts: []*Command{cursor, cursor}}}} {
+		kind := kindOf(c.Body)
+		data, _ := c.appendTo(nil)
+		if again, ok := readFast(kind, data); !ok || !reflect.DeepEqual(again, c) {
+			t.Fatalf("%+v\n is read as %+v", c, again)
+		}
+		quick, _ := c.EncodeQuickly()
+		if again, err := DecodeCommand(quick); err != nil || !reflect.DeepEqual(again, c) {
+			t.Fatalf("%+v\n is read as %+v, %v", c, again, err)
+		}
+		for range 2000 {
+			damaged := []byte(string(data))
+			damaged[r.IntN(len(damaged))] = byte(r.Uint32())
+			if c, ok := readFast(kind, damaged); ok {
+				if want, err := readCommand(kind, damaged); err != nil || !reflect.DeepEqual(c, want) {
+					t.Fatalf("%x\n is read as %+v, want %+v, %v", damaged, c, want, err)
+				}
+			}
+		}
+	}
+}
+
 func BenchmarkCommand(b *testing.B) {
 	c := &Command{
 		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil, nil},

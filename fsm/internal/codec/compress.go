@@ -24,6 +24,12 @@ func Compress(write func(io.Writer) error) ([]byte, error) {
 	return compressed.Bytes(), err
 }
 
+// Store returns less than 64 KiB in the DEFLATE format without compressing it: as one final stored block (RFC 1951, section 3.2.4).
+func Store(data []byte) []byte {
+	n := uint16(len(data))
+	return append([]byte{1, byte(n), byte(n >> 8), ^byte(n), ^byte(n >> 8)}, data...)
+}
+
 // Decompress is the inverse of Compress. It stops after limit bytes.
 func Decompress(compressed []byte, limit int64) ([]byte, error) {
 	r := flateReaders.Get().(io.Reader)

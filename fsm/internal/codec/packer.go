@@ -95,6 +95,14 @@ func NewUnpacker(data string) *Unpacker { return &Unpacker{rest: data} }
 // Done reports whether all data was read, and was as expected.
 func (r *Unpacker) Done() bool { return !r.failed && r.rest == "" }
 
+// Len returns how many bytes are left, which is 0 after a failure.
+func (r *Unpacker) Len() int {
+	if r.failed {
+		return 0
+	}
+	return len(r.rest)
+}
+
 // take returns the next n bytes, or fails.
 func (r *Unpacker) take(n int) string {
 	if r.failed || n > len(r.rest) {

@@ -18,12 +18,17 @@ type pipeliningLog interface {
 // A Sequence is several writes of one call, each a command of its own. The log can lose any of them and apply the next, so each must
 // fail by itself unless the previous one was applied.
 type Sequence struct {
-	writer   *Writer
-	call     *Call
-	state    *fsm.State // after the steps so far
-	steps    []*Call
-	commands [][]byte
+	writer    *Writer
+	call      *Call
+	state     *fsm.State // after the steps so far
+	steps     []*Call
+	commands  [][]byte                      // that the log does not have yet
+	waits     []func() (any, uint64, error) // of the others
+	submitErr error
 }
+
+// submitAtOnce is how many commands share a commit, which overlaps with the dry runs of the next ones.
+const submitAtOnce = 128
 
 // A Written is the outcome of a step that was applied.
 type Written struct {
@@ -31,8 +36,11 @@ type Written struct {
 	Token  string
 }
 
-// Sequence begins the writes of a call.
-func (cs *Writer) Sequence(c *Call) *Sequence { return &Sequence{writer: cs, call: c, state: c.State} }
+// Sequence begins the writes of a call. The cluster's level does not rise until done is called.
+func (cs *Writer) Sequence(c *Call) (s *Sequence, done func()) {
+	cs.LevelMu.RLock()
+	return &Sequence{writer: cs, call: c, state: c.State}, cs.LevelMu.RUnlock
+}
 
 // Step returns a call for the next write, which sees the effects of the earlier ones.
 func (s *Sequence) Step(request proto.Message) (*Call, error) {
@@ -55,19 +63,22 @@ func (s *Sequence) Add(ctx context.Context, step *Call, body fsm.Body) error {
 	if err != nil {
 		return err
 	}
-	data, err := command.Encode()
-	if err == nil {
-		s.state, s.steps, s.commands = trial.Next(), append(s.steps, step), append(s.commands, data)
+	data, err := command.EncodeQuickly()
+	if err != nil {
+		return err
 	}
-	return err
+	s.state, s.steps, s.commands = trial.Next(), append(s.steps, step), append(s.commands, data)
+	if len(s.commands) == submitAtOnce {
+		s.submit(ctx)
+	}
+	return nil
 }
 
-// Write replicates the steps. It returns the outcomes of those that were applied, and the error of the next one.
+// Write replicates the remaining steps. It returns the outcomes of those that were applied, and the error of the next one.
 func (s *Sequence) Write(ctx context.Context) (written []Written, err error) {
-	s.writer.LevelMu.RLock()
-	defer s.writer.LevelMu.RUnlock()
 	s.call.ReleaseTurn()
-	for i, wait := range s.submit(ctx) {
+	s.submit(ctx)
+	for i, wait := range s.waits {
 		result, token, err := s.steps[i].settle(wait())
 		if open, ok := errors.AsType[*AttemptError](err); ok && i > 0 {
 			open.NotApplied = false // the earlier steps were
@@ -80,19 +91,18 @@ func (s *Sequence) Write(ctx context.Context) (written []Written, err error) {
 	return written, nil
 }
 
-// submit returns a function for each command, which waits until it is applied.
-func (s *Sequence) submit(ctx context.Context) (waits []func() (any, uint64, error)) {
+// submit hands the waiting commands to the log.
+func (s *Sequence) submit(ctx context.Context) {
 	log, isPipelining := s.writer.States.Log.(pipeliningLog)
 	for _, command := range s.commands {
-		if !isPipelining {
-			waits = append(waits, func() (any, uint64, error) { return s.writer.States.Log.Apply(ctx, command) })
-			continue
+		wait := func() (any, uint64, error) { return s.writer.States.Log.Apply(ctx, command) }
+		if isPipelining && s.submitErr == nil {
+			wait, s.submitErr = log.Submit(ctx, command)
 		}
-		wait, err := log.Submit(ctx, command)
-		if err != nil {
-			return append(waits, func() (any, uint64, error) { return nil, 0, err })
+		if err := s.submitErr; err != nil {
+			wait = func() (any, uint64, error) { return nil, 0, err }
 		}
-		waits = append(waits, wait)
+		s.waits = append(s.waits, wait)
 	}
-	return waits
+	s.commands = nil
 }

@@ -9,8 +9,9 @@ import (
 const (
 	// globalPageRows is how many rows a relay reads at once in global order, where they mostly form one transaction.
 	globalPageRows = 1000
-	// fairPageRows is the same in per-key order. Each row can be a transaction, and a new row waits for up to two pages.
-	fairPageRows = 128
+	// fairPageRows is the same in per-key order, and keyPageRows for one key. Each row can be a transaction, and a new row waits for up
+	// to two pages.
+	fairPageRows, keyPageRows = 400, 64
 	// upkeepRows is how many rows one statement parks, unparks or prunes. Pruning must outpace delivery.
 	upkeepRows = 2 * globalPageRows
 )
@@ -79,8 +80,8 @@ func (d *Database) readFairly(ctx context.Context, after string, except []string
 			WHERE key <> ALL(coalesce($2::text[], '{}')) LIMIT $3::bigint
 		)
 		SELECT r.*, place FROM keys, LATERAL (
-			SELECT o.*`+queued+`AND ordering_key >= key AND ordering_key <= key`+byKey+`(SELECT $3::bigint / count(*) FROM keys)
-		) r`, after, except, fairPageRows)
+			SELECT o.*`+queued+`AND ordering_key >= key AND ordering_key <= key`+byKey+`(SELECT least($3::bigint / count(*), $4) FROM keys)
+		) r`, after, except, fairPageRows, keyPageRows)
 }
 
 // hasWork reports whether a row with an ID above the floor needs a relay.

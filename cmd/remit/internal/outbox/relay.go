@@ -20,6 +20,8 @@ const (
 	// tidyInterval is how often it tidies the table. It also notices retried rows then.
 	tidyInterval  = time.Second
 	retryInterval = 500 * time.Millisecond
+	// betweenBatches is how long other relays wait for the next batch of the one that sent the last.
+	betweenBatches = 100 * time.Millisecond
 )
 
 // A Relay delivers rows until it is stopped. It polls, because NOTIFY would serialize the application's commits.
@@ -128,7 +130,7 @@ func (r *Relay) acquire(ctx context.Context) (ok bool, err error) {
 	if r.session != nil && r.session.value == st.value && st.inFlight == nil {
 		return true, nil
 	}
-	position, patience := st.name+st.value, time.Duration(0)
+	position, patience := st.name+st.value, betweenBatches
 	if r.session = nil; st.inFlight != nil {
 		position, patience = st.inFlight.Value, st.inFlight.patience()
 	}

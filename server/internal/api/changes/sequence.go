@@ -20,7 +20,7 @@ const maxTransactions = 1000
 // transactionNumber is the metadata that names the transaction which has failed.
 const transactionNumber = "transaction"
 
-// ApplySequence dry-runs each transaction after the previous one, and then replicates all of them at once.
+// ApplySequence dry-runs each transaction after the previous one, and replicates them without waiting for each.
 func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenceRequest) (*changesv1.ApplySequenceResponse, error) {
 	c, all := rpc.CallOf(ctx), allChanges(req)
 	if err := cmp.Or(validateSequence(req), s.checkSize(all)); err != nil {
@@ -29,8 +29,9 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 	if hasExpiry(all) {
 		c.Now = s.clock.Now(ctx)
 	}
+	sequence, done := s.Sequence(c)
+	defer done()
 	var (
-		sequence = s.Sequence(c)
 		accepted []*transaction
 		rejected error
 		took     time.Duration
