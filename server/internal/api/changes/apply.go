@@ -183,9 +183,17 @@ func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.App
 		case u == nil || !u.skip(i, err):
 			return nil, inChange(i+1, len(req.Changes), err)
 		}
-		runtime.Gosched() // many changes take a while, and checks go first
+		yieldAfter(i)
 	}
 	return t, s.requireUnchanged(ctx, c, t)
+}
+
+// yieldAfter lets checks go first during many small steps. Yielding after each would cost as much as some of them.
+func yieldAfter(step int) {
+	const stepsAtOnce = 4
+	if step%stepsAtOnce == stepsAtOnce-1 {
+		runtime.Gosched()
+	}
 }
 
 // commit writes the changes of a dry run.

@@ -73,7 +73,7 @@ func dryRunGrants(c *rpc.Call, req *changesv1.ApplyRequest) (*transaction, *fsm.
 
 // bulkGrantsOf returns the changes of a request as one command, or nil.
 func bulkGrantsOf(c *rpc.Call, req *changesv1.ApplyRequest) *bulkGrants {
-	if len(req.Changes) < 2 {
+	if len(req.Changes) < 2 || slices.ContainsFunc(req.Changes, setsCursor) {
 		return nil
 	}
 	name := req.ProjectName

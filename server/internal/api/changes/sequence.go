@@ -3,7 +3,6 @@ package changes
 import (
 	"cmp"
 	"context"
-	"runtime"
 	"slices"
 	"time"
 
@@ -36,13 +35,13 @@ func (s *Service) ApplySequence(ctx context.Context, req *changesv1.ApplySequenc
 		rejected error
 		took     time.Duration
 	)
-	for _, one := range req.Transactions {
+	for i, one := range req.Transactions {
 		t, err := s.addStep(ctx, sequence, req.ProjectName, one, s.Most-took)
 		if rejected = err; err != nil {
 			break
 		}
 		accepted, took = append(accepted, t), took+t.took
-		runtime.Gosched() // checks go first
+		yieldAfter(i)
 	}
 	written, err := sequence.Write(ctx)
 	resp := new(changesv1.ApplySequenceResponse)
