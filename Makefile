@@ -9,7 +9,7 @@ BENCHTIME ?= 1s
 export GO FUZZTIME
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
+.PHONY: help build test test-long race lint lint-clients bench fuzz proto run docs tour console test-console test-clients example test-example packages package-remit test-backstage test-monitoring test-openapi test-databases bench-databases test-sync-versions bench-sync test-helm test-kubernetes test-sign-in test-keycloak test-proxies test-scim tenants measure attack torture simulate compat chart release test-release test-packages nightly clean
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -126,11 +126,19 @@ test-openapi: build ## send valid and invalid requests generated from /openapi.j
 SDKS ?= python typescript
 DATABASES = CGO_ENABLED=1 $(GO) -C scripts/databases test -tags libsqlite3 -count=1 -v
 
-test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, mariadb-server and libsqlite3-dev; SDKS=python RUN=TestProjects)
+test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server and libsqlite3-dev; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
 
 bench-databases: build ## compare list filters with hand-written queries in those databases (ROWS=100000)
 	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .
+
+test-sync-versions: build bin/remit-f84dd6ac ## test remit sync on the oldest and newest PostgreSQL, and beside an earlier relay (also needs micromamba)
+	for version in 13 18; do \
+		prefix=$(CURDIR)/bin/conda/postgresql-$$version; \
+		[ -d $$prefix/bin ] || micromamba create --quiet --yes --prefix $$prefix --override-channels --channel conda-forge postgresql=$$version; \
+		$$prefix/bin/postgres --version && PATH=$$prefix/bin:$$PATH REMIT_TEST_EARLIER=$(CURDIR)/bin/remit-f84dd6ac \
+			$(DATABASES) -vet=off -timeout 30m -run 'TestSync|TestReconcile' . || exit; \
+	done
 
 bench-sync: build ## measure the latency and throughput of remit sync (needs the same; ROWS=50000)
 	REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 30m -run TestSyncSpeed .

@@ -22,7 +22,7 @@ func TestSyncGuide(t *testing.T) {
 	}
 	source, node := postgresSource(startPostgres(t).address["host"].(string)), startRemit(t).node
 	r := &reconciled{t, open(t, "pgx", source), node, append(node.ClientEnv(), "REMIT_PROJECT=guide", "REMIT_DATABASE="+source)}
-	for _, line := range []string{"project create guide", "permission create read", "role create viewer --permission read", "sync init"} {
+	for _, line := range []string{"project create guide", "permission create read", "role create viewer --permission read", quote(`/app remit (sync init .*)`)} {
 		r.run(0, strings.Fields(line)...)
 	}
 	r.exec(`CREATE USER app; CREATE USER relay;
@@ -37,7 +37,7 @@ func TestSyncGuide(t *testing.T) {
 	must(t, app.QueryRow(quote(`(INSERT INTO remit_outbox [^;]*)`)).Scan(&id))
 	r.start("sync")
 	r.await("EXISTS (TABLE remit_outbox_tokens)")
-	must(t, app.QueryRow(quote(`(SELECT state, .*)`), id).Scan(&state, &token, new(any)))
+	must(t, app.QueryRow(quote(`(SELECT state, .*)`), id).Scan(&state, &token, new(any), new(any)))
 	r.says(state, "delivered")
 	must(t, app.QueryRow(quote(`(SELECT token .*)`)).Scan(&token))
 
