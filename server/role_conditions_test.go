@@ -11,6 +11,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/rpc"
 )
 
 // The conditions of a role have a call of their own. Older clients see them nowhere, and leave them as they are.
@@ -63,6 +64,24 @@ func TestRoleConditions(t *testing.T) {
 		wantReason(t, err, "INCOMPLETE_REQUEST")
 		_, err = access.SetRoleConditions(api.keyWith("viewer", project, "viewer"), &accessv1.SetRoleConditionsRequest{ProjectName: project, Role: "refunder"})
 		wantCode(t, err, codes.PermissionDenied)
+	})
+}
+
+func TestPatternInConditionWarns(t *testing.T) {
+	everyProtocol(t, func(t *testing.T, api *apiClient) {
+		api.role("outside")
+		req := &accessv1.SetRoleConditionsRequest{ProjectName: project, Role: "outside", Conditions: []string{"region = eu", "ip not in 10.0.0.0/8"}}
+		for _, attempt := range []string{"first attempt", "retry"} {
+			set, err := accessv1.NewAccessServiceClient(api.conn).SetRoleConditions(withKey(t.Context(), rpc.MetadataRequestID, fmt.Sprintf("%032x", 1)), req)
+			if len(set.GetWarnings()) != 1 {
+				t.Errorf("%s: got %v, %v", attempt, set, err)
+			}
+			applied, err := changesv1.NewChangesServiceClient(api.conn).Apply(withKey(t.Context(), rpc.MetadataRequestID, fmt.Sprintf("%032x", 2)),
+				&changesv1.ApplyRequest{ProjectName: project, Changes: []*changesv1.Change{changeWith(req)}})
+			if err != nil || len(applied.Results[0].GetSetRoleConditions().GetWarnings()) != 1 {
+				t.Errorf("%s of Apply: got %v, %v", attempt, applied, err)
+			}
+		}
 	})
 }
 

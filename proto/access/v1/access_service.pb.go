@@ -4732,7 +4732,10 @@ type SetRoleConditionsResponse struct {
 	// The role.
 	Role *v1.Role `protobuf:"bytes,1,opt,name=role,proto3" json:"role,omitempty"`
 	// The revision token of this write.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// One warning for each condition with a value that looks like a pattern, such as 10.0.0.0/8 or
+	// *@example.com. The condition was stored, and compares that value as literal text.
+	Warnings      []string `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4779,6 +4782,13 @@ func (x *SetRoleConditionsResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *SetRoleConditionsResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
 }
 
 // StopPrincipalRequest identifies the principal to stop.
@@ -7078,10 +7088,11 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12 \n" +
 	"\fon_behalf_of\x18\x05 \x01(\tR\n" +
 	"onBehalfOf\x12\x16\n" +
-	"\x06always\x18\x06 \x01(\bR\x06always\"[\n" +
+	"\x06always\x18\x06 \x01(\bR\x06always\"w\n" +
 	"\x19SetRoleConditionsResponse\x12(\n" +
 	"\x04role\x18\x01 \x01(\v2\x14.permissions.v1.RoleR\x04role\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\x96\x01\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12\x1a\n" +
+	"\bwarnings\x18\x03 \x03(\tR\bwarnings\"\x96\x01\n" +
 	"\x14StopPrincipalRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x16\n" +

@@ -7,6 +7,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // SetRoleConditions replaces the conditions of a role.
@@ -23,5 +24,9 @@ func (s *Service) SetRoleConditions(ctx context.Context, req *accessv1.SetRoleCo
 	if err != nil {
 		return nil, err
 	}
-	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token}, nil
+	return &accessv1.SetRoleConditionsResponse{Role: v.WrittenRole(result), Token: token, Warnings: lookalike.ConditionWarnings(req.Conditions...)}, nil
+}
+
+func replaySetRoleConditions(_ *rpc.Call, req *accessv1.SetRoleConditionsRequest, _ fsm.ID, token string) (*accessv1.SetRoleConditionsResponse, error) {
+	return &accessv1.SetRoleConditionsResponse{Token: token, Warnings: lookalike.ConditionWarnings(req.Conditions...)}, nil
 }

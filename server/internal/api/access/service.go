@@ -46,7 +46,8 @@ func (s *Service) Operations() rpc.Operations {
 
 		"SignReview": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
 		"SetRoleConditions": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions),
+			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replaySetRoleConditions),
+			Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions),
 		},
 		"StopPrincipal": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("stop_principal", s.StopPrincipal), Finish: s.confirmStop,

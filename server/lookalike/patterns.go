@@ -1,0 +1,100 @@
+package lookalike
+
+import (
+	"fmt"
+	"net/netip"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// ConditionWarnings returns a warning for each condition with a value that looks like a pattern, which remit compares as literal text.
+// Each text is one comparison, as the API takes it. Invalid conditions have no warning.
+func ConditionWarnings(conditions ...string) (warnings []string) {
+	for _, text := range conditions {
+		c, err := fsm.ParseCondition(text)
+		if err != nil || c.ComparesNumbers() {
+			continue
+		}
+		for _, value := range c.Operands {
+			kind := patternOf(value)
+			if kind == "" {
+				continue
+			}
+			effect := "only that exact text matches"
+			if c.Operator == fsm.NotEqual || c.Operator == fsm.NotIn {
+				effect = "every other value meets the condition"
+			}
+			advice := "match the pattern in your application, and send the result as a value"
+			if kind == numericRange {
+				advice = "compare numbers with >= and <="
+			}
+			warnings = append(warnings, fmt.Sprintf("condition '%s': %s looks like %s but is compared as literal text, so %s; %s",
+				c, value, kind, effect, advice))
+			break
+		}
+	}
+	return warnings
+}
+
+const (
+	numericRange = "a numeric range"
+	number       = `-?\d+(?:\.\d+)?`
+	instant      = `(?:\d\d?:\d\d(?::\d\d)?|\d{4}-\d\d-\d\d)`
+)
+
+var (
+	// harmless matches ordinary uses of ? and %: a query string, a question, a percentage and percent-encoding.
+	harmless = regexp.MustCompile(`\?[\w.-]+=|^\p{Lu}\p{Ll}+\?$| [\pL\d]+\?$|(?:^|[ (])[+-]?\d+(?:[.,]\d+)? ?%(?:$|[ )])|` +
+		`(?:%[\da-f]{2}){2,}|%\d[\dA-Fa-f]|%[A-F][\dA-F]`)
+	hyphenated = regexp.MustCompile(`^(-?(?:0|[1-9]\d*)(?:\.\d+)?)-([1-9]\d*(?:\.\d+)?|0\.\d+)$`)
+
+	// patterns are tried in order, since a regular expression can contain wildcards. A bare | is part of IDs such as auth0|123.
+	patterns = []struct {
+		kind string
+		*regexp.Regexp
+	}{
+		{"an IP range", regexp.MustCompile(`^\d+(?:\.\d+){3}(?:/\d+(?:\.\d+){0,3}| ?- ?\d+(?:(?:\.\d+){3})?)$|^\d+(?:\.\d+){1,2}(?:\.[xX]){1,2}$`)},
+		{numericRange, regexp.MustCompile(`^` + number + `(?: ?\.\.[.=<]? ?| ?– ?| - | to )` + number + `$|^` + number + `(?:\+|\.\.)$|^\.\.` + number + `$`)},
+		{"a time range", regexp.MustCompile(`^` + instant + ` ?(?:\.\.|-|–|to) ?` + instant + `$`)},
+		{"a placeholder", regexp.MustCompile(`\$\{.+\}|\{\{.+\}\}`)},
+		{"a regular expression", regexp.MustCompile(`^/?\^.|^~[^/]|[\p{Ll})\]]\$$|\.\+|^\.\*|\pL\.\*\pL|\\\.|\\[dws](?:[+*{\\]|$)|\(.+\|.+\)|[\])][+*{]`)},
+		{"a wildcard pattern", regexp.MustCompile(`[*?]|\[[^\]]*(?:\d-\d|[a-z]-[a-z]|[A-Z]-[A-Z])\]|\{[^{}:]+(?:,|\.\.)[^{}:]+\}`)},
+		{"a LIKE pattern", regexp.MustCompile(`%`)},
+		{"a domain suffix", regexp.MustCompile(`^[@.][\w.-]+\.(?:com|org|net|io|edu|gov)$`)},
+	}
+)
+
+// patternOf names the kind of pattern that a value looks like, or returns "".
+func patternOf(value string) string {
+	if _, err := netip.ParseAddr(value); err == nil { // an IPv6 zone follows a %
+		return ""
+	}
+	if _, err := netip.ParsePrefix(value); err == nil {
+		return "an IP range"
+	}
+	if isHyphenatedRange(value) {
+		return numericRange
+	}
+	value = harmless.ReplaceAllString(value, "_")
+	for _, p := range patterns {
+		if p.MatchString(value) {
+			return p.kind
+		}
+	}
+	return ""
+}
+
+// isHyphenatedRange tells 18-65 and 100-500 from months, phone numbers and IDs, whose parts are rarely ascending and small or round.
+func isHyphenatedRange(value string) bool {
+	bounds := hyphenated.FindStringSubmatch(value)
+	if bounds == nil {
+		return false
+	}
+	low, _ := strconv.ParseFloat(bounds[1], 64)
+	high, _ := strconv.ParseFloat(bounds[2], 64)
+	isRound := strings.HasSuffix(bounds[2], "0") || strings.HasSuffix(bounds[2], "99") || high == 65535
+	return low < high && (low <= 1 || high <= 100 || isRound && high-low > 1)
+}
