@@ -118,6 +118,36 @@ wrote certs/ci-key.pem, its private key: give it only to ci
 	}
 }
 
+func TestRenewalKeepsHosts(t *testing.T) {
+	inFolder(t)
+	stage(t, "setup 10.0.0.1 10.0.0.2 --host remit.example.com")
+	id := strings.TrimPrefix(readCertificate(t, "cluster/node1/node1.pem").URIs[0].String(), "remit://node/")
+	renew := func(name string, flags ...string) (stderr string) {
+		got := remit(t, append([]string{"cert", "node", "--dir", "cluster", "--id", id, "--name", name}, flags...)...)
+		if got.code != 0 {
+			t.Fatalf("%+v", got)
+		}
+		return got.stderr
+	}
+	expect := func(name string, names ...string) {
+		t.Helper()
+		made := readCertificate(t, "cluster/"+name+".pem")
+		if !slices.Equal(made.DNSNames, names) || len(made.IPAddresses) != 1 || made.IPAddresses[0].String() != "10.0.0.1" {
+			t.Errorf("%s is for %v and %v", name, made.IPAddresses, made.DNSNames)
+		}
+	}
+	if stderr := renew("a"); stderr != "" {
+		t.Error(stderr)
+	}
+	expect("a", "remit.example.com")
+	if stderr := renew("b", "--host", "10.0.0.1"); strings.Count(stderr, "warning:") != 1 || !strings.Contains(stderr, "--host remit.example.com") {
+		t.Errorf("a dropped name gives %q", stderr)
+	}
+	expect("b")
+	renew("c")
+	expect("c")
+}
+
 func TestCertificatesAreNotOverwritten(t *testing.T) {
 	inFolder(t)
 	stage(t, "cert ca --dir c", "cert node --dir c --host a", "cert client --dir c --name ci")

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -121,16 +122,14 @@ contains the node's ID, and a new node adopts that ID. For a node that already h
 existing ID with --id; remit members shows it.
 
 To renew a certificate, create one with the same --id and a different --name, then move both files
-over the old ones. The node reloads them within a second, without a restart.`,
+over the old ones. The node reloads them within a second, without a restart. Without --host, the new
+certificate has the hosts of that node's latest certificate in --dir or its subdirectories.`,
 		Example: `  remit cert node --name node1 --host node1.example.com --host 192.0.2.1
-  remit cert node --name node1-next --host node1.example.com --id 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11`,
+  remit cert node --name node1-next --id 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			template, err := f.signedTemplate(name)
 			if err != nil {
-				return err
-			}
-			if err := checkHosts(hosts); err != nil {
 				return err
 			}
 			node := uuid.New()
@@ -139,9 +138,22 @@ over the old ones. The node reloads them within a second, without a restart.`,
 					return cli.Usagef("invalid --id %q: expected a node ID, which is a UUID such as %s", id, uuid.New())
 				}
 			}
+			previousFile, previousHosts := f.latestHosts(node)
+			if len(hosts) == 0 {
+				hosts = previousHosts
+			}
+			if err := checkHosts(hosts); err != nil {
+				return err
+			}
 			wire.MakeNode(template, node, hosts)
 			if err := f.sign(name, template); err != nil {
 				return err
+			}
+			for _, host := range previousHosts {
+				if template.VerifyHostname(host) != nil {
+					fmt.Fprintf(cmd.ErrOrStderr(), "warning: %s is also valid for %s, and the new certificate is not: if clients use it, create another with --host %s added\n",
+						cli.Name(previousFile), cli.Name(host), cli.ShellWord(host))
+				}
 			}
 			authority, certificate, key := f.certificate(authorityName), f.certificate(name), f.key(name)
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), `wrote %s, the certificate of node %s for %s, valid until %s
@@ -193,6 +205,38 @@ authenticate as a node.`,
 	cmd.Flags().StringVar(&name, "name", "", "`name` to use for the files and the client")
 	f.addFlags(cmd, certificateDays)
 	return cmd
+}
+
+// latestHosts finds the latest certificate of a node in the directory, or one level below, where remit setup puts it.
+func (f *certificateFiles) latestHosts(node uuid.UUID) (file string, hosts []string) {
+	var latest *x509.Certificate
+	dir := os.DirFS(f.dir)
+	below, _ := fs.Glob(dir, "*/*.pem") // only a malformed pattern is an error
+	beside, _ := fs.Glob(dir, "*.pem")
+	for _, name := range slices.Concat(below, beside) {
+		if strings.HasSuffix(name, "-key.pem") {
+			continue
+		}
+		text, _ := fs.ReadFile(dir, name) // an unrelated file must not prevent a renewal
+		block, _ := pem.Decode(text)
+		if block == nil {
+			continue
+		}
+		found, err := x509.ParseCertificate(block.Bytes)
+		if err != nil || len(found.URIs) != 1 || found.URIs[0].String() != wire.NodeURI(node).String() {
+			continue
+		}
+		if latest == nil || !found.NotBefore.Before(latest.NotBefore) {
+			latest, file = found, filepath.Join(f.dir, name)
+		}
+	}
+	if latest == nil {
+		return "", nil
+	}
+	for _, ip := range latest.IPAddresses {
+		hosts = append(hosts, ip.String())
+	}
+	return file, append(hosts, latest.DNSNames...)
 }
 
 func day(t time.Time) string { return t.UTC().Format(time.DateOnly) }
