@@ -58,7 +58,8 @@ type proxy struct {
 
 var proxies = []proxy{
 	{name: "nginx", install: "apt-get install nginx", arguments: func(t *testing.T, dir, addr string, pairs []string) []string {
-		site := writeFile(t, dir, "wiki.conf", documented(t, "/etc/nginx/conf.d/wiki.conf", append(pairs, "listen 8000", "listen "+addr)...))
+		site := writeFile(t, dir, "wiki.conf", documented(t, "/etc/nginx/conf.d/wiki.conf", append(pairs,
+			"listen 8000", "listen "+addr, "location / {", "location / { client_max_body_size 100m;")...))
 		main := "daemon off;\nmaster_process off;\npid nginx.pid;\nevents {}\nhttp {\naccess_log off;\ninclude " + site + ";\n"
 		for _, kind := range []string{"client_body", "proxy", "fastcgi", "uwsgi", "scgi"} {
 			main += kind + "_temp_path " + kind + ";\n"

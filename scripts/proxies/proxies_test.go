@@ -164,6 +164,23 @@ func testProxy(t *testing.T, s *site) {
 		s.expect(t, "GET /static/css/site.css []", "GET /static/css/site.css")
 		s.expect(t, annaReads, "GET /documents/1", anna, "Cookie: a="+strings.Repeat("b", 7000))
 	})
+	t.Run("large uploads", func(t *testing.T) {
+		body := strings.Repeat("x", 20<<20)
+		for _, length := range []int64{int64(len(body)), -1} { // -1 is chunked
+			request, err := http.NewRequestWithContext(t.Context(), http.MethodPut, "http://"+s.addr+"/documents/1", strings.NewReader(body))
+			must(t, err)
+			request.ContentLength = length
+			request.Header.Set("Authorization", strings.TrimPrefix(ben, "Authorization: "))
+			request.Header.Set("Expect", "100-continue") // as curl sends it
+			s.received.Store(nil)
+			response, err := (&http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: harness.Timeout}).RoundTrip(request)
+			must(t, err)
+			must(t, response.Body.Close())
+			if r := s.received.Load(); response.StatusCode != http.StatusOK || r == nil || r.summary != "PUT /documents/1 [corp/ben] "+body {
+				t.Errorf("Content-Length %d: status %d, or the application did not receive the whole body", length, response.StatusCode)
+			}
+		}
+	})
 	t.Run("denied", func(t *testing.T) {
 		s.expect(t, "403", "GET /documents/2", anna)
 		s.expect(t, "403", "PUT /documents/1", anna)
