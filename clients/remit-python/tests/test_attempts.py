@@ -209,3 +209,37 @@ def test_a_name_without_addresses(addresses):
         alone.check()
     beside.script(YES)
     assert all(beside.check() for _ in range(3))
+
+
+@pytest.mark.parametrize("status", [429, 503])
+@pytest.mark.parametrize(
+    ("header", "seconds"),
+    [
+        ("3", 3),
+        ("Thu, 01 Jan 1970 00:00:04 GMT", 3),
+        ("Thursday, 01-Jan-70 00:00:04 GMT", 3),
+        ("Thu Jan  1 00:00:04 1970", 3),
+        ("Thu, 01 Jan 1970 00:00:00 GMT", 0),
+        *((malformed, 0) for malformed in ("", "-1", "nan", "soon", "\xb2")),
+    ],
+)
+def test_the_retry_after_of_a_proxy(status: int, header: str, seconds: int, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("time.time", lambda: 1.0)
+    world = World("http://127.0.0.1")
+    world.script(Reply(status, b"", header), YES)
+    assert world.check()
+    assert seconds < world.sent[1].at <= seconds + 0.05
+
+
+@pytest.mark.parametrize("header", ["10", "9" * 400])
+def test_a_retry_after_beyond_the_deadline_fails_at_once(world: World, header: str) -> None:
+    world.script(Reply(429, b"", header))
+    with pytest.raises(UnavailableError, match="asked to retry after"):
+        world.check()
+    assert (len(world.sent), world.now) == (3, 0)
+
+
+def test_a_retry_after_holds_back_only_its_own_address(world: World) -> None:
+    world.answer = lambda sent: Reply(503, b"", "60") if sent.host == "127.0.0.2" else YES if sent.at > 2 else REFUSED
+    assert world.check()
+    assert [sent.host for sent in world.sent].count("127.0.0.2") == 1

@@ -1,14 +1,19 @@
+import asyncio
 import inspect
 import json
 import pickle
 import uuid
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
+from enum import Enum
 
+import httpx
 import pytest
 
 from remit_client import (
     AsyncRemit,
+    ConditionWarning,
+    CreateRole,
     Grant,
     InternalError,
     InvalidArgumentError,
@@ -16,13 +21,16 @@ from remit_client import (
     Question,
     Remit,
     RemitError,
+    SetRoleConditions,
     Subject,
     UnavailableError,
     Where,
     _queries,
     resource,
 )
-from world import HANG, YES, World, error, ok, token
+from remit_client._guard import Template
+from remit_client.testing import fake
+from world import HANG, KEY, YES, World, error, ok, token
 
 
 def write(world, revision_token):
@@ -213,7 +221,9 @@ def test_ends(world, until, text):
     [
         (lambda r: r.check(None, "read", "/a"), TypeError, "invalid principal"),
         (lambda r: r.check("anna", "read", "/a", values={"v": float("nan")}), ValueError, "NaN"),
-        (lambda r: r.check("anna", "read", "/a", values={"v": None}), TypeError, "None"),
+        (lambda r: r.check("anna", "read", "/a", values={"v": b"x"}), TypeError, "b'x'"),
+        (lambda r: r.groups(member=b"anna"), TypeError, "invalid member"),
+        (lambda r: r.watch(principal=7.0), TypeError, "invalid principal"),
         (lambda r: r.check("anna", "read", "/a", timeout=0), ValueError, "timeout"),
         (lambda r: r.filter("anna", "read", [7]), TypeError, "key="),
         (lambda r: r.grant("anna", "/a", until=datetime(2030, 1, 1)), ValueError, "time zone"),  # noqa: DTZ001
@@ -232,8 +242,33 @@ def test_resource():
     for name in ("", ".", ".."):
         with pytest.raises(InvalidArgumentError, match="INVALID_RESOURCE_URI"):
             resource("documents", name)
-    with pytest.raises(TypeError):
-        resource("documents", None)
+    for name in (None, True, 7.0, b"7", Decimal(7)):
+        with pytest.raises(TypeError):
+            resource("documents", name)
+        with pytest.raises(TypeError):
+            Template("/documents/{id}").fill({"id": name})
+    assert resource(2**63 + 1, Enum("Kind", {"A": 7}, type=int).A) == "/9223372036854775809/7"
+
+
+def test_none_is_a_missing_value() -> None:
+    role = [CreateRole("r", permissions="read"), SetRoleConditions("r", "status != archived")]
+    remit = fake(*role, Grant("anna", "/a", roles="r"))
+    assert not remit.check("anna", "read", "/a", values={"status": None})
+    assert remit.check("anna", "read", "/a", values={"status": "draft", "owner": None})
+
+
+def test_warnings_about_conditions_point_to_the_caller() -> None:
+    reply = ok(results=[{"grant": {}}, {"set_role_conditions": {"warnings": ["one", "two"]}}])
+    transport = httpx.MockTransport(lambda _: httpx.Response(200, content=reply.content))
+    changes = [SetRoleConditions("r", "ip in 10.0.0.0/8")]
+
+    async def apply() -> None:
+        await AsyncRemit(key=KEY, transport=transport).apply(changes)
+
+    for call in (lambda: Remit(key=KEY, transport=transport).apply(changes), lambda: asyncio.run(apply())):
+        with pytest.warns(ConditionWarning) as caught:
+            call()
+        assert [(str(w.message), w.filename) for w in caught] == [("one", __file__), ("two", __file__)]
 
 
 def test_errors_can_go_to_other_processes():

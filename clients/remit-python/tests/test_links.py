@@ -8,7 +8,7 @@ from django.test import RequestFactory
 from fastapi import FastAPI
 from fastapi.testclient import TestClient
 
-from remit_client import Grant, Link, LinkResource, Question, RemitError, _queries, django, fastapi
+from remit_client import Grant, Link, LinkResource, Question, RemitError, TableDescription, _queries, django, fastapi
 from remit_client.testing import fake
 from world import World, error, ok
 
@@ -26,10 +26,22 @@ def test_a_filter_takes_the_parents_of_each_item() -> None:
     assert allowed == [1, 3]
 
 
-@pytest.mark.parametrize("parents", [{"/folders/1": "/a"}, [None], [("/a", "/folders/1")], [Link("", "/folders/1")]])
+@pytest.mark.parametrize(
+    "parents", [{"/folders/1": "/a"}, [7], [b"/folders/1"], [("/a", "/folders/1")], [Link("", "/folders/1")]]
+)
 def test_malformed_parents_allow_nothing(parents: Any) -> None:
     with pytest.raises(TypeError, match="invalid parent"):
         fake(GRANT).check("anna", "read", "/docs/7", parents=parents)
+
+
+@pytest.mark.parametrize("missing", [None, Link("/docs/7", None), Link(None, "/folders/1")])
+def test_none_is_a_missing_parent(missing: Link | None) -> None:
+    remit = fake(GRANT)
+    assert not remit.check("anna", "read", "/docs/7", parents=[missing])
+    assert remit.check("anna", "read", "/docs/7", parents=[missing, "/folders/1"])
+    assert remit.filter("anna", "read", ["/docs/7"], parents=lambda _: [missing]) == []
+    with pytest.raises(TypeError, match="invalid template"):
+        TableDescription("/docs/{id}", parents=[missing])
 
 
 def test_an_older_node(world: World) -> None:

@@ -2,20 +2,26 @@
 
 import asyncio
 import os
+import selectors
 import socket
 import ssl
+import subprocess
+import sys
 import threading
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
+from contextlib import closing, suppress
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
 import trustme
 
 from remit_client import AsyncRemit, Cache, InternalError, Remit, UnavailableError
-from world import KEY, NO, YES, ok
+from world import KEY, NO, YES, ok, token
 
 PATIENCE = 30  # seconds, for what takes far less
 
@@ -383,3 +389,122 @@ def test_an_async_client_serves_one_loop_after_the_other(serve):
 
     assert all(asyncio.run(many()))
     assert all(asyncio.run(many()))
+
+
+@pytest.mark.parametrize("custom", [False, True])
+def test_retry_after_is_read(serve: Any, connect: Any, request: pytest.FixtureRequest, custom: bool) -> None:
+    server = serve(lambda: [b"HTTP/1.1 429 Busy\r\nretry-after: 600\r\nContent-Length: 0\r\n\r\n"])
+    kind = httpx.AsyncHTTPTransport if "async" in request.node.callspec.id else httpx.HTTPTransport
+    with pytest.raises(UnavailableError, match="retry after 600 s"):
+        connect(server.url, transport=kind() if custom else None)()
+
+
+def queued_client(seconds_of: Callable[[httpx.Request], float], urls: str = "http://127.0.0.1") -> AsyncRemit:
+    async def respond(request: httpx.Request) -> httpx.Response:
+        await asyncio.sleep(seconds_of(request))
+        return httpx.Response(200, content=YES.content)
+
+    return AsyncRemit(urls, key=KEY, transport=httpx.MockTransport(respond))
+
+
+def run_in_virtual_time(main: Callable[[], Any], remit: AsyncRemit) -> tuple[Any, float]:
+    """Return the result and the time that it took, by a clock that jumps whenever the loop would wait."""
+    now, selector = 0.0, selectors.DefaultSelector()
+
+    def select(timeout: float) -> list[Any]:
+        nonlocal now
+        now += timeout
+        return []
+
+    selector.select = select
+    with closing(asyncio.SelectorEventLoop(selector)) as loop:
+        loop.time = remit._core._clock = remit._core._attempts._clock = lambda: now
+        try:
+            return loop.run_until_complete(main()), now
+        finally:
+            loop.run_until_complete(remit.aclose())
+
+
+async def burst(remit: AsyncRemit, count: int) -> list[bool | BaseException]:
+    return await asyncio.gather(*(remit.check("anna", "read", "/a") for _ in range(count)), return_exceptions=True)
+
+
+def test_time_in_the_queue_fails_no_node(monkeypatch: pytest.MonkeyPatch) -> None:
+    failed = []
+    monkeypatch.setattr("remit_client._nodes.Nodes.failed", lambda _, node: failed.append(node))
+    remit = queued_client(lambda _: 0.6)
+
+    async def main() -> list[bool | BaseException]:
+        return await burst(remit, 1000) + await burst(remit, 32)
+
+    results, seconds = run_in_virtual_time(main, remit)
+    served = 16 * 32  # in the 10 seconds of a call
+    assert results[:served] + results[1000:] == [True] * (served + 32)
+    assert {error.reason for error in results[served:1000]} == {"NO_ANSWER"}
+    assert (failed, round(seconds, 1)) == ([], 10.6)
+
+
+def test_the_queue_of_a_hung_node_moves_to_the_others() -> None:
+    remit = queued_client(lambda r: 99 if r.url.host == "127.0.0.2" else 0.001, "http://127.0.0.1,http://127.0.0.2")
+    results, seconds = run_in_virtual_time(lambda: burst(remit, 1000), remit)
+    assert results == [True] * 1000
+    assert seconds < 1
+
+
+def test_watches_and_cancelled_calls_hold_no_slots() -> None:
+    remit = queued_client(lambda request: 15 if request.method == "GET" else 0.5)
+
+    async def main() -> list[bool | BaseException]:
+        watches = [asyncio.ensure_future(anext(remit.watch(after=token(1)))) for _ in range(40)]
+        with suppress(asyncio.TimeoutError):
+            await asyncio.wait_for(burst(remit, 200), 0.5)
+        results = await burst(remit, 32)
+        for watch in watches:
+            watch.cancel()
+        return results
+
+    results, seconds = run_in_virtual_time(main, remit)
+    assert (results, round(seconds, 1)) == ([True] * 32, 1)
+
+
+SITE = """
+import os, ssl
+from remit_client import Remit
+
+ca = os.environ["SSL_CERT_FILE"]
+clients = [Remit(ca=ca), Remit(), Remit(ca=ssl.create_default_context(cafile=ca))]
+wrong_name = Remit(os.environ["REMIT_URL"].replace("localhost", "127.0.0.1"), timeout=0.5)
+
+def app(environ, start):
+    try:
+        asked = [wrong_name] if environ["PATH_INFO"] == "/wrong-name" else clients
+        result = all(client.check("anna", "read", "/" + "a" * size, timeout=30 if asked is clients else None)
+                     for client in asked for size in (1, 100_000))
+    except Exception as error:
+        result = error
+    start("200 OK", [])
+    return [str(result).encode()]
+"""
+
+
+@pytest.mark.parametrize("flags", ["--preload -k gevent", "-k gevent", "--preload -k sync", "--preload --threads 4"])
+def test_gunicorn_over_tls(serve: Any, tmp_path: Path, flags: str) -> None:
+    authority = trustme.CA()
+    authority.cert_pem.write_to_path(tmp_path / "ca.pem")
+    server = serve(certificate=authority.issue_cert("localhost"))
+    (tmp_path / "site_app.py").write_text(SITE)
+    env = {"REMIT_URL": f"https://localhost:{server.server_port}", "REMIT_KEY": KEY}
+    env |= {"SSL_CERT_FILE": str(tmp_path / "ca.pem"), "HOME": str(tmp_path)}
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        command = [sys.executable, "-m", "gunicorn", *flags.split(), "-b", f"fd://{listener.fileno()}", "site_app:app"]
+        site = subprocess.Popen(command, cwd=tmp_path, env=env, pass_fds=[listener.fileno()])
+        url = f"http://127.0.0.1:{listener.getsockname()[1]}"
+    try:
+        with httpx.Client(base_url=url, timeout=PATIENCE, trust_env=False) as http, ThreadPoolExecutor(4) as pool:
+            assert list(pool.map(lambda _: http.get("/").text, range(8))) == ["True"] * 8
+            server.callers.clear()
+            assert "NO_ANSWER" in http.get("/wrong-name").text
+            assert server.callers == []
+    finally:
+        site.terminate()
+        site.wait()

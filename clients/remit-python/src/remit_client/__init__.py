@@ -38,6 +38,7 @@ from ._changes import (
 from ._client import Remit
 from ._errors import (
     AlreadyExistsError,
+    ConditionWarning,
     DeadlineExceededError,
     FailedPreconditionError,
     InternalError,
@@ -83,6 +84,7 @@ __all__ = [
     "Cache",
     "Change",
     "CloseResource",
+    "ConditionWarning",
     "CreateGroup",
     "CreatePermission",
     "CreateRole",

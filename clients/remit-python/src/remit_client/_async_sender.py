@@ -3,13 +3,15 @@
 import asyncio
 from collections import defaultdict
 from contextlib import aclosing
+from dataclasses import replace
 from typing import cast
 
 import httpx
 
 from ._answers import MAX_ANSWER_BYTES
-from ._http import READ_BYTES, Origin, Reply, ResponseReader
+from ._http import READ_BYTES, Origin, Reply, Request, ResponseReader
 from ._idle import Idle
+from ._slots import Slots
 from ._steps import NoReply, Send
 from ._tls import TlsSource
 
@@ -17,6 +19,8 @@ from ._tls import TlsSource
 MAX_REQUESTS_PER_NODE = 32
 # httpx gets a moment to end an attempt itself. If it is cancelled in a TLS handshake, it does not close the socket.
 GRACE_SECONDS = 0.01
+
+_UNSENT = NoReply("the request waited in the client's queue", maybe_sent=False, is_of_queue=True)
 
 
 class AsyncSender:
@@ -26,33 +30,60 @@ class AsyncSender:
         self._transport = transport
         self._tls = tls
         self._idle: Idle[_Connection] = Idle()
-        self._slots: dict[Origin, asyncio.Semaphore] = defaultdict(lambda: asyncio.Semaphore(MAX_REQUESTS_PER_NODE))
+        self._slots: dict[Origin, Slots] = defaultdict(lambda: Slots(MAX_REQUESTS_PER_NODE))
+        self._is_closed = False
 
     async def send(self, step: Send) -> Reply | NoReply:
-        origin = step.request.origin
-        slots = self._slots[origin]
-        connection = None if slots.locked() else self._idle.take(origin)
+        if step.queue_seconds is None:
+            return await self._attempt(step.request, step.seconds)
+        slots = self._slots[step.request.origin]
+        if slots.take():
+            try:
+                return await self._attempt(step.request, step.seconds)
+            finally:
+                slots.release()
 
-        async def in_turn() -> Reply | NoReply:
+        clock = asyncio.get_running_loop().time
+        deadline = clock() + step.queue_seconds
+        if not await slots.wait(step.queue_seconds):
+            return _UNSENT
+        try:
+            seconds = min(step.seconds, deadline - clock())
+            if seconds <= 0 or self._is_closed or step.should_move():
+                return _UNSENT
+            outcome = await self._attempt(step.request, seconds)
+            if isinstance(outcome, NoReply) and seconds < step.seconds and clock() >= deadline - GRACE_SECONDS:
+                return replace(outcome, is_of_queue=True)  # the queue left the node too little time
+            return outcome
+        finally:
+            slots.release()
+
+    async def _attempt(self, request: Request, seconds: float) -> Reply | NoReply:
+        origin = request.origin
+        connection = self._idle.take(origin)
+
+        async def exchange() -> Reply | NoReply:
             nonlocal connection
-            async with slots:
-                if self._transport:
-                    return await _send_with(self._transport, step.request.as_httpx(step.seconds))
-                connection = connection or self._idle.take(origin) or await self._connect(origin)
-                try:
-                    return await connection.exchange(step.request.encode(), step.seconds)
-                finally:
-                    self._idle.release(origin, connection)
+            if self._transport:
+                return await _send_with(self._transport, request.as_httpx(seconds))
+            connection = connection or await self._connect(origin)
+            try:
+                return await connection.exchange(request.encode(), seconds)
+            finally:
+                self._idle.release(origin, connection)
 
         try:
-            # With a connection, only the exchange waits, and its timer is cheaper than the task of wait_for.
-            return await (in_turn() if connection else asyncio.wait_for(in_turn(), step.seconds + GRACE_SECONDS))
+            if connection:  # only the exchange waits, and its timer is cheaper than the task of wait_for
+                return await exchange()
+            await asyncio.sleep(0)  # the rest of a burst starts first, so that it does not use up this attempt's time
+            return await asyncio.wait_for(exchange(), seconds + GRACE_SECONDS)
         except asyncio.TimeoutError:
             return NoReply("timed out", maybe_sent=bool(connection or self._transport))
         except (httpx.TransportError, OSError) as error:
             return NoReply.of(error, maybe_sent=bool(connection or self._transport))
 
     async def close(self) -> None:
+        self._is_closed = True
         self._idle.close()
         await asyncio.sleep(0)  # the loop closes the sockets in its next iteration
 
@@ -145,4 +176,4 @@ async def _send_with(transport: httpx.AsyncBaseTransport, request: httpx.Request
             content += chunk
             if len(content) > MAX_ANSWER_BYTES:
                 break
-        return Reply(response.status_code, bytes(content))
+        return Reply(response.status_code, bytes(content), response.headers.get("Retry-After", ""))

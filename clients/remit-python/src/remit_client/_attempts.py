@@ -3,9 +3,12 @@
 import json
 import math
 import random
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import lru_cache
+from datetime import timezone
+from email.utils import parsedate_to_datetime
+from functools import lru_cache, partial
 
 import httpx
 
@@ -32,6 +35,7 @@ class Call:
     extra_seconds: float = 0.0  # for each attempt
     headers: tuple[tuple[str, str], ...] = ()
     in_project: bool = True
+    is_poll: bool = False  # a node holds it, so it must not take a slot from other requests
 
 
 @dataclass(slots=True)
@@ -57,12 +61,16 @@ class Attempts:
             raise UnauthenticatedError("API_KEY_MISSING", "missing API key: set REMIT_KEY, or pass key=")
         nodes, failures = self._nodes.get(), _Failures(call, self._settings.key)
         asked: set[Node] = set()
+        not_before: dict[Node, float] = {}  # by Retry-After
         seconds, pause = ATTEMPT_SECONDS + call.extra_seconds, FIRST_PAUSE
         while (now := self._clock()) < deadline:
             node = nodes.pick(asked)
             if node is None:
-                yield Sleep(min(pause * random.uniform(0.5, 1), deadline - now))
-                asked.clear()
+                resume = max(min(not_before.get(other, now) for other in asked), now)
+                if resume >= deadline:
+                    break
+                yield Sleep(min(resume - now + pause * random.uniform(0.5, 1), deadline - now))
+                asked = {other for other, until in not_before.items() if until > self._clock()}
                 seconds, pause = 2 * seconds, min(2 * pause, LONGEST_PAUSE)
                 continue
             asked.add(node)
@@ -70,7 +78,9 @@ class Attempts:
             outcome: Outcome
             if node.address:
                 limit = min(seconds, deadline - now)
-                outcome = yield Send(self._request(call, node), limit)
+                queue_seconds = None if call.is_poll else deadline - now
+                should_move = partial(nodes.has_better, node, asked)
+                outcome = yield Send(self._request(call, node), limit, queue_seconds, should_move)
             else:
                 yield Wait(nodes.look_up(node), min(ATTEMPT_SECONDS, deadline - now))
                 if not (problem := nodes.lookup_problem(node)):
@@ -90,8 +100,12 @@ class Attempts:
                 if self._clock() + (wait := _retry_after(result)) >= deadline:
                     break
                 yield Sleep(wait)
+            elif isinstance(result, NoReply) and result.is_of_queue:
+                continue
             else:
                 nodes.failed(node)
+                if isinstance(result, NoReply) and result.retry_after is not None:
+                    not_before[node] = self._clock() + result.retry_after
         raise failures.error()
 
     def _request(self, call: Call, node: Node) -> Request:
@@ -139,8 +153,24 @@ def _read(outcome: Outcome) -> Json | RemitError | NoReply:
     if error := error_in(message):
         return error
     if outcome.status in (408, 429) or outcome.status >= 500:
-        return NoReply(f"a proxy responded with HTTP status {outcome.status}")
+        cause = f"a proxy responded with HTTP status {outcome.status}"
+        if outcome.status in (429, 503) and (seconds := _seconds_in(outcome.retry_after)) is not None:
+            return NoReply(f"{cause}, and asked to retry after {seconds:.0f} s", retry_after=seconds)
+        return NoReply(cause)
     return unexpected(f"HTTP status {outcome.status} without an error reason")
+
+
+def _seconds_in(header: str) -> float | None:
+    """Read a Retry-After header, which has seconds or an HTTP date."""
+    header = header.strip()
+    if header.isascii() and header.isdigit():
+        return float(header)
+    try:
+        date = parsedate_to_datetime(header)
+        # The asctime form has no zone, and HTTP dates are in GMT.
+        return max(date.replace(tzinfo=date.tzinfo or timezone.utc).timestamp() - time.time(), 0)
+    except (ValueError, OverflowError):
+        return None
 
 
 def _retry_after(error: RemitError) -> float:

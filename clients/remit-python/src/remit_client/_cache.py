@@ -92,7 +92,7 @@ class CachedAnswers:
 
     def _await_change(self, wait: float) -> Steps[bool]:
         fields = {"after": str(self._place or ""), "wait_ms": int(wait * 1000)}
-        call = Call(AWAIT_CHANGE, fields, "GET", extra_seconds=wait)
+        call = Call(AWAIT_CHANGE, fields, "GET", extra_seconds=wait, is_poll=True)
         answer = yield from self._attempts.make(call, self._clock() + DEFAULT_TIMEOUT + wait)
         changed, place = field(answer.message, "changed", bool), token_in(answer.message)
         with self._lock:

@@ -2,8 +2,10 @@
 
 from __future__ import annotations  # those of nested functions would be evaluated in every call
 
+import inspect
 import time
 import uuid
+import warnings
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from itertools import compress
@@ -15,7 +17,7 @@ from ._batches import split
 from ._cache import Cache, CachedAnswers
 from ._change_fields import change_fields
 from ._changes import Change
-from ._errors import FailedPreconditionError, InvalidArgumentError, RemitError, error_of
+from ._errors import ConditionWarning, FailedPreconditionError, InvalidArgumentError, RemitError, error_of
 from ._links import Parents, ResourceDescription, parents_field
 from ._list_filter import ListFilter, TableDescription, node_in, table_fields
 from ._older_nodes import reject_older_node
@@ -250,6 +252,7 @@ class Core:
         if not fields["changes"]:
             return self.token
         message = yield from self._write(fields, options, request_id, deadline)
+        _warn_of_conditions(message)
         _require_finished(message)
         return field(message, "token", str)
 
@@ -374,6 +377,23 @@ class Core:
             if result.get(count) is not None and not field(result, "more", bool):
                 return field(message, "token", str)
             request_id = str(uuid.uuid5(uuid.UUID(request_id), "next"))
+
+
+def _warn_of_conditions(message: Json) -> None:
+    results = message.get("results")
+    for result in results if isinstance(results, list) else ():
+        match result:
+            case {"set_role_conditions": {"warnings": list(found)}}:
+                for text in found:
+                    warnings.warn(str(text), ConditionWarning, stacklevel=_level_of_application())
+
+
+def _level_of_application() -> int:
+    """Return the stack level of the first frame outside this package, whose depth differs between the clients."""
+    level, frame = 0, inspect.currentframe()
+    while frame and frame.f_globals.get("__package__") == __package__:
+        level, frame = level + 1, frame.f_back
+    return level
 
 
 def _require_finished(message: Json) -> None:

@@ -91,6 +91,10 @@ class UnauthenticatedError(RemitError):
     code = 16
 
 
+class ConditionWarning(UserWarning):
+    """A condition was stored, but may not mean what it seems to: `ip in 10.0.0.0/8` compares literal text."""
+
+
 _BY_CODE = {kind.code: kind for kind in RemitError.__subclasses__()}
 
 

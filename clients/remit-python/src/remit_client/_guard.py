@@ -51,7 +51,7 @@ class Template:
         if isinstance(value, Enum):
             value = value.value
         # The text of another object could name a resource that is allowed, and that the handler does not load.
-        if not isinstance(value, str | int | UUID):
+        if isinstance(value, bool) or not isinstance(value, str | int | UUID):
             kind = type(value).__name__
             raise TypeError(f"{name!r} in {self._text} is a {kind}: pass a function that returns the resource")
         return str(value)

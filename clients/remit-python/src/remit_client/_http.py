@@ -44,6 +44,7 @@ class Request:
 class Reply:
     status: int
     content: bytes
+    retry_after: str = ""
 
 
 class ResponseReader:
@@ -80,9 +81,12 @@ class ResponseReader:
         if self._reply:  # it must never be taken for the response to the next request
             raise ConnectionError("unsolicited response")
 
-    def on_header(self, name: bytes, _: bytes) -> None:
-        if name.lower() in (b"content-length", b"transfer-encoding"):
+    def on_header(self, name: bytes, value: bytes) -> None:
+        name = name.lower()
+        if name in (b"content-length", b"transfer-encoding"):
             self._is_framed = True
+        elif name == b"retry-after":
+            self._retry_after = value.decode("latin-1")
 
     def on_headers_complete(self) -> None:
         self._status = self._parser.get_status_code()
@@ -97,12 +101,13 @@ class ResponseReader:
             self._reply = self._take()
 
     def _take(self) -> Reply:
-        reply = Reply(self._status, bytes(self._content))
+        reply = Reply(self._status, bytes(self._content), self._retry_after)
         self._reset()
         return reply
 
     def _reset(self) -> None:
         self._status = 0
+        self._retry_after = ""
         self._content = bytearray()
         self._header_bytes = 0  # since the last byte of the body, so that trailers are bounded too
         self._is_framed = False  # otherwise EOF ends the body

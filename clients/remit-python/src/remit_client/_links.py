@@ -7,13 +7,16 @@ from typing import TypeAlias
 
 @dataclass(frozen=True)
 class Link:
-    """Makes a resource inherit from a parent, for one request. `LinkResource` stores a link."""
+    """Makes a resource inherit from a parent, for one request. `LinkResource` stores a link.
 
-    resource: str
-    parent: str
+    In a check, a link with None at either end is missing, like one with a NULL column in a list filter.
+    """
+
+    resource: str | None
+    parent: str | None
 
 
-Parents: TypeAlias = Iterable[str | Link]
+Parents: TypeAlias = Iterable[str | Link | None]
 
 
 @dataclass(frozen=True)
@@ -28,7 +31,7 @@ class ResourceDescription:
     """If it is closed, its links have no effect."""
 
 
-def as_parents(parents: Parents | None) -> tuple[str | Link, ...]:
+def as_parents(parents: Parents | None) -> tuple[str | Link | None, ...]:
     """Return parents as a tuple. A string is one parent, and not its characters."""
     if isinstance(parents, tuple):
         return parents
@@ -39,8 +42,12 @@ def as_parents(parents: Parents | None) -> tuple[str | Link, ...]:
 
 def parents_field(parents: Parents | None) -> dict[str, object]:
     """Return the request field, unless it is empty: an older node rejects it."""
-    links = [_link_fields(parent) for parent in as_parents(parents)]
+    links = [_link_fields(parent) for parent in as_parents(parents) if not is_missing(parent)]
     return {"parents": links} if links else {}
+
+
+def is_missing(parent: object) -> bool:
+    return parent is None or (isinstance(parent, Link) and (parent.resource is None or parent.parent is None))
 
 
 def _link_fields(link: object) -> dict[str, str]:

@@ -7,7 +7,7 @@ from typing import Literal, TypeAlias, cast, get_args
 
 from ._answers import field, texts, unexpected
 from ._errors import UnimplementedError
-from ._links import Parents, as_parents, parents_field
+from ._links import Parents, as_parents, is_missing, parents_field
 from ._questions import Json
 
 ColumnType: TypeAlias = Literal["TEXT", "INT", "UUID", "BOOL", "DECIMAL"]
@@ -38,7 +38,7 @@ class TableDescription:
         self.parents = as_parents(parents)
         self.values = dict(values or {})
         parents_field(self.parents)
-        for template in (resource, *self.values.values()):
+        for template in (resource, *self.values.values(), *filter(is_missing, self.parents)):
             if not isinstance(template, str):
                 raise TypeError(f"invalid template {template!r}: expected a str with a {{column}}")
 

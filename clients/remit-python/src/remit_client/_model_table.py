@@ -53,9 +53,7 @@ class TypedTable(TableDescription):
 
         super().__init__(
             typed(resource),
-            parents=[
-                typed(p) if isinstance(p, str) else Link(typed(p.resource), typed(p.parent)) for p in given.parents
-            ],
+            parents=[Link(*map(typed, ends)) if len(ends) == 2 else typed(ends[0]) for ends in _ends_of(given)],
             values={name: typed(template) for name, template in given.values.items()},
         )
 
@@ -74,11 +72,16 @@ class TypedTable(TableDescription):
         return allowed.tree
 
 
+def _ends_of(table: TableDescription) -> Iterator[list[str]]:
+    """Yield the template of each parent, or both of a link."""
+    for parent in table.parents:
+        ends = [parent.resource, parent.parent] if isinstance(parent, Link) else [parent]
+        yield [end for end in ends if end is not None]  # TableDescription has rejected None
+
+
 def _mentions(table: TableDescription) -> Iterator[tuple[str, str | None]]:
     """Yield the column of each placeholder, and the type that it declares."""
-    paths = [table.resource]
-    for parent in table.parents:
-        paths += [parent] if isinstance(parent, str) else [parent.resource, parent.parent]
+    paths = [table.resource, *(end for ends in _ends_of(table) for end in ends)]
     for template in (*paths, *table.values.values()):
         for found in _PLACEHOLDER.finditer(template):
             if found[1]:

@@ -20,7 +20,7 @@ from ._links import Parents, parents_field
 from ._options import ReadOptions
 from ._questions import EVERYONE, Everyone, Json, Values, Who, subject_fields, values_field
 from ._records import Effect, Explanation, Group, Holders, Listing, Member, Permission, Role, StoredGrant, objects_in
-from ._resources import parse
+from ._resources import id_text, parse
 from ._steps import Steps
 
 if TYPE_CHECKING:
@@ -252,7 +252,7 @@ def filters(**given: str | None) -> Json:
     for name, value in given.items():
         if value == "":
             raise InvalidArgumentError("INCOMPLETE_REQUEST", f"{name} is empty: pass a value, or None for all")
-    return {name: value for name, value in given.items() if value is not None}
+    return {name: id_text(value, name) for name, value in given.items() if value is not None}
 
 
 def _scope(scope: str) -> Json:

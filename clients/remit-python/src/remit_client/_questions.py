@@ -9,7 +9,7 @@ from typing import Any, Final, TypeAlias
 from ._links import Parents, as_parents
 
 Json: TypeAlias = dict[str, Any]
-Values: TypeAlias = Mapping[str, str | int | float | Decimal]
+Values: TypeAlias = Mapping[str, str | int | float | Decimal | None]
 
 MAX_VALUE_BYTES = 1024
 
@@ -89,7 +89,11 @@ def subject_fields(subject: Who, values: Values | None) -> Json:
 
 
 def values_field(values: Values | None) -> Json:
-    return {"values": {name: _value_text(name, values[name]) for name in sorted(values)}} if values else {}
+    """Return the request field. None is a missing value, which meets no condition, like NULL in a list filter."""
+    if not values:
+        return {}
+    texts = {name: _value_text(name, value) for name in sorted(values) if (value := values[name]) is not None}
+    return {"values": texts} if texts else {}
 
 
 def _value_text(name: str, value: object) -> str:

@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Container, Iterator
+from enum import Enum
 from uuid import UUID
 
 from ._errors import InvalidArgumentError
@@ -20,14 +21,21 @@ def resource(*names: str | int | UUID) -> str:
 
     `resource("files", "a/b")` is `/files/a%2Fb`. An empty name, `.` and `..` raise `InvalidArgumentError`.
     """
-    for name in names:
-        if not isinstance(name, str | int | UUID):
-            raise TypeError(f"invalid resource name {name!r}: expected a str, int or UUID")
-    parts = [(name if isinstance(name, str) else format(name)).translate(_ESCAPES) for name in names]
+    parts = [id_text(name, "resource name").translate(_ESCAPES) for name in names]
     uri = "/" + "/".join(parts)
     for part in parts:
         _validate_segment(uri, part, wildcards=False)
     return uri
+
+
+def id_text(name: object, what: str) -> str:
+    """Return the text of an ID. A float may have been rounded, and a database would take True for the ID 1."""
+    if isinstance(name, str):
+        return name
+    if isinstance(name, bool) or not isinstance(name, int | UUID):
+        raise TypeError(f"invalid {what} {name!r}: expected a str, int or UUID")
+    # The text of an enum with int mixed in is its name or its number, depending on the version of Python.
+    return format(int(name) if isinstance(name, Enum) else name)
 
 
 def invalid_resource(uri: str, problem: str, why: str) -> InvalidArgumentError:

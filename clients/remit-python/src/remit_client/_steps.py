@@ -21,6 +21,10 @@ class Send:
 
     request: Request
     seconds: float
+    queue_seconds: float | None = None
+    """What is left of the call, for the queue and the attempt together. Without it, the request is not queued."""
+    should_move: Callable[[], bool] = lambda: False
+    """Whether a request that was queued had better go to another node by now."""
 
 
 @dataclass(frozen=True)
@@ -47,6 +51,8 @@ class Follow:
 class NoReply:
     cause: str
     maybe_sent: bool = True
+    is_of_queue: bool = False  # so it says nothing about the node
+    retry_after: float | None = None  # the seconds that a proxy asks for
 
     @classmethod
     def of(cls, error: Exception, *, maybe_sent: bool = True) -> "NoReply":

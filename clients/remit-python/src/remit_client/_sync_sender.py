@@ -1,8 +1,11 @@
 """Sending one request and blocking, so that its time limit holds as a whole."""
 
 import socket
+import ssl
 import time
+from collections.abc import Callable
 from contextlib import closing
+from typing import TypeVar
 
 import httpx
 
@@ -11,6 +14,8 @@ from ._http import READ_BYTES, Origin, Reply, ResponseReader
 from ._idle import Idle
 from ._steps import NoReply, Send
 from ._tls import TlsSource
+
+T = TypeVar("T")
 
 
 class SyncSender:
@@ -47,14 +52,18 @@ class _Connection:
     def __init__(self, origin: Origin, tls: TlsSource, deadline: float) -> None:
         self.is_reusable = False
         self._reader = ResponseReader()
-        self._socket = socket.create_connection((origin.address, origin.port), _time_left(deadline))
+        plain = socket.create_connection((origin.address, origin.port), _time_left(deadline))
+        self._socket: socket.socket | _TlsInMemory = plain
         try:
-            self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+            plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             if origin.is_tls:
                 context = tls()
                 context.set_alpn_protocols(["http/1.1"])
-                self._socket.settimeout(_time_left(deadline))
-                self._socket = context.wrap_socket(self._socket, server_hostname=origin.name)
+                if isinstance(context, ssl.SSLContext):
+                    plain.settimeout(_time_left(deadline))
+                    self._socket = context.wrap_socket(plain, server_hostname=origin.name)
+                else:
+                    self._socket = _TlsInMemory(plain, context, origin.name, deadline)
         except BaseException:
             self.close()
             raise
@@ -81,6 +90,57 @@ class _Connection:
         self._socket.close()
 
 
+class _TlsInMemory:
+    """A TLS socket for a context from before gevent patched `ssl`, as under `gunicorn --preload`.
+
+    Such a context cannot wrap gevent's sockets. It may be the caller's, so it cannot be created again either.
+    """
+
+    def __init__(self, plain: socket.socket, context: ssl.SSLContext, name: str, deadline: float) -> None:
+        self._plain, self._deadline = plain, deadline
+        self._incoming, self._outgoing = ssl.MemoryBIO(), ssl.MemoryBIO()
+        self._tls = context.wrap_bio(self._incoming, self._outgoing, server_hostname=name)
+        self._complete(self._tls.do_handshake)
+        self._flush()
+
+    def settimeout(self, seconds: float) -> None:
+        self._deadline = time.monotonic() + seconds
+
+    def send(self, data: memoryview) -> int:
+        count = self._complete(lambda: self._tls.write(data))
+        self._flush()
+        return count
+
+    def recv(self, size: int) -> bytes:
+        try:
+            return self._complete(lambda: self._tls.read(size))
+        except ssl.SSLEOFError:  # as for an SSLSocket: the HTTP parser detects truncation
+            return b""
+
+    def fileno(self) -> int:
+        return self._plain.fileno()
+
+    def close(self) -> None:
+        self._plain.close()
+
+    def _complete(self, operation: Callable[[], T]) -> T:
+        while True:
+            try:
+                return operation()
+            except ssl.SSLWantReadError:
+                self._flush()
+            self._plain.settimeout(_time_left(self._deadline))
+            if data := self._plain.recv(READ_BYTES):
+                self._incoming.write(data)
+            else:
+                self._incoming.write_eof()
+
+    def _flush(self) -> None:
+        if self._outgoing.pending:
+            self._plain.settimeout(_time_left(self._deadline))
+            self._plain.sendall(self._outgoing.read())
+
+
 def _time_left(deadline: float) -> float:
     seconds = deadline - time.monotonic()
     if seconds <= 0:
@@ -99,6 +159,6 @@ def _send_with(transport: httpx.BaseTransport, request: httpx.Request, deadline:
                     break
                 if time.monotonic() > deadline and not response.is_closed:  # its timeout restarts with each read
                     raise httpx.ReadTimeout("timed out")
-            return Reply(response.status_code, bytes(content))
+            return Reply(response.status_code, bytes(content), response.headers.get("Retry-After", ""))
     except (httpx.TransportError, OSError) as error:
         return NoReply.of(error)

@@ -90,7 +90,8 @@ class _Feed:
         if not self.position:  # a retried poll "from now" would skip the events between its attempts
             message = yield from self._core.send(Call(AWAIT_CHANGE, {}, "GET"), self._core.deadline(None))
             return [], str(token_in(message))
-        call = Call(POLL_EVENTS, {**self._query, "after": self.position}, "GET", extra_seconds=POLL_SECONDS)
+        fields = {**self._query, "after": self.position}
+        call = Call(POLL_EVENTS, fields, "GET", extra_seconds=POLL_SECONDS, is_poll=True)
         try:
             # This leaves time for a whole poll after one to a hung node.
             message = yield from self._core.send(call, self._core.deadline(None, 2 * POLL_SECONDS))

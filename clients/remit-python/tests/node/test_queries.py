@@ -173,3 +173,9 @@ def test_fixture_ignores_settings_and_cleans_up(node, monkeypatch):
     assert not Path(other.env["XDG_CONFIG_HOME"]).exists()
     with pytest.raises(FileNotFoundError, match="REMIT_BINARY"), start_node(binary="/missing"):
         pass
+
+
+def test_a_condition_that_looks_like_a_pattern_warns(remit: rc.Remit) -> None:
+    with pytest.warns(rc.ConditionWarning, match=r"10\.0\.0\.0/8") as caught:
+        remit.apply([rc.SetRoleConditions("reader", ["region = eu", "ip not in 10.0.0.0/8"])])
+    assert len(caught) == 1

@@ -5,10 +5,9 @@ import unicodedata
 from collections.abc import Iterable, Sequence
 
 from .._errors import FailedPreconditionError, InvalidArgumentError, ResourceExhaustedError
-from .._links import Link
 from .._questions import Json
 from .._resources import covers, nearest_closed, parse
-from ._project import Project, reach
+from ._project import Link, Project, reach
 
 MAX_PARENTS = 16
 MAX_DISPLAY_NAME_BYTES = 4096

@@ -6,7 +6,6 @@ from dataclasses import dataclass, field, fields
 from typing import NamedTuple
 
 from .._errors import NotFoundError
-from .._links import Link
 from ._conditions import Condition
 
 EVERYONE = "\0everyone"  # as a principal. No name has such a character
@@ -24,6 +23,12 @@ class Right(NamedTuple):
 class Membership(NamedTuple):
     member: str
     group: str
+
+
+@dataclass(frozen=True)
+class Link:
+    resource: str
+    parent: str
 
 
 @dataclass(frozen=True)
