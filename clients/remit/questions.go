@@ -77,7 +77,7 @@ func AtLeast(token string) QuestionOption { return func(o *questionOptions) { o.
 func Consistent() QuestionOption { return func(o *questionOptions) { o.consistent = true } }
 
 // Values supplies the values against which role conditions are evaluated. Write numbers in decimal, such as
-// 12.50.
+// 12.50. Leave out a value that is NULL: an empty string is a value, and can meet a condition with !=.
 func Values(values map[string]string) QuestionOption {
 	return func(o *questionOptions) { o.values = values }
 }

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"log/slog"
 	"strconv"
 	"strings"
 	"time"
@@ -82,9 +83,15 @@ func (c *Client) Revoke(ctx context.Context, revoke Revoke, options ...WriteOpti
 	return c.Apply(ctx, []Change{revoke}, options...)
 }
 
-// Apply applies up to 10,000 changes as one atomic transaction and returns its revision token.
+// Apply applies up to 10,000 changes as one atomic transaction and returns its revision token. It logs the
+// node's warnings about conditions with [log/slog].
 func (c *Client) Apply(ctx context.Context, changes []Change, options ...WriteOption) (token string, err error) {
 	answer, failed := c.apply(ctx, writeOf(options), len(changes), ChangeMessages(changes)...)
+	for i, result := range answer.GetResults() {
+		for _, warning := range result.GetSetRoleConditions().GetWarnings() {
+			slog.WarnContext(ctx, "remit: a condition was stored with a warning", "change", i+1, "warning", warning)
+		}
+	}
 	for i, result := range answer.GetResults() {
 		// To continue it here would also remove what later changes of the transaction have granted.
 		if method := unfinished(result); method != "" {

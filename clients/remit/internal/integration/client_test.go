@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +36,19 @@ func TestFake(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(scenario{remittest.New(t, remit.CreatePermission{Name: "write"}, remit.CreateRole{Name: "reader", Permissions: []string{"read"}}), t, t.Context()})
 		})
+	}
+}
+
+func TestConditionWarningsAreLogged(t *testing.T) {
+	client := remittest.New(t, remit.CreateRole{Name: "reader", Permissions: []string{"read"}})
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged) // where the default logger of slog writes
+	_, err := client.Apply(t.Context(), []remit.Change{
+		remit.SetRoleConditions{Role: "reader", Conditions: []string{"region = eu", "ip not in 10.0.0.0/8"}},
+	})
+	if text := logged.String(); err != nil || strings.Count(text, "WARN") != 1 || !strings.Contains(text, "10.0.0.0/8") {
+		t.Errorf("got %v, and the log %q", err, text)
 	}
 }
 
