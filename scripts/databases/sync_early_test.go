@@ -43,6 +43,9 @@ func (s *syncRig) testLabels() {
 	request := syncWith(syncWith(syncRequest(syncOnce("ben", "/a")), "reason", "ticket\u202e"+strings.Repeat("é", 300)), "operation", strings.Repeat("x", 300))
 	s.warns(s.value(syncInsert, "/a", syncWith(request, "on_behalf_of", "an\u00adna")), "delivered", `"an\u00adna"`)
 	s.prints("ticketéé", "history --limit 1 -o json")
+	s.warns(s.value(syncInsert, "/a", `{"on_behalf_of": 9007199254740993, "changes": [
+		{"close_resource": {"resource_uri": "/a/1", "reason": "private"}}, {"set_display_name": {"resource_uri": "/a/1", "display_name": 2027}}]}`), "delivered")
+	s.prints("private", "history --for 9007199254740993")
 	s.settles(s.insert("/a", syncAccess("grant", "an\u00adna", "/a")), "rejected")
 	s.holds("anna /a", "ben /a")
 }
@@ -107,10 +110,44 @@ func (s *syncRig) testEarly() {
 	unblock()
 	s.holds("ben group:all", "carl group:all", "guest /a 2099-01-01T00:00:00Z")
 
-	invalid := s.insert("/a", `{"grnat": {}}`, syncAccess("revoke", "guest", "no path"), syncAccess("revoke", "guest", "/a"),
+	invalid := s.insert("/a", `{"grnat": {}}`, syncAccess("revoke", "guest", "no path"), syncWith(syncAccess("revoke", "guest", "/a"), "note", "x"),
 		`{"remove_members": {"name": "group:all", "members": ["ben", "", "carl"], "reason": "left"}}`)
-	s.warns(invalid, "rejected INVALID_OUTBOX_ROW", "change 2 could not be applied early", "change 4 could not be applied early")
+	s.warns(invalid, "rejected INVALID_OUTBOX_ROW", "change 1 could not", "change 2 could not", "change 4 could not")
 	s.holds()
+}
+
+// testMasks: what later rows have revoked, or have failed to revoke, does not reject an earlier one.
+func (s *syncRig) testMasks() {
+	s.relay()
+	s.deliver("/a", `{"create_group": {"name": "group:all"}}`)
+	unblock := s.block("/a")
+	var members []string
+	for i := range 21 {
+		members = append(members, fmt.Sprintf(`"%d-0"`, i))
+	}
+	s.insert("/a", `{"add_members": {"name": "group:all", "members": ["anna", `+strings.Join(members, ",")+`]}}`, syncOnce("ben", "/a"))
+	for i := range 21 {
+		s.insert("/a", syncMembers("remove_members", fmt.Sprint(i, "-")))
+	}
+	typo := s.insert("/a", strings.Replace(syncAccess("revoke", "ben", "/a"), `"user_id"`, `"project_name": "typo", "user_id"`, 1))
+	s.warns(typo, "blocked", "could not be applied early")
+	s.exec(`UPDATE remit_outbox SET request = $1 WHERE id = $2`, syncRequest(syncAccess("revoke", "carl", "/a")), typo)
+	unblock()
+	s.holds("anna group:all", "ben /a")
+}
+
+// testManyGone counts batches, including aborted ones.
+func (s *syncRig) testManyGone() {
+	gone := syncRoles("revoke", "anna", "/a", "gone")
+	s.insert("/a", syncOnce("anna", "/a"))
+	s.insert("/a", strings.Repeat(gone+",", 500)+syncAccess("revoke", "anna", "/a"))
+	s.exec(`INSERT INTO remit_outbox (ordering_key, request) SELECT '/a', $1 FROM generate_series(1, 200)`, syncRequest(gone))
+	s.insert("/a", syncRole("gone"), syncRoles("grant", "anna", "/a", "gone"))
+	last := s.insert("/a", gone)
+	s.relay()
+	s.warns(last, "delivered")
+	s.holds()
+	s.awaitValue("true", `SELECT count(warning) = 201 AND max(batch) < 40 FROM remit_outbox`)
 }
 
 func (s *syncRig) testEarlyBesideRenames() {
@@ -125,6 +162,15 @@ func (s *syncRig) testEarlyBesideRenames() {
 	unblock()
 	s.warns(ambiguous, "delivered", "run remit sync reconcile")
 	s.holds("carl /a/new")
+
+	s.block("/a")
+	path := "/a/new"
+	for i := range 120 {
+		s.insert("/a", fmt.Sprintf(`{"move_resource": {"resource_uri": %q, "new_resource_uri": "/a/%d"}}`, path, i))
+		path = fmt.Sprint("/a/", i)
+	}
+	s.warns(s.insert("/a", syncAccess("revoke", "carl", path)), "blocked", "too many queued moves")
+	s.holds()
 }
 
 // testEarlyUnchangedSince: a row's own revocation does not count as a change since its token, but another writer's does.
@@ -161,7 +207,8 @@ func (s *syncRig) testEarlyAfterRestore() {
 func (s *syncRig) testFairness() {
 	s.exec(`INSERT INTO remit_outbox (ordering_key, request) SELECT '/a', $1::jsonb || jsonb_build_object('on_behalf_of', n::text) FROM generate_series(1, 1000) n`,
 		syncRequest(syncAccess("grant", "anna", "/a")))
-	s.exec(`INSERT INTO remit_outbox (ordering_key, request) SELECT '/b', $1 FROM generate_series(1, 1000)`, syncRequest(syncRoles("revoke", "anna", "/b", "gone")))
+	s.exec(`INSERT INTO remit_outbox (ordering_key, request) SELECT '/b', replace($1, 'gone', n::text)::jsonb FROM generate_series(1, 1000) n`,
+		syncRequest(syncRoles("revoke", "anna", "/b", "gone")))
 	s.exec(`INSERT INTO remit_outbox (ordering_key, request) SELECT '/c/' || n, $1 FROM generate_series(1, 150) n`, syncRequest(syncAccess("revoke", "anna", "/c")))
 	ben, carl := s.insert("/y", syncOnce("ben", "/y")), s.insert("/z", syncOnce("carl", "/z"))
 	r := s.relay()

@@ -42,11 +42,11 @@ func TestSync(t *testing.T) {
 		"group": (*syncRig).testRecreatedGroup, "epoch": (*syncRig).testNewEpoch, "database-restore": (*syncRig).testDatabaseRestore,
 		"status": (*syncRig).testStatus, "cut-off": (*syncRig).testResetCutOff, "rls": (*syncRig).testRowLevelSecurity,
 		"serializable": (*syncRig).testSerializable, "snapshot": (*syncRig).testOldSnapshot, "sql-ascii": (*syncRig).testSQLASCII,
-		"pgbouncer": (*syncRig).testPgBouncer,
+		"pgbouncer": (*syncRig).testPgBouncer, "many-gone": (*syncRig).testManyGone,
 	}, []syncOrder{perKey, global}[:min(testsize.Of(1, 2), 2)]...)
 	run(map[string]func(*syncRig){
 		"early": (*syncRig).testEarly, "early-renames": (*syncRig).testEarlyBesideRenames, "early-since": (*syncRig).testEarlyUnchangedSince,
-		"early-restore": (*syncRig).testEarlyAfterRestore, "fairness": (*syncRig).testFairness,
+		"early-restore": (*syncRig).testEarlyAfterRestore, "fairness": (*syncRig).testFairness, "masks": (*syncRig).testMasks,
 	}, perKey)
 	run(map[string]func(*syncRig){"privileges": (*syncRig).testDefaultPrivileges, "upgrade": (*syncRig).testUpgrade}, global)
 	all.Wait()

@@ -10,7 +10,7 @@ import (
 )
 
 // WithFailover returns an SDK client for all addresses, for a command that outlives a node. It needs an API key, because a sign-in expires.
-func (c *Connection) WithFailover() (*remit.Client, error) {
+func (c *Connection) WithFailover(options ...grpc.DialOption) (*remit.Client, error) {
 	nodes, err := Addresses(c.Addr)
 	if err != nil {
 		return nil, err
@@ -28,10 +28,10 @@ func (c *Connection) WithFailover() (*remit.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	config := remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, Insecure: true, Timeout: c.Timeout}
+	config := remit.Config{Addresses: nodes, Key: cli.Unquoted(c.Key), Project: c.Project, Insecure: true, Timeout: c.Timeout, DialOptions: options}
 	if c.encrypted() {
 		// The dial option takes precedence. TLS only keeps the SDK from reading REMIT_TLS_CA, which a flag may have overridden.
-		config.TLS, config.DialOptions = &tls.Config{}, []grpc.DialOption{grpc.WithTransportCredentials(transport)}
+		config.TLS, config.DialOptions = &tls.Config{}, append(options, grpc.WithTransportCredentials(transport))
 	}
 	return remit.New(config)
 }

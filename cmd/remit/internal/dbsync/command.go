@@ -67,6 +67,8 @@ func rejectURL(_ *cobra.Command, args []string) error {
 	return nil
 }
 
+func isRelay(cmd *cobra.Command) bool { return cmd.HasSubCommands() }
+
 type runE = func(*cobra.Command, []string) error
 
 func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []string) error) runE {
@@ -74,7 +76,7 @@ func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []st
 		if e.url == "" {
 			return cli.Usagef("a PostgreSQL URL is required: set REMIT_DATABASE or --database")
 		}
-		db, err := outbox.Open(cmd.Context(), e.url, outbox.Options{Schema: e.schema, Writable: cmd.Name() == "sync"})
+		db, err := outbox.Open(cmd.Context(), e.url, outbox.Options{Schema: e.schema, Writable: isRelay(cmd)})
 		if err != nil {
 			return cli.Usagef("%v", err)
 		}
@@ -89,7 +91,11 @@ func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox, grpc.Clie
 		if cmd.Flag("project").Changed && e.Project == "" {
 			return cli.Usagef("--project must not be empty")
 		}
-		client, err := e.WithFailover()
+		var options []grpc.DialOption
+		if isRelay(cmd) {
+			options = append(options, grpc.WithChainUnaryInterceptor(outbox.WithoutWaiting))
+		}
+		client, err := e.WithFailover(options...)
 		if err != nil {
 			return err
 		}

@@ -27,14 +27,7 @@ func (s *Session) deliver(ctx context.Context, rows []*row) error {
 	return err
 }
 
-// A fairQueue takes the ordering keys in round-robin order.
-type fairQueue struct {
-	lastKey string
-	// unfinished are rows that need several batches, such as for a repair or a large removal. They get one of their own in each round, so
-	// that they delay no other key. The later rows of their keys are not read meanwhile.
-	unfinished []*row
-}
-
+// fairRound sends a batch of unfinished rows, and one that takes the ordering keys in round-robin order.
 func (s *Session) fairRound(ctx context.Context) (found bool, err error) {
 	if len(s.unfinished) > 0 {
 		rest, held, err := s.attempt(ctx, s.unfinished)
@@ -50,7 +43,7 @@ func (s *Session) fairRound(ctx context.Context) (found bool, err error) {
 	for _, r := range s.unfinished {
 		busyKeys = append(busyKeys, r.key)
 	}
-	rows, err := s.outbox.readFairly(ctx, s.lastKey, busyKeys)
+	rows, err := s.outbox.readFairly(ctx, s.outbox.lastKey, busyKeys)
 	if err == nil {
 		rows, err = s.prepare(ctx, rows)
 	}
@@ -58,9 +51,11 @@ func (s *Session) fairRound(ctx context.Context) (found bool, err error) {
 		return found, err
 	}
 	rest, held, err := s.attempt(ctx, slices.Clone(rows))
-	s.unfinished, s.lastKey = append(s.unfinished, rest[:held]...), rows[len(rows)-1].key
-	if held < len(rest) { // they are read again, and go first
-		s.lastKey = rows[max(slices.Index(rows, rest[held])-1, 0)].key
+	s.unfinished, s.outbox.lastKey = append(s.unfinished, rest[:held]...), rows[len(rows)-1].key
+	if err != nil && len(rest) > 0 { // it may be that row's fault
+		s.outbox.lastKey = rest[0].key
+	} else if held < len(rest) { // they are read again, and go first
+		s.outbox.lastKey = rows[max(slices.Index(rows, rest[held])-1, 0)].key
 	}
 	return true, err
 }
@@ -102,6 +97,8 @@ func (s *Session) attempt(ctx context.Context, rows []*row) (rest []*row, held i
 		all[failed].rows[0].isFirst = true
 	case failed < applied || applied > 0 && isTooSlow(rejection.Err):
 		return rows, 0, nil
+	case isGone(rejection.Err) && all[failed].blame(rejection.Err).isRestriction():
+		return rows, dropGone(rows, all[failed].blame(rejection.Err), rejection.Err), nil
 	default:
 		if err := all[failed].repair(rejection.Err); err != nil {
 			return rows, 0, err

@@ -13,6 +13,7 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 	"google.golang.org/protobuf/proto"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -174,11 +175,21 @@ func (b *backlog) add(id int64, key string, early []byte, wanted map[int64]bool)
 		}
 		for _, s := range restricted(c.change) {
 			hash := s.in(key)
-			if wanted[hash] && b.restrictions[hash] == nil {
+			if !wanted[hash] {
+				continue
+			}
+			if b.restrictions[hash] == nil {
 				b.restrictions[hash] = map[string]rowChange{}
 			}
-			if wanted[hash] && b.restrictions[hash][stored.Change].row < c.row {
-				b.restrictions[hash][stored.Change] = c
+			narrow, encoding := c, stored.Change
+			if removal := c.change.GetRemoveMembers(); removal != nil { // its other members would count toward the masked row's limits
+				narrow.change = &changesv1.Change{Until: c.change.Until, Change: &changesv1.Change_RemoveMembers{
+					RemoveMembers: &accessv1.RemoveGroupMembersRequest{ProjectName: removal.ProjectName, Name: removal.Name, Members: []string{s.second}},
+				}}
+				encoding = encode(narrow.change)
+			}
+			if b.restrictions[hash][encoding].row < c.row {
+				b.restrictions[hash][encoding] = narrow
 			}
 		}
 	}
@@ -235,11 +246,17 @@ func (s *Session) planEarly(ctx context.Context, b *backlog, r *row) error {
 		if i < r.progress {
 			continue
 		}
+		if change != nil && change.Change == nil {
+			r.warn("change %d could not be applied early, because it cannot be read", i+1)
+		}
 		if isRename(change) {
 			renames, record.Renames = append(renames, rowChange{change, r.id}), append(record.Renames, storedChange{encode(change), r.id})
 			subjects = append(subjects, allRenames)
 		}
 		forms, takesMoreOf := rebase(restrictionOf(change), renames)
+		if len(forms) == maxForms {
+			r.warn("change %d follows too many queued moves or renames, so earlier rows can give its access again until it is delivered", i+1)
+		}
 		if takesMoreOf != 0 {
 			record.Warning = fmt.Sprintf("change %d was applied before the move or rename in row %d, and may have taken more access away: "+
 				"run remit sync reconcile once the row is delivered", i+1, takesMoreOf)
@@ -272,10 +289,12 @@ func (s *Session) planEarly(ctx context.Context, b *backlog, r *row) error {
 	return nil
 }
 
+// maxForms bounds the names under which one restriction is applied. The oldest, which remit has now, is always among them.
+const maxForms = 100
+
 // rebase returns a restriction under each name that its subject has between now and its row, with the row up to which that name holds.
 // It also returns the row of a rename that will find less than it should, or 0.
 func rebase(restriction *changesv1.Change, renames []rowChange) (forms []rowChange, takesMoreOf int64) {
-	const maxForms = 32
 	if restriction == nil {
 		return nil, 0
 	}
@@ -286,8 +305,8 @@ func rebase(restriction *changesv1.Change, renames []rowChange) (forms []rowChan
 			if takesMore {
 				takesMoreOf = rename.row
 			}
-			if earlier != nil && len(forms) < maxForms && !slices.ContainsFunc(forms, func(f rowChange) bool { return proto.Equal(f.change, earlier) }) {
-				forms = append(forms, rowChange{earlier, rename.row})
+			if earlier != nil && !slices.ContainsFunc(forms, func(f rowChange) bool { return proto.Equal(f.change, earlier) }) {
+				forms = append(forms[:min(len(forms), maxForms-1)], rowChange{earlier, rename.row})
 			}
 		}
 	}

@@ -100,6 +100,10 @@ type origin struct {
 	part *part
 }
 
+func (o origin) isRestriction() bool {
+	return o.part != nil && o.part.kind != probe && restrictionOf(o.part.change) != nil
+}
+
 // planBatch puts the first rows into transactions, at least one.
 func (s *Session) planBatch(rows []*row) (all []*transaction) {
 	layout, bytes, changes := s.layout(), 0, 0

@@ -58,7 +58,7 @@ func (t *transaction) repair(err error) error {
 		r.isolate(t, p, err)
 	case why == groupBeingDeleted:
 		if p == nil || !slices.ContainsFunc(r.parts[:slices.Index(r.parts, p)], mayDeleteGroup) {
-			return err
+			return nil // the next attempt may succeed
 		}
 		r.verdict = &Rejected{Reason: why, Error: fmt.Sprintf("change %d: group %q is still being deleted: delete it in one row, and use its name again in the next",
 			p.index+1, metadata["group"])}
@@ -88,16 +88,12 @@ func (r *row) repair(p *part, err error) (ok bool) {
 		r.end, r.repeatsEnd, r.alone = p, true, true
 	case p.change.GetSetDisplayName() != nil:
 		r.repairDisplayName(p, err)
-	case isGone(err) && restrictionOf(p.change) != nil:
-		if r.dropGone(p, err) && p.kind != mask && !r.isBlocked {
-			r.warn("change %d: %s, so nothing was taken away: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
-		}
 	case p.kind == probe:
 		if p.change = nil; isGone(err) {
 			r.warn("change %d: %s, so nothing was deleted: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
 		}
-	case p.kind == mask && status.Code(err) == codes.InvalidArgument: // it was never in effect
-		r.splitOrDrop(p)
+	case p.kind == mask && slices.Contains([]codes.Code{codes.InvalidArgument, codes.NotFound, codes.PermissionDenied}, status.Code(err)):
+		r.splitOrDrop(p) // it has failed when it was to be applied early, too
 	default:
 		return false
 	}
@@ -146,27 +142,72 @@ func whatIsGone(err error) string {
 	return fmt.Sprintf("%s %q does not exist", field, name)
 }
 
-// dropGone removes what does not exist from a restriction, which keeps its effect on the rest. It returns false if it has only split it.
-func (r *row) dropGone(p *part, err error) bool {
-	field := goneFields[reason.Of(err)]
-	name, change := reason.Metadata(err)[field], proto.CloneOf(p.change)
-	revoke := change.GetRevoke()
-	switch {
-	case change.GetLinkResource() != nil:
-		p.change = withoutPrevious(change)
-	case revoke == nil:
-		p.change = nil
-	case field == "role" && slices.Contains(revoke.Roles, name):
-		revoke.Roles, p.change = slices.DeleteFunc(revoke.Roles, equals(name)), change
-	case field == "permission" && slices.Contains(revoke.Permissions, name):
-		revoke.Permissions, p.change = slices.DeleteFunc(revoke.Permissions, equals(name)), change
-	default:
-		return r.splitOrDrop(p)
+// dropGone removes what does not exist from a restriction. So that each does not cost a batch, it does the same for the later ones, up to
+// a change that could create it. It returns how many of the rows it needed.
+func dropGone(rows []*row, culprit origin, err error) (held int) {
+	field, project := goneFields[reason.Of(err)], projectOf(culprit.part.change)
+	name, first := reason.Metadata(err)[field], slices.Index(rows, culprit.row)
+	drop := func(r *row, p *part, rest *changesv1.Change) {
+		if p.change = rest; p.kind == ownChange && !r.isBlocked {
+			r.warn("change %d: %s, so nothing was taken away: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
+		}
 	}
-	if revoke != nil && len(revoke.Roles)+len(revoke.Permissions) == 0 {
-		p.change = nil
+	if r, p := culprit.row, culprit.part; p.change.GetLinkResource() != nil {
+		drop(r, p, withoutPrevious(p.change))
+	} else if rest, ok := without(p.change, field, name); ok || r.splitOrDrop(p) { // the error can have a shortened name
+		drop(r, p, rest)
 	}
-	return true
+	for i, r := range rows[first:] {
+		parts := r.parts
+		if i == 0 {
+			held, parts = first+1, parts[slices.Index(parts, culprit.part):]
+		}
+		for _, p := range parts {
+			if mayCreateName(p.change) {
+				return held
+			}
+			if rest, ok := without(p.change, field, name); ok && p.kind != probe && projectOf(p.change) == project {
+				drop(r, p, rest)
+				held = first + i + 1
+			}
+		}
+	}
+	return held
+}
+
+// without returns what is left of a restriction, which may be nil, if it names a role, permission or group.
+func without(change *changesv1.Change, field, name string) (rest *changesv1.Change, ok bool) {
+	if field == "group" {
+		return nil, change.GetRemoveMembers() != nil && change.GetRemoveMembers().Name == name
+	}
+	if (field != "role" || !slices.Contains(change.GetRevoke().GetRoles(), name)) &&
+		(field != "permission" || !slices.Contains(change.GetRevoke().GetPermissions(), name)) {
+		return nil, false
+	}
+	rest = proto.CloneOf(change)
+	revoke := rest.GetRevoke()
+	if field == "role" {
+		revoke.Roles = slices.DeleteFunc(revoke.Roles, equals(name))
+	} else {
+		revoke.Permissions = slices.DeleteFunc(revoke.Permissions, equals(name))
+	}
+	if len(revoke.Roles)+len(revoke.Permissions) == 0 {
+		return nil, true
+	}
+	return rest, true
+}
+
+func mayCreateName(change *changesv1.Change) bool {
+	switch change.GetChange().(type) {
+	case *changesv1.Change_CreateRole, *changesv1.Change_CreateScopedRole, *changesv1.Change_CreatePermission, *changesv1.Change_CreateGroup,
+		*changesv1.Change_CreateScopedGroup, *changesv1.Change_Undelete:
+		return true
+	}
+	return isRename(change)
+}
+
+func projectOf(restriction *changesv1.Change) string {
+	return bodyOf(restriction).Interface().(interface{ GetProjectName() string }).GetProjectName()
 }
 
 func equals(name string) func(string) bool { return func(other string) bool { return other == name } }

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -18,14 +17,7 @@ func restrictionOf(change *changesv1.Change) *changesv1.Change {
 	switch c := change.GetChange().(type) {
 	case *changesv1.Change_Revoke, *changesv1.Change_RemoveMembers, *changesv1.Change_RemovePrincipal, *changesv1.Change_RemovePrincipalFromResource,
 		*changesv1.Change_UnlinkResource, *changesv1.Change_CloseResource, *changesv1.Change_StopPrincipal, *changesv1.Change_InvalidateKey:
-		restriction := proto.CloneOf(change)
-		body := bodyOf(restriction)
-		for _, name := range []protoreflect.Name{"reason", "on_behalf_of", "operation"} { // only a transaction can have these
-			if field := body.Descriptor().Fields().ByName(name); field != nil {
-				body.Clear(field)
-			}
-		}
-		return restriction
+		return change
 	case *changesv1.Change_LinkResource:
 		if move := c.LinkResource; move.PreviousParentUri != nil && canonical(*move.PreviousParentUri) != canonical(move.ParentUri) {
 			return &changesv1.Change{Change: &changesv1.Change_UnlinkResource{UnlinkResource: &changesv1.UnlinkResourceRequest{

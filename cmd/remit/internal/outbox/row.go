@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
@@ -29,7 +30,7 @@ type row struct {
 	isBlocked  bool                    // by its own rejection or an earlier one, so only its restrictions are sent
 	earlyToken string                  // empty unless its restrictions have been applied
 	early      []byte                  // an earlyRecord, if they ever were
-	request    *changesv1.ApplyRequest // a change is nil if it has expired, or cannot be parsed
+	request    *changesv1.ApplyRequest // a change is nil if it has expired, and empty if it cannot be parsed
 	invalid    error                   // why it cannot be delivered
 	warnings   []string
 	plan
@@ -42,12 +43,16 @@ func (r *row) parse(text []byte, created, now time.Time) error {
 	r.request, r.bytes = new(changesv1.ApplyRequest), len(text)
 	err := protojson.Unmarshal(text, r.request)
 	if err != nil {
+		text = withTextLabels(text)
+		err = protojson.Unmarshal(text, r.request)
+	}
+	if err != nil {
 		r.request, err = salvage(text), fmt.Errorf(`expected a request such as {"changes": [{"grant": {...}}]}: %w`, err)
 	}
 	req := r.request
 	r.cleanLabels()
 	for i, change := range req.Changes {
-		if change == nil || change.Until == nil {
+		if change.Until == nil {
 			continue
 		}
 		// A delay must not extend an expiry. remit rejects one that cannot be parsed.
@@ -75,23 +80,52 @@ func (r *row) parse(text []byte, created, now time.Time) error {
 	return nil
 }
 
-// salvage parses each field and each change by itself.
+// withTextLabels turns labels that are numbers, such as a user's ID in on_behalf_of, into strings.
+func withTextLabels(text []byte) []byte {
+	var convert func(value any)
+	convert = func(value any) {
+		list, _ := value.([]any)
+		for _, element := range list {
+			convert(element)
+		}
+		fields, _ := value.(map[string]any)
+		for name, field := range fields {
+			if number, ok := field.(json.Number); ok && slices.Contains(labelFields, name) {
+				fields[name] = number.String()
+			}
+			convert(field)
+		}
+	}
+	var request any
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	if decoder.UseNumber(); decoder.Decode(&request) != nil {
+		return text
+	}
+	convert(request)
+	return []byte(asJSON(request))
+}
+
+var labelFields = []string{"reason", "on_behalf_of", "onBehalfOf", "operation", "description", "display_name", "displayName"}
+
+// salvage parses each field and each change by itself, and ignores unknown fields.
 func salvage(text []byte) *changesv1.ApplyRequest {
 	var (
 		req     = new(changesv1.ApplyRequest)
+		lenient = protojson.UnmarshalOptions{DiscardUnknown: true}
 		fields  map[string]json.RawMessage
 		changes []json.RawMessage
 	)
 	_ = json.Unmarshal(text, &fields)
 	_ = json.Unmarshal(fields["changes"], &changes)
 	delete(fields, "changes")
-	if err := (protojson.UnmarshalOptions{DiscardUnknown: true}).Unmarshal([]byte(asJSON(fields)), req); err != nil {
+	if err := lenient.Unmarshal([]byte(asJSON(fields)), req); err != nil {
 		req.Reset()
 	}
 	for _, text := range changes {
 		change := new(changesv1.Change)
-		if protojson.Unmarshal(text, change) != nil {
-			change = nil
+		// The unknown field of a remove_principal may have been meant to limit it to one tenant.
+		if lenient.Unmarshal(text, change) != nil || change.GetRemovePrincipal() != nil && protojson.Unmarshal(text, change) != nil {
+			change.Reset()
 		}
 		req.Changes = append(req.Changes, change)
 	}
@@ -101,18 +135,26 @@ func salvage(text []byte) *changesv1.ApplyRequest {
 // cleanLabels makes the texts that have no effect on access acceptable. remit cleans display names itself.
 func (r *row) cleanLabels() {
 	req := r.request
-	req.Reason = fsm.CleanReason(req.Reason)
+	for _, change := range req.Changes {
+		body := bodyOf(change)
+		if body == nil {
+			continue
+		}
+		if field := body.Descriptor().Fields().ByName("description"); field != nil && body.Has(field) {
+			body.Set(field, protoreflect.ValueOfString(fsm.CleanDescription(body.Get(field).String())))
+		}
+		// Only a transaction can have these.
+		for name, own := range map[protoreflect.Name]*string{"reason": &req.Reason, "on_behalf_of": &req.OnBehalfOf, "operation": &req.Operation} {
+			if field := body.Descriptor().Fields().ByName(name); field != nil && body.Has(field) {
+				*own = cmp.Or(*own, body.Get(field).String())
+				body.Clear(field)
+			}
+		}
+	}
+	req.Reason, req.Operation = fsm.CleanReason(req.Reason), escapeName(req.Operation)
 	if escaped := escapeName(req.OnBehalfOf); escaped != req.OnBehalfOf {
 		req.OnBehalfOf = escaped
 		r.warn("on_behalf_of is too long or has invalid characters, so the history has it as %s", escaped)
-	}
-	req.Operation = escapeName(req.Operation)
-	for _, change := range req.Changes {
-		if body := bodyOf(change); body != nil {
-			if field := body.Descriptor().Fields().ByName("description"); field != nil && body.Has(field) {
-				body.Set(field, protoreflect.ValueOfString(fsm.CleanDescription(body.Get(field).String())))
-			}
-		}
 	}
 }
 

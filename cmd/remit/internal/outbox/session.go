@@ -36,6 +36,8 @@ type Outbox struct {
 	OnDelivered func(rows int)
 	OnRejected  func(Rejected)
 	OnWarning   func(Warning)
+
+	lastKey string // of the round-robin, which outlasts a session that a row has ended
 }
 
 // state is the row of remit_outbox_state.
@@ -106,7 +108,9 @@ type Session struct {
 	hasLock bool
 	// noSequences means that a node does not have ApplySequence yet.
 	noSequences bool
-	fairQueue
+	// unfinished are rows in per-key order that need several batches, such as for a repair or a large removal. They get one of their own
+	// in each round, so that they delay no other key. The later rows of their keys are not read meanwhile.
+	unfinished []*row
 }
 
 // Exclusively pauses all relays until run returns.
@@ -228,6 +232,15 @@ func failedTransaction(err error) int {
 
 // groupBeingDeleted passes by itself, unless the same transaction deletes the group.
 const groupBeingDeleted = "GROUP_BEING_DELETED"
+
+// WithoutWaiting is a client interceptor that keeps the SDK from retrying while a group is being deleted. Other rows can go meanwhile.
+func WithoutWaiting(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	err := invoke(ctx, method, req, reply, conn, options...)
+	if reason.Of(err) == groupBeingDeleted {
+		return reason.Error(codes.FailedPrecondition, groupBeingDeleted, status.Convert(err).Message(), reason.Metadata(err))
+	}
+	return err
+}
 
 // isPermanent reports whether remit will fail the same request again, until somebody changes something.
 func isPermanent(err error) bool {
