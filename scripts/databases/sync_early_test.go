@@ -70,7 +70,8 @@ func (s *syncRig) testGone() {
 		s.warns(s.insert("/a", change), "delivered", want...)
 	}
 	s.holds("ben /a", "/a/1 /b")
-	s.awaitMetrics(r, "warnings_total 8")
+	s.warns(s.insert("/a", `{"set_role_conditions": {"role": "viewer", "conditions": ["ip not in 10.0.0.0/8"]}}`), "delivered", "literal text")
+	s.awaitMetrics(r, "warnings_total 9")
 	s.prints(`has a warning: change 1: role "edtior"`, "sync status --check")
 }
 
@@ -114,6 +115,13 @@ func (s *syncRig) testEarly() {
 		`{"remove_members": {"name": "group:all", "members": ["ben", "", "carl"], "reason": "left"}}`)
 	s.warns(invalid, "rejected INVALID_OUTBOX_ROW", "change 1 could not", "change 2 could not", "change 4 could not")
 	s.holds()
+	s.prints("warning: change 1 could not", "sync skip --yes "+invalid)
+
+	s.deliver("/a", syncOnce("42", "/a"), syncOnce("7", "/a"))
+	s.warns(s.insert("/a", `{"revoke": {"user_id": 42, "resource_uri": "/a", "permissions": "document.read"}}`), "rejected INVALID_OUTBOX_ROW change 1")
+	s.warns(s.insert("/a", `{"remove_principal": {"principal_id": "7", "resource_uri": "/b"}}`, syncRoles("revoke", "7", "/a", "veiwer")),
+		"blocked", "change 1 could not", `role "veiwer"`)
+	s.holds("7 /a")
 }
 
 // testMasks: what later rows have revoked, or have failed to revoke, does not reject an earlier one.

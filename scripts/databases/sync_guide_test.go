@@ -44,6 +44,8 @@ func TestSyncGuide(t *testing.T) {
 	grants := quote(`--grants '(.*)'`)
 	r.says(r.reconcile(0, "/", "--grants", grants), "add 1 grant")
 	r.says(r.reconcile(0, "/ws/1", "--grants", grants), "no differences")
+	r.exec(`INSERT INTO shares VALUES (NULL, '/ws/10', 'viewer')`) // another tenant's invalid row, which the query returns
+	r.says(r.reconcile(0, "/ws/1", "--grants", grants), "ignored 1 row")
 	r.says(r.reconcile(2, "/ws/1", "--grants", "grants.sql"), "put @ before")
 
 	r.exec(`ALTER TABLE shares ENABLE ROW LEVEL SECURITY`)

@@ -45,6 +45,7 @@ func (s *syncRig) awaitStatus(isHealthy bool, want string) {
 
 func (s *syncRig) testStatus() {
 	s.prints("problem: no relay is delivering", "sync status")
+	s.fails("needs a key that can", "sync", s.projectKey("viewer"))
 	r := s.relay()
 	s.awaitStatus(true, "is delivering")
 	id := s.insert("/a", syncUnknownRole)
@@ -193,6 +194,9 @@ func (s *syncRig) testUpgrade() {
 		if out := s.prints("ready", line); strings.Contains(out, "warning") {
 			s.t.Errorf("%s: %s", line, out)
 		}
+	}
+	if _, err := s.db.Exec(`UPDATE remit_outbox SET parked = true, early_token = NULL`); err == nil {
+		s.t.Error("a relay in global order can still park a row whose revocations were not applied")
 	}
 	s.fails("cannot return", "sync init --order global")
 	s.fails("invalid --order", "sync init --order tenant")

@@ -76,11 +76,13 @@ changes, so run remit sync reconcile afterwards. Its revocations have taken effe
 			if err != nil {
 				return err
 			}
-			switch rows, err := db.Skip(cmd.Context(), id); {
+			switch found, warning, err := db.Skip(cmd.Context(), id); {
 			case err != nil:
 				return err
-			case rows == 0:
+			case !found:
 				return notRejected(id)
+			case warning != "":
+				cmd.PrintErrln("warning:", cli.Printable(warning))
 			}
 			return e.say(cmd, map[string]any{"deleted": id}, fmt.Sprint("deleted row ", id))
 		}),

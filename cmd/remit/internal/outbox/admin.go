@@ -14,19 +14,21 @@ import (
 
 // Retry queues a rejected row again, or all of them if id is nil.
 func (d *Database) Retry(ctx context.Context, id *int64) (rows int64, err error) {
-	return d.unblock(ctx, `UPDATE remit_outbox SET error_reason = NULL, error = NULL WHERE error IS NOT NULL AND ($1::bigint IS NULL OR id = $1)`, id)
-}
-
-// Skip deletes a rejected row.
-func (d *Database) Skip(ctx context.Context, id int64) (rows int64, err error) {
-	return d.unblock(ctx, `DELETE FROM remit_outbox WHERE error IS NOT NULL AND id = $1`, id)
-}
-
-func (d *Database) unblock(ctx context.Context, sql string, id any) (rows int64, err error) {
-	if rows, err = d.exec(ctx, sql, id); err != nil {
+	rows, err = d.exec(ctx, `UPDATE remit_outbox SET error_reason = NULL, error = NULL WHERE error IS NOT NULL AND ($1::bigint IS NULL OR id = $1)`, id)
+	if err != nil {
 		return 0, err
 	}
 	return rows, d.unparkAll(ctx)
+}
+
+// Skip deletes a rejected row, and returns its warning, if it has one.
+func (d *Database) Skip(ctx context.Context, id int64) (found bool, warning string, err error) {
+	err = d.query(ctx, into(&found, &warning),
+		`DELETE FROM remit_outbox o WHERE error IS NOT NULL AND id = $1 RETURNING true, coalesce(to_jsonb(o) ->> 'warning', '')`, id)
+	if err != nil {
+		return false, "", err
+	}
+	return found, warning, d.unparkAll(ctx)
 }
 
 // ResetOptions say which of the delivered rows that remit has lost are queued again. The zero value selects all.

@@ -263,7 +263,8 @@ func (s *Session) planEarly(ctx context.Context, b *backlog, r *row) error {
 			r.warn("%s", record.Warning)
 		}
 		for _, form := range forms {
-			r.parts, subjects = append(r.parts, &part{change: form.change, index: i}), append(subjects, restricted(form.change)...)
+			r.parts = append(r.parts, &part{change: form.change, index: i, isRenamed: len(forms) > 1})
+			subjects = append(subjects, restricted(form.change)...)
 			record.Restrictions = append(record.Restrictions, storedChange{encode(form.change), form.row})
 		}
 	}

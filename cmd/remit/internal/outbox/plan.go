@@ -6,6 +6,7 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // A batch of several rows stays within these, because other writes wait for it.
@@ -31,6 +32,8 @@ type part struct {
 	change *changesv1.Change // nil once it is dropped
 	index  int               // of the row's change that it stands for
 	kind   partKind
+	// isRenamed means that it is one of several forms of a restriction, whose names cannot all exist.
+	isRenamed bool
 }
 
 type partKind int
@@ -54,12 +57,15 @@ func (r *row) planDelivery() {
 			continue
 		}
 		if test := probeFor(change); test != nil && len(r.request.Changes) <= batchChanges {
-			r.parts = append(r.parts, &part{test, i, probe})
+			r.parts = append(r.parts, &part{change: test, index: i, kind: probe})
 		}
 		if unlink := restrictionOf(change); change.GetLinkResource() != nil && unlink != nil && r.earlyToken != "" {
-			r.parts, change = append(r.parts, &part{unlink, i, ownChange}), withoutPrevious(change)
+			r.parts, change = append(r.parts, &part{change: unlink, index: i}), withoutPrevious(change)
 		}
-		r.parts = append(r.parts, &part{change, i, ownChange})
+		r.parts = append(r.parts, &part{change: change, index: i})
+		for _, warning := range lookalike.ConditionWarnings(change.GetSetRoleConditions().GetConditions()...) {
+			r.warn("change %d: %s", i+1, warning)
+		}
 		r.alone = r.alone || sinceOf(change) != "" // it tests everything that the transaction touches
 	}
 }

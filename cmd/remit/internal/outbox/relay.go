@@ -3,6 +3,7 @@ package outbox
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"slices"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
 )
 
 const (
@@ -155,6 +157,12 @@ func (r *Relay) upkeep(ctx context.Context) (err error) {
 		}
 		if err := r.renewTokens(ctx, cursor); err != nil {
 			return err
+		}
+		if r.verified.IsZero() { // a key that can only read must not pass for a working one until the first row
+			_, err := r.Remit.SetCursor(ctx, &changesv1.SetCursorRequest{ProjectName: r.Project, Name: "outbox", ExpectedValue: rand.Text()})
+			if err != nil && reason.Of(err) != "CURSOR_MOVED" {
+				return err
+			}
 		}
 		r.OnLayout(r.layout.Load())
 		if r.verified = time.Now(); r.session != nil {

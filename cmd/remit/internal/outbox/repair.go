@@ -148,7 +148,7 @@ func dropGone(rows []*row, culprit origin, err error) (held int) {
 	field, project := goneFields[reason.Of(err)], projectOf(culprit.part.change)
 	name, first := reason.Metadata(err)[field], slices.Index(rows, culprit.row)
 	drop := func(r *row, p *part, rest *changesv1.Change) {
-		if p.change = rest; p.kind == ownChange && !r.isBlocked {
+		if p.change = rest; p.kind == ownChange && !p.isRenamed {
 			r.warn("change %d: %s, so nothing was taken away: check that it was not misspelled or renamed", p.index+1, whatIsGone(err))
 		}
 	}
@@ -235,7 +235,7 @@ func (r *row) splitOrDrop(p *part) (dropped bool) {
 		p.change = nil
 		return true
 	}
-	p.change, r.parts = second, slices.Insert(r.parts, slices.Index(r.parts, p), &part{first, p.index, p.kind})
+	p.change, r.parts = second, slices.Insert(r.parts, slices.Index(r.parts, p), &part{first, p.index, p.kind, p.isRenamed})
 	return false
 }
 

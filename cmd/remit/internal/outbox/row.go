@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -43,11 +42,13 @@ func (r *row) parse(text []byte, created, now time.Time) error {
 	r.request, r.bytes = new(changesv1.ApplyRequest), len(text)
 	err := protojson.Unmarshal(text, r.request)
 	if err != nil {
-		text = withTextLabels(text)
+		text = rewrite(text, labelAsText)
 		err = protojson.Unmarshal(text, r.request)
 	}
 	if err != nil {
-		r.request, err = salvage(text), fmt.Errorf(`expected a request such as {"changes": [{"grant": {...}}]}: %w`, err)
+		var inChange error
+		r.request, inChange = salvage(text)
+		err = cmp.Or(inChange, fmt.Errorf(`expected a request such as {"changes": [{"grant": {...}}]}: %w`, err))
 	}
 	req := r.request
 	r.cleanLabels()
@@ -78,58 +79,6 @@ func (r *row) parse(text []byte, created, now time.Time) error {
 		return fmt.Errorf("change %d: only the relay sets cursors", i+1)
 	}
 	return nil
-}
-
-// withTextLabels turns labels that are numbers, such as a user's ID in on_behalf_of, into strings.
-func withTextLabels(text []byte) []byte {
-	var convert func(value any)
-	convert = func(value any) {
-		list, _ := value.([]any)
-		for _, element := range list {
-			convert(element)
-		}
-		fields, _ := value.(map[string]any)
-		for name, field := range fields {
-			if number, ok := field.(json.Number); ok && slices.Contains(labelFields, name) {
-				fields[name] = number.String()
-			}
-			convert(field)
-		}
-	}
-	var request any
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	if decoder.UseNumber(); decoder.Decode(&request) != nil {
-		return text
-	}
-	convert(request)
-	return []byte(asJSON(request))
-}
-
-var labelFields = []string{"reason", "on_behalf_of", "onBehalfOf", "operation", "description", "display_name", "displayName"}
-
-// salvage parses each field and each change by itself, and ignores unknown fields.
-func salvage(text []byte) *changesv1.ApplyRequest {
-	var (
-		req     = new(changesv1.ApplyRequest)
-		lenient = protojson.UnmarshalOptions{DiscardUnknown: true}
-		fields  map[string]json.RawMessage
-		changes []json.RawMessage
-	)
-	_ = json.Unmarshal(text, &fields)
-	_ = json.Unmarshal(fields["changes"], &changes)
-	delete(fields, "changes")
-	if err := lenient.Unmarshal([]byte(asJSON(fields)), req); err != nil {
-		req.Reset()
-	}
-	for _, text := range changes {
-		change := new(changesv1.Change)
-		// The unknown field of a remove_principal may have been meant to limit it to one tenant.
-		if lenient.Unmarshal(text, change) != nil || change.GetRemovePrincipal() != nil && protojson.Unmarshal(text, change) != nil {
-			change.Reset()
-		}
-		req.Changes = append(req.Changes, change)
-	}
-	return req
 }
 
 // cleanLabels makes the texts that have no effect on access acceptable. remit cleans display names itself.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -118,6 +119,8 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 		switch row, err := parseRow(kind, columns, result.Values(), conn.TypeMap()); {
 		case err == nil:
 			d.add(row)
+		case d.isOutside(row.path):
+			d.rows.Read, d.rows.Outside = d.rows.Read+1, d.rows.Outside+1
 		case kind == DisplayName:
 			d.rows.Ignored++
 		default:
@@ -132,6 +135,12 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	}
 	_, err := result.Close()
 	return err
+}
+
+// isOutside reports whether an invalid row certainly belongs elsewhere.
+func (d *Desired) isOutside(path string) bool {
+	canonical, err := index.ParsePattern(path)
+	return err == nil && !api.IsBelow(canonical, d.On)
 }
 
 func (d *Desired) add(r row) {
