@@ -26,7 +26,7 @@ func TestFilterPlaceholders(t *testing.T) {
 	for got, want := range map[string]string{
 		fmt.Sprintln(f.Postgres("$9")): `("d"."id" = ANY($9::bigint[]) OR "tag"::text = $10::text AND COALESCE("tag"::text COLLATE "C" = $10::text, false)) [{"7","8"} '?]`,
 		fmt.Sprintln(f.Postgres("?")):  `("d"."id" = ANY(?::bigint[]) OR "tag"::text = ?::text AND COALESCE("tag"::text COLLATE "C" = ?::text, false)) [{"7","8"} '? '?]`,
-		fmt.Sprintln(f.MySQL()):        "(`d`.`id` IN (?, ?) OR `tag` = ? AND CAST(CONVERT(`tag` USING utf8mb4) AS BINARY) = ?) [7 8 '? '?]",
+		fmt.Sprintln(f.MySQL()):        "(`d`.`id` IN (?, ?) OR `tag` = ? AND CAST(CONVERT(CONCAT(`tag`) USING utf8mb4) AS BINARY) = ?) [7 8 '? '?]",
 		fmt.Sprintln(f.SQLite("?2")):   "(`d`.`id` IN (?2, ?3) OR `tag` = ?4 AND (CAST(`tag` AS TEXT) COLLATE BINARY = ?5) IS TRUE) [7 8 '? '?]",
 	} {
 		if got != want+" <nil>\n" {

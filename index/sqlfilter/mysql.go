@@ -2,7 +2,6 @@ package sqlfilter
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"unicode"
 
@@ -38,11 +37,13 @@ func (m mysql) in(c column, values []string) string {
 		}
 		return m.textIn(m.text(c), values)
 	}
-	items := each(values, func(value string) string { return m.value(c.kind, value) })
-	if slices.ContainsFunc(values, func(value string) bool { return strings.ContainsFunc(value, isNotASCII) }) {
-		items[0] += " COLLATE utf8mb4_bin" // or a character that the column's character set lacks is an error
-	}
-	return oneOf(c.sql, items)
+	return oneOf(c.sql, each(values, func(value string) string {
+		if strings.ContainsFunc(value, isNotASCII) {
+			// MySQL converts each parameter without a collation to the column's character set, and fails if that lacks a character.
+			return m.value(c.kind, value) + " COLLATE utf8mb4_bin"
+		}
+		return m.value(c.kind, value)
+	}))
 }
 
 // inJSON has "= 1" to prevent a semijoin, which would compare each row with each value: the planner expects only a few.
@@ -59,10 +60,12 @@ func (m mysql) candidates(columns []column, values []string) string {
 
 func (mysql) recheck(condition string) string { return condition }
 
-// text is a binary string, because even utf8mb4_bin ignores trailing spaces.
-func (mysql) text(c column) string {
-	return "CAST(CONVERT(" + canonical(c) + " USING utf8mb4) AS BINARY)"
-}
+// text has CONCAT to stop constant propagation. Given "id = ?" anywhere in a prepared statement, MySQL otherwise replaces a numeric
+// column with that parameter, so the row with the ID 7 would have the text "7f3a".
+func (mysql) text(c column) string { return asBinary("CONCAT(" + canonical(c) + ")") }
+
+// asBinary is needed because even utf8mb4_bin ignores trailing spaces.
+func asBinary(text string) string { return "CAST(CONVERT(" + text + " USING utf8mb4) AS BINARY)" }
 
 func (mysql) joined(texts []string) string {
 	return "CONCAT(" + strings.Join(texts, ", CHAR(31), ") + ")"
@@ -102,13 +105,13 @@ func (m mysql) startsWith(c column, prefix string, _ bool) string {
 	return c.sql + " LIKE " + m.bind(mysqlLikeEscapes.Replace(prefix)+"%") + " ESCAPE '!'"
 }
 
-func (m mysql) segment(path column, n int) string {
-	return fmt.Sprintf("SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(%s, '%s'), '/', %d), '/', -1)", m.text(path), strings.Repeat("/", n), n+1)
+func (mysql) segment(path column, n int) string {
+	return fmt.Sprintf("SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(%s, '%s'), '/', %d), '/', -1)", asBinary(path.sql), strings.Repeat("/", n), n+1)
 }
 
 func (m mysql) segmentsIn(path column, positions []int, keys []string) string {
 	if n := len(positions); positions[n-1] == n {
-		return m.textIn(fmt.Sprintf("SUBSTRING(SUBSTRING_INDEX(%s, '/', %d), 2)", m.text(path), n+1), keys)
+		return m.textIn(fmt.Sprintf("SUBSTRING(SUBSTRING_INDEX(%s, '/', %d), 2)", asBinary(path.sql), n+1), keys)
 	}
 	return m.textIn("CONCAT("+strings.Join(each(positions, func(n int) string { return m.segment(path, n) }), ", '/', ")+")", keys)
 }

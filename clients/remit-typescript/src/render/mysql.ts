@@ -11,6 +11,9 @@ const maxInline = 25_000;
 const maxPlaces = 30;
 const notASCII = /\P{ASCII}/u;
 
+/** Even utf8mb4_bin ignores trailing spaces. */
+const asBinary = (text: string) => `CAST(CONVERT(${text} USING utf8mb4) AS BINARY)`;
+
 export class MySQL extends Dialect {
   override ranges = 1000;
   readonly #valuesInTree: number;
@@ -30,9 +33,11 @@ export class MySQL extends Dialect {
       return c.type === 'INT' ? this.#inJSON(c.sql, 'v', 'BIGINT', values) : this.textIn(this.text(c), values);
     // Drivers send numbers as doubles, and one double could make MySQL compare the whole list that way.
     const isLarge = c.type === 'INT' && !values.every(isSafe);
-    const items = values.map((value) => (isLarge ? this.#bigint(value) : this.value(c.type, value)));
-    // Otherwise, a character that the column's character set lacks is an error.
-    if (values.some((value) => notASCII.test(value))) items[0] += ' COLLATE utf8mb4_bin';
+    const items = values.map((value) => {
+      const item = isLarge ? this.#bigint(value) : this.value(c.type, value);
+      // MySQL converts each parameter without a collation to the column's character set, which can lack a character.
+      return notASCII.test(value) ? `${item} COLLATE utf8mb4_bin` : item;
+    });
     return oneOf(c.sql, items);
   }
 
@@ -44,9 +49,12 @@ export class MySQL extends Dialect {
     return condition;
   }
 
-  /** A binary string, because even utf8mb4_bin ignores trailing spaces. */
+  /**
+   * CONCAT stops constant propagation. Given "id = ?" anywhere in a prepared statement, MySQL otherwise replaces a
+   * numeric column with that parameter, so the row with the ID 7 would have the text "7f3a".
+   */
   text(c: Column): string {
-    return `CAST(CONVERT(${canonical(c)} USING utf8mb4) AS BINARY)`;
+    return asBinary(`CONCAT(${canonical(c)})`);
   }
 
   joined(texts: readonly string[]): string {
@@ -85,12 +93,12 @@ export class MySQL extends Dialect {
   }
 
   segment(path: Column, n: number): string {
-    return `SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(${this.text(path)}, '${'/'.repeat(n)}'), '/', ${n + 1}), '/', -1)`;
+    return `SUBSTRING_INDEX(SUBSTRING_INDEX(CONCAT(${asBinary(path.sql)}, '${'/'.repeat(n)}'), '/', ${n + 1}), '/', -1)`;
   }
 
   segmentsIn(path: Column, positions: readonly number[], keys: readonly string[]): string {
     if (positions.at(-1) === positions.length)
-      return this.textIn(`SUBSTRING(SUBSTRING_INDEX(${this.text(path)}, '/', ${positions.length + 1}), 2)`, keys);
+      return this.textIn(`SUBSTRING(SUBSTRING_INDEX(${asBinary(path.sql)}, '/', ${positions.length + 1}), 2)`, keys);
     return this.textIn(`CONCAT(${positions.map((n) => this.segment(path, n)).join(", '/', ")})`, keys);
   }
 

@@ -17,6 +17,11 @@ def _is_float(column: Column) -> bool:
     return column.storage.sql_type.startswith(("float", "double", "real"))
 
 
+def _as_binary(text: str) -> str:
+    # Even utf8mb4_bin ignores trailing spaces.
+    return f"CAST(CONVERT({text} USING utf8mb4) AS BINARY)"
+
+
 class MySQL(Dialect):
     ranges = 1000
 
@@ -33,18 +38,19 @@ class MySQL(Dialect):
             if column.type == "INT":
                 return self._in_json(column.sql, "v", "BIGINT", column.as_stored(values))
             return self.text_in(self.text(column), column.as_texts(values))
-        items = self.bind(tuple(column.as_stored(values)))
-        if not all(map(str.isascii, values)):
-            # Without a collation, a character that the column's character set lacks is an error.
-            items += f", CONVERT({self.bind(values[0])} USING utf8mb4) COLLATE utf8mb4_bin"
-        return f"{column.sql} IN ({items})"
+        # MySQL converts each parameter without a collation to the column's character set, which can lack a character.
+        items = [f"CONVERT({self.bind(v)} USING utf8mb4) COLLATE utf8mb4_bin" for v in values if not v.isascii()]
+        if plain := list(filter(str.isascii, values)):
+            items.append(self.bind(tuple(column.as_stored(plain))))
+        return f"{column.sql} IN ({', '.join(items)})"
 
     def candidates(self, columns: Sequence[Column], lists: Sequence[Sequence[str]]) -> str:
         return super().candidates(columns, lists) if self._is_inline(lists[0]) else ""
 
     def text(self, column: Column) -> str:
-        # Even utf8mb4_bin ignores trailing spaces.
-        return f"CAST(CONVERT({canonical(column)} USING utf8mb4) AS BINARY)"
+        # CONCAT stops constant propagation. Given "id = ?" anywhere in a prepared statement, MySQL otherwise replaces a
+        # numeric column with that parameter, so the row with the ID 7 would have the text "7f3a".
+        return _as_binary(f"CONCAT({canonical(column)})")
 
     def joined(self, texts: Sequence[str]) -> str:
         return f"CONCAT({', CHAR(31), '.join(texts)})"
@@ -77,10 +83,11 @@ class MySQL(Dialect):
         return f"{path.sql} LIKE {self.bind(start + '%')} ESCAPE '!'"
 
     def segment(self, path: Column, position: int) -> str:
-        padded = f"CONCAT({self.text(path)}, '{'/' * position}')"
+        padded = f"CONCAT({_as_binary(path.sql)}, '{'/' * position}')"
         return f"SUBSTRING_INDEX(SUBSTRING_INDEX({padded}, '/', {position + 1}), '/', -1)"
 
     def segments_in(self, path: Column, positions: Sequence[int], keys: Sequence[str]) -> str:
         if positions[-1] == len(positions):
-            return self.text_in(f"SUBSTRING(SUBSTRING_INDEX({self.text(path)}, '/', {len(positions) + 1}), 2)", keys)
+            start = f"SUBSTRING_INDEX({_as_binary(path.sql)}, '/', {len(positions) + 1})"
+            return self.text_in(f"SUBSTRING({start}, 2)", keys)
         return self.text_in("CONCAT(" + ", '/', ".join(self.segment(path, n) for n in positions) + ")", keys)
