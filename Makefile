@@ -124,13 +124,14 @@ test-openapi: build ## send valid and invalid requests generated from /openapi.j
 	scripts/openapi
 
 SDKS ?= python typescript
+WITH_MYSQL = scripts/databases/with-mysql env
 DATABASES = CGO_ENABLED=1 $(GO) -C scripts/databases test -tags libsqlite3 -count=1 -v
 
-test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server and libsqlite3-dev; SDKS=python RUN=TestProjects)
-	REMIT_TEST_SDKS="$(SDKS)" $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
+test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
+	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
 
 bench-databases: build ## compare list filters with hand-written queries in those databases (ROWS=100000)
-	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .
+	REMIT_TEST_ROWS=$(or $(ROWS),1000000) $(WITH_MYSQL) $(DATABASES) -vet=off -timeout 30m -run '$(or $(RUN),TestSpeed)' .
 
 test-sync-versions: build bin/remit-f84dd6ac ## test remit sync on the oldest and newest PostgreSQL, and beside an earlier relay (also needs micromamba)
 	for version in 13 18; do \

@@ -24,5 +24,8 @@ jobs:
         with:
           node-version: 22
       - run: git config --global --add safe.directory "$PWD"
-      - run: apt-get update && apt-get install -y --no-install-recommends python3-venv
+      - run: apt-get update && apt-get install -y --no-install-recommends python3-venv bzip2
+      - uses: mamba-org/setup-micromamba@v2 # for MySQL
+        with:
+          init-shell: none
       - run: .ci/run

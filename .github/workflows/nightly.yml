@@ -43,7 +43,7 @@ jobs:
           apt-get update && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends
           python3-venv zsh chromium-headless-shell iproute2 e2fsprogs prometheus postgresql libsqlite3-dev rpm logrotate systemd
           default-jdk-headless maven mariadb-server-core nginx caddy bzip2
-      - uses: mamba-org/setup-micromamba@v2 # for Traefik, Helm and Kubernetes
+      - uses: mamba-org/setup-micromamba@v2 # for MySQL, Traefik, Helm and Kubernetes
         with:
           init-shell: none
       - run: make nightly STEPS=${{ matrix.step }} SCALE=5

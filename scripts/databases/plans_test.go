@@ -33,7 +33,7 @@ var (
 // TestPlans verifies that short lists use an index, and that long ones are not read for each row.
 func TestPlans(t *testing.T) {
 	const in, notIn, under = accessv1.Operator_IN, accessv1.Operator_NOT_IN, accessv1.Operator_UNDER
-	for _, d := range slices.Delete(startDatabases(t), 1, 2) {
+	for _, d := range startDatabases(t) {
 		fillTable(t, d, 20_000)
 		for avoided, filters := range map[*regexp.Regexp][]sqlfilter.Filter{
 			readsAllRows: {

@@ -32,8 +32,18 @@ func TestProjects(t *testing.T) {
 	count := testsize.Of(sharedProjects, 3000)
 	count, first := setting(t, "REMIT_TEST_PROJECTS", count), setting(t, "REMIT_TEST_SEED", 0)
 	databases, node := startDatabases(t), startRemit(t, "GOGC=400", "GOMAXPROCS=1")
-	for _, d := range databases[1:] {
+	for _, d := range databases {
 		createTable(t, d)
+	}
+	drivers := [][]database{databases, withLibPQ(t, databases)}
+	rare := rareCases()
+	for _, c := range rare {
+		if err := c.verify(databases...); err != nil {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+	for _, d := range databases {
+		requireOwnConditionIsHarmless(t, d)
 	}
 	slots := make(chan *slot, workers)
 	for i := range workers {
@@ -49,7 +59,7 @@ func TestProjects(t *testing.T) {
 			seen.add(c)
 			c.name = fmt.Sprint("seed ", seed)
 			pad(c.tree, seed)
-			err = c.verify(databases[p.IntN(2)], databases[2], databases[3])
+			err = c.verify(drivers[p.IntN(2)]...)
 		}
 		if err != nil {
 			return fmt.Errorf("seed %d: %w\nrequest: %v\nproject: %v", seed, err, p.request, p.build)
@@ -62,7 +72,43 @@ func TestProjects(t *testing.T) {
 	if t.Logf("%d projects: %v", count, seen.counts); count >= sharedProjects {
 		seen.require(t, count)
 	}
-	runSDKs(t, databases[1:], shared)
+	runSDKs(t, databases, append(shared, rare...))
+}
+
+// rareCases returns lookups of text that too few random projects have.
+func rareCases() (all []filterCase) {
+	for _, lookup := range [][]string{
+		{"folder_id", "7f3a"}, {"id", "shared"}, {"workspace_id", "6.6x"}, // MySQL reads a number from each
+		{"label", "ß", "日本"}, {"label", "a", "😀", "ä", "日本"}, {"uid", uuids[0], "日"}, // the column's character set lacks a character
+	} {
+		column, values := lookup[0], lookup[1:]
+		c := filterCase{name: fmt.Sprint(column, " in ", values), tree: textList(accessv1.Operator_IN, column, values...), allowed: []int{}}
+		for pk, row := range tableRows {
+			if slices.Contains(values, row[column]) {
+				c.allowed = append(c.allowed, pk)
+			}
+		}
+		all = append(all, c)
+	}
+	return all
+}
+
+func textList(operator accessv1.Operator, column string, values ...string) *accessv1.Expression {
+	return &accessv1.Expression{Operator: operator, Columns: []*accessv1.Column{{Name: column, Type: accessv1.ColumnType_TEXT}}, Values: values}
+}
+
+// requireOwnConditionIsHarmless verifies that a filter still excludes a row if the application looks it up by a malformed ID.
+func requireOwnConditionIsHarmless(t *testing.T, d database) {
+	if d.dialect != "mysql" { // the others do not read a number from such text
+		return
+	}
+	where, args, err := d.render(sqlfilter.Filter{Tree: textList(accessv1.Operator_NOT_IN, "id", "7")})
+	must(t, err)
+	for _, id := range []string{"7f3a", "6.6x"} {
+		if keys, err := d.keys("SELECT pk FROM docs WHERE id = ? AND "+where, append([]any{id}, args...)); len(keys) > 0 || err != nil {
+			t.Errorf("%s: the ID %s selects the excluded rows %v: %v", d.name, id, keys, err)
+		}
+	}
 }
 
 func setting(t *testing.T, name string, otherwise int) int {

@@ -29,7 +29,7 @@ func runSDKs(t *testing.T, databases []database, cases []filterCase) {
 	}
 	content := object{"tables": object{"docs": object{"primary_key": "pk", "columns": tableColumns}}, "cases": encoded, "lists": drawLists()}
 	for _, d := range databases {
-		content[d.dialect] = d.address
+		content[d.server] = d.address
 	}
 	text, err := json.Marshal(content)
 	must(t, err)
@@ -38,7 +38,8 @@ func runSDKs(t *testing.T, databases []database, cases []filterCase) {
 	must(t, os.WriteFile(file, text, 0o600))
 	for _, sdk := range sdks {
 		t.Run(sdk, func(t *testing.T) {
-			command := harness.Command(t.Context(), []string{"REMIT_TEST_CASES=" + file}, "make", "-C", "../../clients/remit-"+sdk, "test-databases", "CASES="+file)
+			env := []string{"REMIT_TEST_CASES=" + file, "REMIT_NIGHTLY=" + os.Getenv("REMIT_NIGHTLY")}
+			command := harness.Command(t.Context(), env, "make", "-C", "../../clients/remit-"+sdk, "test-databases", "CASES="+file)
 			command.Stdout, command.Stderr = t.Output(), t.Output()
 			must(t, command.Run())
 		})

@@ -1,11 +1,13 @@
 package databases
 
 import (
+	"cmp"
 	"database/sql"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -22,20 +24,48 @@ import (
 type database struct {
 	*sql.DB
 	name    string
+	server  string // postgres, mariadb, mysql or sqlite
 	dialect string // postgres, mysql or sqlite
 	address object // for the SDKs' runners
 }
 
-// startDatabases starts all three, empty. The first two results are PostgreSQL, through different drivers.
-func startDatabases(t *testing.T) []database {
+// startDatabases starts those that REMIT_TEST_DATABASES names, or all four. They are empty.
+func startDatabases(t *testing.T) (all []database) {
 	t.Helper()
-	pq, file := startPostgres(t), filepath.Join(memoryDir(t), "sqlite.db")
-	return []database{
-		{open(t, "pgx", postgresSource(pq.address["host"].(string))), "PostgreSQL (pgx)", "postgres", pq.address},
-		pq,
-		startMariaDB(t),
-		{open(t, "sqlite3", file+"?_sync=off&_cache_size=-500000"), "SQLite", "sqlite", object{"file": file}},
+	starters := map[string]func(*testing.T) database{"postgres": startPgx, "mariadb": startMariaDB, "mysql": startMySQL, "sqlite": startSQLite}
+	for server := range strings.FieldsSeq(cmp.Or(os.Getenv("REMIT_TEST_DATABASES"), "postgres mariadb mysql sqlite")) {
+		if starters[server] == nil {
+			t.Fatalf("invalid REMIT_TEST_DATABASES %q: expected postgres, mariadb, mysql or sqlite", server)
+		}
+		all = append(all, starters[server](t))
 	}
+	return all
+}
+
+// startPgx uses the driver that is the harder case, because it reuses prepared statements.
+func startPgx(t *testing.T) database {
+	t.Helper()
+	d := startPostgres(t)
+	d.DB, d.name = open(t, "pgx", postgresSource(d.address["host"].(string))), "PostgreSQL (pgx)"
+	return d
+}
+
+// withLibPQ returns the databases with the other driver for PostgreSQL.
+func withLibPQ(t *testing.T, databases []database) []database {
+	t.Helper()
+	databases = slices.Clone(databases)
+	for i, d := range databases {
+		if d.server == "postgres" {
+			databases[i].DB, databases[i].name = open(t, "postgres", postgresSource(d.address["host"].(string))), "PostgreSQL (lib/pq)"
+		}
+	}
+	return databases
+}
+
+func startSQLite(t *testing.T) database {
+	t.Helper()
+	file := filepath.Join(memoryDir(t), "sqlite.db")
+	return database{open(t, "sqlite3", file+"?_sync=off&_cache_size=-500000"), "SQLite", "sqlite", "sqlite", object{"file": file}}
 }
 
 func (d database) render(f sqlfilter.Filter) (where string, args []any, err error) {
@@ -115,14 +145,37 @@ func startMariaDB(t *testing.T) database {
 	command := exec.Command(program, "--no-defaults", "--user=root", "--datadir="+dir, "--tmpdir="+dir, "--socket="+socket, "--skip-networking",
 		"--skip-grant-tables", "--use-stat-tables=never", "--character-set-server=utf8mb4", "--innodb-buffer-pool-size=1G", "--innodb-flush-log-at-trx-commit=0")
 	db := serve(t, command, syscall.SIGKILL, "mysql", "root@unix("+socket+")/test")
-	return database{db, "MariaDB", "mysql", object{"socket": socket, "user": "root", "database": "test"}}
+	return database{db, "MariaDB", "mariadb", "mysql", object{"socket": socket, "user": "root", "database": "test"}}
+}
+
+// startMySQL connects as the driver does by default: each query with arguments is a prepared statement on the server.
+func startMySQL(t *testing.T) database {
+	t.Helper()
+	program, err := exec.LookPath("mysqld")
+	must(t, err)
+	version, err := harness.Run(exec.Command(program, "--version"))
+	if must(t, err); strings.Contains(version, "MariaDB") {
+		t.Fatalf("%s is MariaDB: run the test through scripts/databases/with-mysql", program)
+	}
+	t.Log(strings.TrimSpace(version))
+	dir := memoryDir(t)
+	must(t, os.Chmod(dir, 0o700)) // root has no password
+	socket := filepath.Join(dir, "socket")
+	args := []string{"--no-defaults", "--user=root", "--datadir=" + filepath.Join(dir, "data"), "--tmpdir=" + dir, "--skip-log-bin",
+		"--character-set-server=utf8mb4", "--collation-server=utf8mb4_0900_ai_ci", // the defaults, except in conda-forge's build
+		"--performance-schema=off", "--innodb-doublewrite=off", "--innodb-flush-method=nosync", "--innodb-flush-log-at-trx-commit=0"}
+	_, err = harness.Run(exec.Command(program, append(args, "--initialize-insecure")...))
+	must(t, err)
+	args = append(args, "--socket="+socket, "--skip-networking", "--mysqlx=off", "--tls-version=", "--innodb-buffer-pool-size=512M")
+	execute(t, serve(t, exec.Command(program, args...), syscall.SIGKILL, "mysql", "root@unix("+socket+")/"), "CREATE DATABASE test")
+	return database{open(t, "mysql", "root@unix("+socket+")/test"), "MySQL", "mysql", "mysql", object{"socket": socket, "user": "root", "database": "test"}}
 }
 
 func startPostgres(t *testing.T) database {
 	t.Helper()
 	dir := memoryDir(t)
 	db := newPostgres(t, dir, "fsync=off", "shared_buffers=512MB").db
-	return database{db, "PostgreSQL (lib/pq)", "postgres", object{"host": dir, "port": 5432, "user": "postgres", "database": "postgres"}}
+	return database{db, "PostgreSQL (lib/pq)", "postgres", "postgres", object{"host": dir, "port": 5432, "user": "postgres", "database": "postgres"}}
 }
 
 // A postgresServer listens on a socket in its directory, and can be killed and started again.

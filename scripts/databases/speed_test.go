@@ -45,8 +45,8 @@ func TestSpeed(t *testing.T) {
 		users = append(users, newUser(t, client, grants, rows))
 	}
 	t.Run("calls", func(t *testing.T) { timeCalls(t, client, users[len(users)-1]) })
-	for _, d := range slices.Delete(startDatabases(t), 1, 2) { // pgx is the harder case, because it reuses prepared statements
-		t.Run(d.dialect, func(t *testing.T) {
+	for _, d := range startDatabases(t) {
+		t.Run(d.server, func(t *testing.T) {
 			fillTable(t, d, rows)
 			printHeader(fmt.Sprintf("%s, %d rows", d.name, rows))
 			for _, u := range users {
@@ -109,7 +109,12 @@ func fillTable(t *testing.T, d database, rows int) {
 		indexes, analyze = append(indexes, "path text_pattern_ops", postgresPathIndex), "VACUUM ANALYZE docs"
 	case "mysql":
 		execute(t, d.DB, "SET sql_mode = CONCAT(@@sql_mode, ',PIPES_AS_CONCAT')")
-		execute(t, d.DB, insert+fmt.Sprint("seq_1_to_", rows))
+		if d.server == "mariadb" {
+			execute(t, d.DB, insert+fmt.Sprint("seq_1_to_", rows))
+		} else {
+			execute(t, d.DB, fmt.Sprint("SET cte_max_recursion_depth = ", rows))
+			execute(t, d.DB, insert+fmt.Sprintf("(WITH RECURSIVE n(seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM n LIMIT %d) TABLE n) s", rows))
+		}
 		indexes, analyze = append(indexes, "path"), "ANALYZE TABLE docs"
 	default:
 		execute(t, d.DB, fmt.Sprintf("WITH RECURSIVE n(seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM n LIMIT %d) %s n", rows, insert))

@@ -87,6 +87,9 @@ func createTable(t *testing.T, d database) {
 	}
 	var definitions []string
 	for _, c := range tableColumns {
+		if d.server == "mysql" && c.MySQL == "UUID" { // only MariaDB has that type
+			c.MySQL = "CHAR(36) CHARACTER SET ascii"
+		}
 		definitions = append(definitions, quote+c.Name+quote+" "+map[string]string{"postgres": c.Postgres, "mysql": c.MySQL, "sqlite": c.SQLite}[d.dialect])
 	}
 	execute(t, d.DB, "CREATE TABLE docs ("+strings.Join(definitions, ", ")+", PRIMARY KEY (pk))")

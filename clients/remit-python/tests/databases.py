@@ -1,4 +1,4 @@
-"""Both ORMs on PostgreSQL, MariaDB and SQLite. `make test-databases` in the repository's root starts the servers."""
+"""Both ORMs on PostgreSQL, MariaDB, MySQL and SQLite. `make test-databases` in the repository's root starts them."""
 
 import json
 import os
@@ -22,6 +22,7 @@ from remit_client._list_filter import node_in
 from remit_client._sql import walk
 
 SHARED = json.loads(Path(os.environ["REMIT_TEST_CASES"]).read_text(encoding="utf-8"))
+MARIADB_STEP = 1 if os.environ.get("REMIT_NIGHTLY") else 3  # it gets the same SQL as MySQL
 NOTES = range(1, 1001)
 
 
@@ -108,7 +109,13 @@ def uid(n: int) -> UUID:
     return UUID(int=0xABC << 100 | n, version=4)
 
 
-@pytest.fixture(scope="module", params=["postgres", "mysql", "sqlite"])
+def prepare_statements(connection: Any, _: object) -> None:
+    """SQLAlchemy's default cursor inserts the parameters into the text, as Django's always does."""
+    cursor = connection.cursor
+    connection.cursor = lambda **_: cursor(prepared=True, buffered=False)
+
+
+@pytest.fixture(scope="module", params=[name for name in ("postgres", "mariadb", "mysql", "sqlite") if name in SHARED])
 def database(request: pytest.FixtureRequest) -> Iterator[Database]:
     server = SHARED[request.param]
     alias, url, settings = {
@@ -117,15 +124,23 @@ def database(request: pytest.FixtureRequest) -> Iterator[Database]:
             "postgresql+psycopg://{user}@/{database}?host={host}&port={port}",
             {"NAME": "database", "USER": "user", "HOST": "host", "PORT": "port"},
         ),
+        "mariadb": (
+            "mariadb",
+            "mysql+pymysql://{user}@/{database}?unix_socket={socket}",
+            {"NAME": "database", "USER": "user", "HOST": "socket"},
+        ),
         "mysql": (
             "mysql",
-            "mysql+pymysql://{user}@/{database}?unix_socket={socket}",
+            "mysql+mysqlconnector://{user}@/{database}?unix_socket={socket}",
             {"NAME": "database", "USER": "user", "HOST": "socket"},
         ),
         "sqlite": ("default", "sqlite:///{file}", {"NAME": "file"}),
     }[request.param]
     connections[alias].settings_dict.update({name: server[key] for name, key in settings.items()})
-    with sa.create_engine(url.format(**server), poolclass=sa.NullPool).connect() as connection:
+    engine = sa.create_engine(url.format(**server), poolclass=sa.NullPool)
+    if alias == "mysql":
+        sa.event.listen(engine, "connect", prepare_statements)
+    with engine.connect() as connection:
         database = Database(orm.Session(connection), alias)
         create_notes(database)
         yield database
@@ -156,7 +171,8 @@ def conditions() -> list[tuple[Any, Any]]:
 
 def test_shared_cases(database: Database, conditions: list[tuple[Any, Any]]) -> None:
     assert conditions
-    for case, both in zip(SHARED["cases"], conditions, strict=True):
+    step = MARIADB_STEP if database.alias == "mariadb" else 1
+    for case, both in zip(SHARED["cases"][::step], conditions[::step], strict=True):
         assert database.keys(TABLES[case["table"]], *both) == (case["allowed"], case["allowed"]), case["name"]
 
 
@@ -199,7 +215,13 @@ def test_indexes_find_the_rows(database: Database, tree: FilterNode) -> None:
     sql = first.compile(connection, compile_kwargs={"literal_binds": True})
     explain = "EXPLAIN QUERY PLAN" if database.alias == "default" else "EXPLAIN"
     for plan in (str(connection.exec_driver_sql(f"{explain} {sql}").all()), second.explain()):
-        assert {"postgresql": "Index Cond", "mysql": "range", "default": "SEARCH"}[database.alias] in plan
+        assert {"postgresql": "Index Cond", "default": "SEARCH"}.get(database.alias, "range") in plan
+
+
+def test_mysql_gets_prepared_statements(database: Database) -> None:
+    if database.alias == "mysql":
+        _, count = database.session.execute(sa.text("SHOW SESSION STATUS LIKE 'Com_stmt_execute'")).one()
+        assert int(count) > 0
 
 
 OWNED_OR_NINTH = FilterNode("OR", (leaf("IN", "folder.owner:TEXT", "anna"), leaf("IN", "id:INT", 9)))

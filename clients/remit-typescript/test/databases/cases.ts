@@ -18,6 +18,7 @@ interface Case {
 
 interface Shared {
   postgres: { host: string; port: number; user: string; database: string };
+  mariadb: { socket: string; user: string; database: string };
   mysql: { socket: string; user: string; database: string };
   sqlite: { file: string };
   tables: Record<string, Table>;

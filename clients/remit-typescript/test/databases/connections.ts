@@ -55,8 +55,15 @@ export async function postgres(tableName: string, table: Table): Promise<Connect
   };
 }
 
-export async function mysql(tableName: string, table: Table): Promise<Connection> {
-  const { socket: socketPath, user, database } = shared.mysql;
+export const mariadb = (tableName: string, table: Table) => mysql(tableName, table, 'mariadb');
+
+export async function mysql(
+  tableName: string,
+  table: Table,
+  server: 'mariadb' | 'mysql' = 'mysql',
+): Promise<Connection> {
+  const { socket: socketPath, user, database } = shared[server];
+  const noPad = server === 'mysql' ? 'utf8mb4_0900_bin' : 'utf8mb4_nopad_bin';
   const client = await createConnection({ socketPath, user, database });
   const schema = mysqlCore.mysqlTable(
     tableName,
@@ -71,7 +78,7 @@ export async function mysql(tableName: string, table: Table): Promise<Connection
     select: (where) => drizzleMySQL(client).select(keyOf(table)).from(schema).where(where),
     adapter: new PrismaMariaDb({ socketPath, user, database, connectionLimit: 1 }),
     exact: ({ name, type }) =>
-      type === 'TEXT' ? `CONVERT(\`${name}\` USING utf8mb4) COLLATE utf8mb4_nopad_bin AS \`${name}\`` : `\`${name}\``,
+      type === 'TEXT' ? `CONVERT(\`${name}\` USING utf8mb4) COLLATE ${noPad} AS \`${name}\`` : `\`${name}\``,
     close: () => client.end(),
   };
 }

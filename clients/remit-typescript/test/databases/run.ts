@@ -10,13 +10,12 @@ import * as plain from '@remit-io/client/sql';
 
 import { untyped } from '../support/nodes.js';
 import { shared } from './cases.js';
-import { mysql, postgres, sqlite } from './connections.js';
+import { mariadb, mysql, postgres, sqlite } from './connections.js';
 import { prismaClient, type Rows } from './prisma.js';
 
 for (const [tableName, table] of Object.entries(shared.tables)) {
   const key = table.primary_key;
   const select = `SELECT ${key} FROM ${tableName} WHERE`;
-  const cases = shared.cases.filter((c) => c.table === tableName);
   const lists = shared.lists.filter((c) => c.table === tableName);
 
   const verify = async ({ name, allowed }: { name: string; allowed: number[] }, query: Promise<Rows>) => {
@@ -26,12 +25,14 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
     const selected = rows.map((row) => Number(row[key])).toSorted((a, b) => a - b);
     assert.equal(`${name}: ${selected.join()}`, `${name}: ${allowed.join()}`);
   };
-  const verifyAll = async (query: (filter: ListFilter) => Promise<Rows>) => {
-    for (const c of cases) await verify(c, query({ expression: c.filter }));
-  };
 
-  for (const connect of [postgres, mysql, sqlite]) {
-    test(`${tableName} in ${connect.name}`, async (t) => {
+  for (const connect of [postgres, mariadb, mysql, sqlite]) {
+    test(`${tableName} in ${connect.name}`, { skip: !(connect.name in shared) }, async (t) => {
+      const step = connect === mariadb && !process.env.REMIT_NIGHTLY ? 3 : 1; // it gets the same SQL as MySQL
+      const cases = shared.cases.filter((c, i) => c.table === tableName && i % step === 0);
+      const verifyAll = async (query: (filter: ListFilter) => Promise<Rows>) => {
+        for (const c of cases) await verify(c, query({ expression: c.filter }));
+      };
       const db = await connect(tableName, table);
       const { database, dialect } = db;
       // Prisma's where objects need exact collations, which the table avoids on purpose.
