@@ -127,18 +127,23 @@ func (o *Outbox) Exclusively(ctx context.Context, run func(*Session) error) erro
 		return err
 	}
 	defer resume()
-	st, err := o.state(ctx)
-	if err != nil {
-		return err
+	for {
+		st, err := o.state(ctx)
+		if err != nil {
+			return err
+		}
+		s, err := o.takeOver(ctx, st)
+		if errors.Is(err, ErrSuperseded) { // a relay has just completed its last batch
+			continue
+		}
+		if s.hasLock = hasLock; err == nil {
+			err = o.unparkAll(ctx)
+		}
+		if err != nil {
+			return err
+		}
+		return run(s)
 	}
-	s, err := o.takeOver(ctx, st)
-	if err == nil {
-		err = o.unparkAll(ctx)
-	}
-	if s.hasLock = hasLock; err != nil {
-		return err
-	}
-	return run(s)
 }
 
 func (s *Session) layout() *Layout { return s.outbox.layout.Load() }
