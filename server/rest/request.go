@@ -229,6 +229,15 @@ func parse(field protoreflect.FieldDescriptor, text string) (value protoreflect.
 	case protoreflect.Int32Kind:
 		number, err := strconv.ParseInt(text, 10, 32)
 		return protoreflect.ValueOfInt32(int32(number)), err == nil
+	case protoreflect.Uint32Kind:
+		number, err := strconv.ParseUint(text, 10, 32)
+		return protoreflect.ValueOfUint32(uint32(number)), err == nil
+	case protoreflect.Int64Kind:
+		number, err := strconv.ParseInt(text, 10, 64)
+		return protoreflect.ValueOfInt64(number), err == nil
+	case protoreflect.Uint64Kind:
+		number, err := strconv.ParseUint(text, 10, 64)
+		return protoreflect.ValueOfUint64(number), err == nil
 	case protoreflect.BoolKind:
 		is, err := strconv.ParseBool(text) // Python writes True
 		return protoreflect.ValueOfBool(is), err == nil

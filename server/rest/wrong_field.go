@@ -106,6 +106,8 @@ func taken(field protoreflect.FieldDescriptor) string {
 		return fmt.Sprint("an integer up to ", math.MaxInt32)
 	case protoreflect.Int64Kind:
 		return fmt.Sprint("an integer up to ", math.MaxInt64)
+	case protoreflect.Uint32Kind:
+		return fmt.Sprint("an integer from 0 to ", uint32(math.MaxUint32))
 	case protoreflect.Uint64Kind:
 		return fmt.Sprint("an integer from 0 to ", uint64(math.MaxUint64))
 	case protoreflect.MessageKind:
