@@ -45,6 +45,7 @@ type dependencies struct {
 	targets   map[string]bool // patterns that the commands name, even those that change nothing now
 	resources map[string]bool // patterns where something changes
 	opened    []string
+	moves     moves
 	given     map[string]bool     // patterns that are granted on, linked or opened
 	heirs     map[string][]string // by ancestor, the linked or opened resources that inherit from it
 	passedOn  map[string]bool     // patterns whose grants they inherit
@@ -102,6 +103,8 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 			target(c.Scope, c.URI)
 		case *CloseResource:
 			target(c.Scope, c.URI)
+		case *MoveResource: // its changes show only the grants that it carries, and there may be none
+			in(c.Scope).addMove(c)
 		}
 	}
 	for i := range t.changes {
@@ -125,6 +128,10 @@ func (d *dependencies) add(c *Change) {
 				d.joined[group] = true
 			}
 		}
+	case c.Type == TypePrincipal && c.Action == Started: // it regains whatever its groups have by then
+		for holder := range d.after.Holders(Subject{Principal: c.Grant.Principal}) {
+			d.joined[holder] = true
+		}
 	case c.Type == TypeResource:
 		d.resources[c.Grant.URI] = true
 		if c.Action == Opened {
@@ -146,6 +153,41 @@ func (d *dependencies) add(c *Change) {
 	case c.Type == TypePermission:
 		d.names[recordName{c.Type, c.Name}] = true
 	}
+}
+
+// addMove adds what a resource inherits at its destination and did not inherit at its source.
+func (d *dependencies) addMove(c *MoveResource) {
+	var m move
+	m.from, _ = index.ParseURI(c.From) // the dry run has validated them
+	m.to, _ = index.ParseURI(c.To)
+	d.moves = append(d.moves, m)
+	d.targets[m.from], d.targets[m.to], d.resources[m.from], d.resources[m.to] = true, true, true, true
+	for g := range d.after.GranteesNear(m.to, true, false, nil, Grantee{}) {
+		if !d.budget.Spend(holdingSteps) {
+			return
+		}
+		if _, arrives := d.after.Narrow(g.Grant.Pattern, m.to); arrives && d.differsAcross(m, g.Grant.Pattern) {
+			d.addGrant(d.after.Grant(g.Principal, g.Grant.Pattern))
+		}
+	}
+	shared := d.before.Ancestors(m.from, nil)
+	d.addSources(m.to, slices.DeleteFunc(d.after.Ancestors(m.to, nil), func(uri string) bool {
+		return d.budget.Spend(len(shared)) && slices.Contains(shared, uri)
+	}))
+}
+
+// differsAcross reports whether a grant or link on a pattern reaches other parts of a resource after a move than before.
+func (d *dependencies) differsAcross(m move, pattern string) bool {
+	left, wasReached := d.before.Narrow(pattern, m.from)
+	arrived, isReached := d.after.Narrow(pattern, m.to)
+	return wasReached != isReached || isReached && rebase(left, m.from, m.to) != arrived
+}
+
+// changesMove reports whether a later grant or link changed who gains or loses access by a move. What is inside the source moves along.
+func (d *dependencies) changesMove(c *Change) bool {
+	return (c.Type == TypeGrant || c.Type == TypeLink) && c.Grant.URI != "" && slices.ContainsFunc(d.moves, func(m move) bool {
+		return !d.budget.Spend(resourceSteps) || !index.Covers(m.from, c.Grant.URI) && d.differsAcross(m, c.Grant.URI)
+	})
 }
 
 func (d *dependencies) addGrant(g Grant) {
@@ -215,7 +257,7 @@ func (d *dependencies) complete() {
 func (d *dependencies) conflictWith(e *Entry) bool {
 	for i := range e.Changes {
 		if c := &e.Changes[i]; (c.Project == d.scope.Project || c.Type.IsOfProvider()) &&
-			(d.changedBy(c) || d.spreadBy(c) || d.widensInherited(c) || d.spreadThroughLinks(c)) {
+			(d.changedBy(c) || d.spreadBy(c) || d.widensInherited(c) || d.spreadThroughLinks(c) || d.changesMove(c)) {
 			return true
 		}
 	}

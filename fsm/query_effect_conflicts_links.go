@@ -22,10 +22,15 @@ func (d *dependencies) sourcesOf(c *Change) []string {
 // addInherited adds the grants that a reviewed link or opening passes on through links.
 func (d *dependencies) addInherited(c *Change) {
 	d.given[c.Grant.URI] = true
-	for _, source := range d.sourcesOf(c) {
-		d.heirs[source] = append(d.heirs[source], c.Grant.URI)
+	d.addSources(c.Grant.URI, d.sourcesOf(c))
+}
+
+// addSources adds the grants that a resource inherits from some linked ancestors.
+func (d *dependencies) addSources(heir string, sources []string) {
+	for _, source := range sources {
+		d.heirs[source] = append(d.heirs[source], heir)
 		for pattern := range d.after.patternsAbove(source) {
-			if d.passedOn[pattern] || d.after.Applies(pattern, c.Grant.URI) {
+			if d.passedOn[pattern] || d.after.Applies(pattern, heir) {
 				continue
 			}
 			d.passedOn[pattern] = true

@@ -114,6 +114,8 @@ func TestReviewedEffectsAndLinks(t *testing.T) {
 	grant := grantRequest(project, "a", "/w/p", nil, "reader")
 	join := &accessv1.AddGroupMembersRequest{Name: "group:g", Members: []string{"a"}}
 	open := &changesv1.OpenResourceRequest{ResourceUri: "/w/c"}
+	move := &changesv1.MoveResourceRequest{ResourceUri: "/w/d/x", NewResourceUri: "/w/e/x"}
+	start := &accessv1.StartPrincipalRequest{PrincipalId: "a"}
 	for _, c := range []struct {
 		reviewed                   proto.Message
 		before, harmless, widening string
@@ -128,6 +130,16 @@ func TestReviewedEffectsAndLinks(t *testing.T) {
 		{join, "grant group:g /p", "link /c /q", "link /c /p"},
 		{open, "close /w/c; link /w/c /p", "grant a /q", "grant a /p"},
 		{open, "close /w/c", "link /w/d /p", "link /w /p"},
+		{move, "grant b /w/d/x", "grant a /w; grant a /w/e/y; grant a /w/*/x", "grant a /w/e"},
+		{move, "name /n N", "link /w /p; grant a /p", "grant a /w/e/x/below"},
+		{move, "grant a /w/e", "grant b /w/f", "revoke a /w/e"},
+		{move, "grant b /w/d/x", "grant a /w/d/y", "grant a /w/d"},
+		{move, "grant group:g /w/e; add b", "drop b", "add a"},
+		{move, "grant b /w/d/x", "link /w/f /p", "link /w/e /p"},
+		{move, "link /w/e /p", "grant a /q", "grant a /p"},
+		{move, "close /w/e", "grant a /q", "open /w/e"},
+		{move, "grant b /w/d/x", "close /w/f", "close /w/e"},
+		{start, "add a; stop a", "grant b /p", "grant group:g /p"},
 	} {
 		s := newStory(t, fsm.MaxLevel)
 		s.tell(c.before)

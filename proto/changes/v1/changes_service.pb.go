@@ -263,7 +263,8 @@ type Condition_EffectUnchangedSince struct {
 	// changes would now result in different access: a resource that they affect was opened, closed
 	// or moved, a role that they grant was widened, or a group that they grant to gained members.
 	// Links count too: it fails if a new link passes on what they grant, or if a resource that they
-	// link or open would now inherit from further grants or parents.
+	// link or open would now inherit from further grants or parents. A move fails if access
+	// differs at its destination, or if its source inherits other grants than it did.
 	// Writes to other projects are ignored. Older nodes reject this field.
 	EffectUnchangedSince string `protobuf:"bytes,4,opt,name=effect_unchanged_since,json=effectUnchangedSince,proto3,oneof"`
 }
