@@ -26,6 +26,8 @@ type Denial struct {
 	Unmet     []UnmetCondition
 	ClosedOff *Source  // a grant that would give the permission if no resource was closed
 	HeldOn    []string // where the subject has the permission
+	// HeldConditionally says that the subject has it in HeldOn only with other values, and nowhere with those of the request.
+	HeldConditionally bool
 	// HoldsNothing says that neither the principal nor one of its groups has a grant. Those to everyone do not count.
 	HoldsNothing bool
 	// ClosedParent is like ClosedOff, for a grant that is blocked beyond a link, and not on the resource's own path.
@@ -65,6 +67,11 @@ func (p *Project) WhyDeniedWithin(subtree string, who Subject, uri string, wante
 	d.ClosedOff, d.ClosedParent = p.closedOff(who, uri, wanted)
 	if maxHeldOn > 0 {
 		d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
+		if len(d.HeldOn) == 0 && len(d.Unmet) == 0 && p.conditional.len() > 0 {
+			who.OnConditions = true
+			d.HeldOn = p.heldOn(who, subtree, uri, wanted, maxHeldOn)
+			d.HeldConditionally = len(d.HeldOn) > 0
+		}
 	}
 	d.Reason = eval.ReasonOf(len(d.Unmet) > 0, d.HoldsNothing, len(d.HeldOn) > 0)
 	return d

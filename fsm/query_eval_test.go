@@ -30,6 +30,7 @@ func TestWhyDenied(t *testing.T) {
 		apply(
 			&PutRole{scope, newID, "small", "", []ID{writeID}, nil}, &SetConditions{scope, newID, []string{"amount <= 5", "region = eu"}},
 			&PutGrant{scope, "conditional", "/a", nil, []ID{newID}}, &PutGrant{scope, "conditional", "/b", []ID{writeID}, nil},
+			&PutGrant{scope, "elsewhere", "/c", nil, []ID{newID}},
 			&PutGrant{scope, "above", "/", []ID{writeID}, nil}, &CloseResource{Scope: scope, URI: "/a"},
 			&PutGrant{scope, "reader", "/a", []ID{readID}, nil}, &PutGrant{scope, Everyone, "/", []ID{readID}, nil},
 			&PutGrant{scope, "stopped", "/a", []ID{writeID}, nil}, &Stop{Scope: scope, Principal: "stopped"},
@@ -48,6 +49,7 @@ func TestWhyDenied(t *testing.T) {
 		{principal: "stopped", reason: DeniedNoSuchPermission},
 		{principal: "stopped", wanted: write, reason: DeniedStopped},
 		{principal: "conditional", wanted: write, maxHeldOn: 1, reason: DeniedConditionNotMet, unmet: 1, heldOn: []string{"/b"}},
+		{principal: "elsewhere", wanted: write, maxHeldOn: 1, reason: DeniedHeldElsewhere, heldOn: []string{"/c"}},
 		{principal: "unknown", wanted: write, maxHeldOn: 1, reason: DeniedHoldsNothing},
 		{principal: "above", wanted: write, maxHeldOn: 1, reason: DeniedHeldElsewhere, closedOff: true, heldOn: []string{"/"}},
 		{principal: "above", wanted: write, reason: DeniedNotHeld, closedOff: true},
@@ -56,7 +58,7 @@ func TestWhyDenied(t *testing.T) {
 		who := Subject{Principal: c.principal, Values: map[string]string{"region": "eu"}}
 		d := p.WhyDenied(who, "/a/1", c.wanted, 10, c.maxHeldOn)
 		if p.Allows(who, "/a/1", write) || d.Reason != c.reason || len(d.Unmet) != c.unmet || (d.ClosedOff != nil) != c.closedOff ||
-			!slices.Equal(d.HeldOn, c.heldOn) {
+			!slices.Equal(d.HeldOn, c.heldOn) || d.HeldConditionally != (c.principal == "elsewhere") {
 			t.Errorf("%+v: got %+v", c, d)
 		}
 	}

@@ -135,7 +135,12 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 			held = append(held, shown(c, uri))
 		}
 		lines = append(lines, fmt.Sprintf("%s has %s on %s", principal, permission, cli.NameList(held)))
-		if len(held) == maxHeld {
+		if d.GetHeldConditionally() { // which remit where would not list
+			lines[0] += ", but only through a role with conditions"
+			if len(held) == maxHeld {
+				lines = append(lines, "and possibly elsewhere")
+			}
+		} else if len(held) == maxHeld {
 			lines = append(lines, "and possibly elsewhere: "+c.Command("where", who.names(asked.GetPermission()), who.flags()...))
 		}
 	case accessv1.DenialReason_STOPPED:

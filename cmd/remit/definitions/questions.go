@@ -150,13 +150,19 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		all := sources(p, who, uri, permission)
 		return "has it only through " + strings.Join(all[:min(len(all), maxNear)], ", and through ")
 	case len(denial.HeldOn) > 0:
-		var places []string
-		for _, on := range denial.HeldOn {
-			if len(places) < maxNear && !slices.Contains(places, on) {
-				places = append(places, on)
-			}
+		text, anyValues := "has it on "+firstPlaces(denial.HeldOn), who
+		anyValues.OnConditions = true
+		others := slices.DeleteFunc(p.WhyDenied(anyValues, uri, permission, 1, math.MaxInt).HeldOn, func(on string) bool {
+			return p.Allows(who, on, permission)
+		})
+		switch {
+		case denial.HeldConditionally:
+			text += " only, through a role with conditions"
+		case len(others) > 0:
+			text += " only, and on " + firstPlaces(others) + " through a role with conditions"
+		default:
+			text += " only"
 		}
-		text := "has it on " + cli.NameList(places) + " only"
 		if above := p.ClosedAbove(uri); above != "" {
 			text += "; " + cli.Name(above) + " is closed"
 		}
@@ -177,6 +183,17 @@ func whyAlone(p *fsm.Project, q question, who fsm.Subject) string {
 		return "does not have it on any resource, and no role contains it"
 	}
 	return "does not have it on any resource; roles with this permission: " + cli.NameList(roles)
+}
+
+// firstPlaces names the first of some resources, each once.
+func firstPlaces(uris []string) string {
+	var places []string
+	for _, on := range uris {
+		if len(places) < maxNear && !slices.Contains(places, on) {
+			places = append(places, on)
+		}
+	}
+	return cli.NameList(places)
 }
 
 // ancestorList names the first ancestors of a resource, and where inheritance ends.

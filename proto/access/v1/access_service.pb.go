@@ -37,7 +37,7 @@ const (
 	DenialReason_NO_SUCH_PERMISSION DenialReason = 1
 	// The principal has no grants other than those to everyone. Its ID may be misspelled.
 	DenialReason_HOLDS_NOTHING DenialReason = 2
-	// The principal has the permission, but only on other resources.
+	// The principal has the permission, but only on other resources, possibly with conditions.
 	DenialReason_HELD_ELSEWHERE DenialReason = 3
 	// The principal has only other permissions.
 	DenialReason_NOT_HELD DenialReason = 4
@@ -1245,7 +1245,8 @@ type Denial struct {
 	SimilarPermissions []string `protobuf:"bytes,2,rep,name=similar_permissions,json=similarPermissions,proto3" json:"similar_permissions,omitempty"`
 	// If the principal has no grants, principals with similar names that do.
 	SimilarPrincipals []string `protobuf:"bytes,3,rep,name=similar_principals,json=similarPrincipals,proto3" json:"similar_principals,omitempty"`
-	// Other resources on and below which the principal has the permission.
+	// Other resources on and below which the principal has the permission. See also
+	// held_conditionally.
 	HeldOn []string `protobuf:"bytes,4,rep,name=held_on,json=heldOn,proto3" json:"held_on,omitempty"`
 	// Roles that contain the permission, those with the fewest permissions first. Granting any of
 	// them on this resource would allow access.
@@ -1261,9 +1262,12 @@ type Denial struct {
 	UnmetConditions []*UnmetCondition `protobuf:"bytes,8,rep,name=unmet_conditions,json=unmetConditions,proto3" json:"unmet_conditions,omitempty"`
 	// A closed resource that keeps a parent, stored or in the request, from inheriting the
 	// permission. Unset if the caller cannot read the grants there. May be unset if closed_off is set.
-	ClosedParent  *ClosedParent `protobuf:"bytes,9,opt,name=closed_parent,json=closedParent,proto3,oneof" json:"closed_parent,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	ClosedParent *ClosedParent `protobuf:"bytes,9,opt,name=closed_parent,json=closedParent,proto3,oneof" json:"closed_parent,omitempty"`
+	// Whether the principal has the permission on the resources in held_on only through roles with
+	// conditions, which the values of this request do not satisfy.
+	HeldConditionally *bool `protobuf:"varint,10,opt,name=held_conditionally,json=heldConditionally,proto3,oneof" json:"held_conditionally,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Denial) Reset() {
@@ -1357,6 +1361,13 @@ func (x *Denial) GetClosedParent() *ClosedParent {
 		return x.ClosedParent
 	}
 	return nil
+}
+
+func (x *Denial) GetHeldConditionally() bool {
+	if x != nil && x.HeldConditionally != nil {
+		return *x.HeldConditionally
+	}
+	return false
 }
 
 // ClosedParent is a closed resource that blocks inheritance through links.
@@ -2692,8 +2703,8 @@ type GrantDescription struct {
 	// The most recent event that granted any part of it, without its changes. It identifies who made
 	// the change if the caller is allowed to see that.
 	Granted *v11.Event `protobuf:"bytes,1,opt,name=granted,proto3" json:"granted,omitempty"`
-	// The last date on which a check used the grant, such as 2026-12-21. Empty if no use is known,
-	// and for memberships.
+	// The last date on which a check or a list used the grant, such as 2026-12-21. Empty if no use is
+	// known, and for memberships.
 	LastNeeded string `protobuf:"bytes,2,opt,name=last_needed,json=lastNeeded,proto3" json:"last_needed,omitempty"`
 	// The earliest expiry time of any part of the grant. Unset if nothing expires.
 	Until         *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=until,proto3,oneof" json:"until,omitempty"`
@@ -6732,7 +6743,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"more_links\x18\n" +
 	" \x01(\bH\x01R\tmoreLinks\x88\x01\x01B\b\n" +
 	"\x06_untilB\r\n" +
-	"\v_more_links\"\xef\x03\n" +
+	"\v_more_links\"\xba\x04\n" +
 	"\x06Denial\x12/\n" +
 	"\x06reason\x18\x01 \x01(\x0e2\x17.access.v1.DenialReasonR\x06reason\x12/\n" +
 	"\x13similar_permissions\x18\x02 \x03(\tR\x12similarPermissions\x12-\n" +
@@ -6743,9 +6754,12 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"\n" +
 	"closed_off\x18\a \x01(\v2\x11.access.v1.SourceH\x00R\tclosedOff\x88\x01\x01\x12D\n" +
 	"\x10unmet_conditions\x18\b \x03(\v2\x19.access.v1.UnmetConditionR\x0funmetConditions\x12A\n" +
-	"\rclosed_parent\x18\t \x01(\v2\x17.access.v1.ClosedParentH\x01R\fclosedParent\x88\x01\x01B\r\n" +
+	"\rclosed_parent\x18\t \x01(\v2\x17.access.v1.ClosedParentH\x01R\fclosedParent\x88\x01\x01\x122\n" +
+	"\x12held_conditionally\x18\n" +
+	" \x01(\bH\x02R\x11heldConditionally\x88\x01\x01B\r\n" +
 	"\v_closed_offB\x10\n" +
-	"\x0e_closed_parent\"\\\n" +
+	"\x0e_closed_parentB\x15\n" +
+	"\x13_held_conditionally\"\\\n" +
 	"\fClosedParent\x12!\n" +
 	"\fresource_uri\x18\x01 \x01(\tR\vresourceUri\x12)\n" +
 	"\x06source\x18\x02 \x01(\v2\x11.access.v1.SourceR\x06source\"\xb7\x01\n" +

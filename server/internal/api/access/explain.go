@@ -203,7 +203,7 @@ func giving(v convert.View, uri string, wanted *fsm.Permission) []*historyv1.Nam
 // denial says why the subject does not have a permission, and what comes closest.
 func (e *explanation) denial(c *rpc.Call, w *rpc.Work, v convert.View, uri string, wanted *fsm.Permission) *accessv1.Denial {
 	who, why := e.who, v.Project.WhyDeniedWithin(c.Subtree(v.Project, uri), e.who, uri, wanted, maxNear, maxNear)
-	d := &accessv1.Denial{Reason: convert.DenialReasons[why.Reason], HeldOn: why.HeldOn}
+	d := &accessv1.Denial{Reason: convert.DenialReasons[why.Reason], HeldOn: why.HeldOn, HeldConditionally: convert.OnlyTrue(why.HeldConditionally)}
 	if why.Reason == fsm.DeniedStopped {
 		return d
 	}
