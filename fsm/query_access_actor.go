@@ -114,6 +114,7 @@ func (b *BothHolding) Of(pair Pair) (h Holding, ok bool) {
 	if !ok {
 		return h, false
 	}
+	h.ActorBy = other.By
 	h.URI, ok = index.Meet(h.URI, other.URI)
 	closed := b.project.ClosedAbove(h.URI)
 	return h, ok && eval.Counts(cmp.Or(pair.OwnOn, pair.Own.Pattern), closed) && eval.Counts(cmp.Or(pair.ActingOn, pair.Acting.Pattern), closed)

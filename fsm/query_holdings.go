@@ -16,6 +16,7 @@ type Holding struct {
 	URI       string   // canonical, maybe with wildcards
 	By        []Source // what gives it there
 	More      bool     // whether there is more than By has
+	ActorBy   []Source // what gives it to the actor, if there is one
 }
 
 // Holdings serves one query after the other about who holds a permission on a resource and below it, as a page of a

@@ -29,6 +29,8 @@ const (
 	maxDescentBytes = 48 << 20
 	// conditionSteps is the cost of copying and classifying a condition. Many included roles can share a long list of them.
 	conditionSteps = 16
+	// maxTraced limits the grants and links that are followed again to find which grants a descent relies on. The rest count as used.
+	maxTraced = 1000
 )
 
 // goesOn accounts for one more grant or link, of which so many bytes are kept.
@@ -65,7 +67,17 @@ type Classifier func(alternatives [][]Condition) int
 // grant on one of the returned patterns would apply by its path. Some patterns may be outside of them. It ignores the subject's actor,
 // values and parents.
 func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify Classifier) ([][]string, error) {
-	r := reach{project: p, holders: slices.Collect(p.Holders(who)), wanted: wanted, classify: classify, classes: map[string]int{}}
+	return p.ReachUsing(who, uris, wanted, classify, func(string) bool { return false }, func(string, string) {})
+}
+
+// ReachUsing is Reach, and calls used, maybe repeatedly, for each grant that leads to a pattern that matters to the caller.
+func (p *Project) ReachUsing(
+	who Subject, uris []string, wanted *Permission, classify Classifier, matters func(pattern string) bool, used func(holder, uri string),
+) ([][]string, error) {
+	r := reach{project: p, holders: slices.Collect(p.Holders(who)), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
+	r.matters = func(pattern string) bool {
+		return slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
+	}
 	var all [][]string
 	for _, uri := range uris {
 		if r.patterns = nil; p.links != nil && r.descend(&descent{project: p, uri: uri, most: math.MaxInt}) {
@@ -94,6 +106,10 @@ type reach struct {
 	classify Classifier
 	classes  map[string]int // by the value of a grant
 	patterns [][]string     // by class
+
+	matters func(pattern string) bool
+	used    func(holder, uri string)
+	aside   []index.Grant // those that can matter only through links
 }
 
 func (r *reach) classOf(value string) int {
@@ -111,8 +127,9 @@ func (r *reach) classOf(value string) int {
 	return class
 }
 
-func (r *reach) add(pattern, value string) {
-	if class := r.classOf(value); class >= 0 {
+func (r *reach) add(pattern, value string) (isKept bool) {
+	class := r.classOf(value)
+	if class >= 0 {
 		for len(r.patterns) <= class {
 			r.patterns = append(r.patterns, nil)
 		}
@@ -120,6 +137,7 @@ func (r *reach) add(pattern, value string) {
 			r.patterns[class] = append(all, pattern)
 		}
 	}
+	return class >= 0
 }
 
 // addGrants adds the grants that concern a subtree by their path, without most of those below others.
@@ -130,7 +148,13 @@ func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 			if !goesOn() {
 				return false
 			}
-			r.add(pattern, value)
+			switch {
+			case !r.add(pattern, value):
+			case r.matters(pattern):
+				r.used(holder, pattern)
+			case p.links != nil:
+				r.aside = append(r.aside, index.Grant{Principal: holder, Pattern: pattern})
+			}
 		}
 	}
 	for class, all := range r.patterns {
@@ -147,11 +171,22 @@ func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 }
 
 func (r *reach) descend(d *descent) (ok bool) {
+	r.aside = nil
 	ok = r.addGrants("/", func() bool { return d.goesOn(0) })
+	inherits := false
 	for class := 0; ok && class < len(r.patterns); class++ {
 		var found []string
 		found, ok = d.from(r.patterns[class])
 		r.patterns[class] = append(r.patterns[class], found...)
+		inherits = inherits || ok && slices.ContainsFunc(found, r.matters)
+	}
+	if ok && inherits { // a descent from all grants at once does not say which of them leads where
+		graph, steps := r.project.graph(nil), maxTraced
+		for _, g := range r.aside {
+			if graph.MayHaveDescendant(g.Pattern, r.matters, &steps) {
+				r.used(g.Principal, g.Pattern)
+			}
+		}
 	}
 	return ok
 }
@@ -166,8 +201,8 @@ func (r *reach) addLinked(uri string) (err error) {
 			ancestry[1:].Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
 				if pattern == "" {
 					err = tooManyWildcards.with(holder, excerpt(child), index.MaxCovering)
-				} else if !p.Applies(pattern, child) {
-					r.add(child, value)
+				} else if !p.Applies(pattern, child) && r.add(child, value) && r.matters(child) {
+					r.used(holder, pattern)
 				}
 				return err == nil
 			})

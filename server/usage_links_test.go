@@ -2,12 +2,16 @@ package server
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
 	"github.com/remit-io/remit/server/internal/local"
@@ -63,4 +67,73 @@ func TestMismatchesKeepParents(t *testing.T) {
 			t.Errorf("got %v", all)
 		}
 	})
+}
+
+func TestGrantsUsedByLists(t *testing.T) {
+	filter := &accessv1.GetListFilterRequest{
+		ProjectName: project, PrincipalId: "anna", Permission: "read", ResourceTemplate: "/doc/{id:int}",
+		ParentTemplates: []*permissionsv1.Link{{ParentUri: "/team/{team:int}"}},
+	}
+	resources := &accessv1.ListResourcesRequest{ProjectName: project, PrincipalId: "anna", Permission: "read", Below: "/doc"}
+	actorFilter, actorResources, review := proto.CloneOf(filter), proto.CloneOf(resources), proto.CloneOf(resources)
+	acting := &permissionsv1.Acting{PrincipalId: "anna", ActorId: "bot"}
+	actorFilter.PrincipalId, actorFilter.Acting = "", acting
+	actorResources.PrincipalId, actorResources.Acting = "", acting
+	review.IncludeSources = true
+	for _, c := range []struct {
+		request proto.Message
+		used    string
+	}{
+		{filter, "anna /doc/1, anna /folder/1, group:g /team/1"},
+		{actorFilter, "anna /doc/1, anna /folder/1, bot /, group:g /team/1"},
+		{resources, "anna /doc/1, anna /doc/x, anna /folder/1"},
+		{actorResources, "anna /doc/1, anna /doc/x, anna /folder/1, bot /"},
+		{review, ""},
+		{&accessv1.ListHeldPermissionsRequest{ProjectName: project, PrincipalId: "anna", ResourceUri: "/doc/3"}, "anna /doc/3"},
+		{&accessv1.ExplainRequest{ProjectName: project, PrincipalId: "anna", Permission: "read", ResourceUri: "/doc/1"}, ""},
+	} {
+		api := newNode(t).ready().client(serviceName)
+		api.log.put(t, &fsm.PutPermission{Scope: api.scope(), ID: fsm.ID{1}, Name: "read"})
+		api.log.put(t, &fsm.PutPermission{Scope: api.scope(), ID: fsm.ID{2}, Name: "write"})
+		api.apply(changeWith(&accessv1.CreateGroupRequest{Name: "group:g"}), changeWith(&accessv1.AddGroupMembersRequest{Name: "group:g", Members: []string{"anna"}}))
+		used := []string{"anna /doc/1", "anna /doc/3", "anna /doc/x", "anna /folder/1", "anna /folder/2", "ben /doc/1", "bot /", "group:g /team/1"}
+		for _, g := range used {
+			principal, uri, _ := strings.Cut(g, " ")
+			permission := fsm.ID{1}
+			if uri == "/doc/3" {
+				permission = fsm.ID{2}
+			}
+			api.log.put(t, &fsm.PutGrant{Scope: api.scope(), Principal: principal, URI: uri, Permissions: []fsm.ID{permission}})
+		}
+		for child, parent := range map[string]string{"/doc/2": "/folder/3", "/folder/3": "/folder/1", "/image/1": "/folder/2"} {
+			api.log.put(t, &fsm.LinkResource{Scope: api.scope(), URI: child, Parent: parent})
+		}
+		switch access := accessv1.NewAccessServiceClient(api.conn); req := c.request.(type) {
+		case *accessv1.GetListFilterRequest:
+			do(api, access.GetListFilter, req)
+		case *accessv1.ListResourcesRequest:
+			do(api, access.ListResources, req)
+		case *accessv1.ListHeldPermissionsRequest:
+			do(api, access.ListHeldPermissions, req)
+		case *accessv1.ExplainRequest:
+			do(api, access.Explain, req)
+		}
+		for _, g := range do(api, usagev1.NewUsageServiceClient(api.conn).ListUnusedGrants, &usagev1.ListUnusedGrantsRequest{ProjectName: project}).Grants {
+			used = slices.DeleteFunc(used, func(one string) bool { return one == g.PrincipalId+" "+g.ResourceUri })
+		}
+		if got := strings.Join(used, ", "); got != c.used {
+			t.Errorf("%T {%[1]v} used %q, want %q", c.request, got, c.used)
+		}
+	}
+}
+
+func TestMovedGrantIsNotUnused(t *testing.T) {
+	api := newNode(t).ready().client(serviceName)
+	api.log.put(t, &fsm.PutPermission{Scope: api.scope(), ID: fsm.ID{1}, Name: "read"})
+	api.log.put(t, &fsm.PutGrant{Scope: api.scope(), Principal: "anna", URI: "/a/1", Permissions: []fsm.ID{{1}}})
+	api.allowed("anna", "/a/1", "read")
+	api.apply(changeWith(&changesv1.MoveResourceRequest{ResourceUri: "/a", NewResourceUri: "/b"}))
+	if unused := do(api, usagev1.NewUsageServiceClient(api.conn).ListUnusedGrants, &usagev1.ListUnusedGrantsRequest{ProjectName: project}).Grants; len(unused) > 0 {
+		t.Errorf("the unused grants are %v", unused)
+	}
 }

@@ -68,6 +68,8 @@ type Recorder struct {
 	missed  int32            // the last day on which there was no room for all organisations
 	members map[string]int32 // the last day on which other nodes were seen in the cluster
 	grants  grants
+
+	lists [1 << 10]atomic.Uint64 // keys plus their minute, each at a place that follows from the key
 }
 
 // New returns a recorder for a node with so much memory; 0 if it does not know.
@@ -83,9 +85,26 @@ func New(memoryLimit uint64) *Recorder {
 	return r
 }
 
-// Use notes that a check needed a grant today.
+// Use notes that a check or a list needed a grant today.
 func (r *Recorder) Use(project [16]byte, principal, uri string, now time.Time) {
 	r.grants.use(r.grants.key(project, principal, uri), DayOf(now))
+}
+
+// Listed notes that the uses of a list were recorded. The request describes the list.
+func (r *Recorder) Listed(project [16]byte, request string, now time.Time) {
+	slot, mark := r.listSlot(project, request, now)
+	slot.Store(mark)
+}
+
+// WasListed reports whether Listed was called in this minute.
+func (r *Recorder) WasListed(project [16]byte, request string, now time.Time) bool {
+	slot, mark := r.listSlot(project, request, now)
+	return slot.Load() == mark
+}
+
+func (r *Recorder) listSlot(project [16]byte, request string, now time.Time) (slot *atomic.Uint64, mark uint64) {
+	key := r.grants.key(project, "", request)
+	return &r.lists[key%uint64(len(r.lists))], key + uint64(now.Unix()/60)
 }
 
 // Granted notes that a grant is new today. That is not a use, but it keeps the grant from being listed as unused.

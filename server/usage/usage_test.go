@@ -291,3 +291,12 @@ func TestNamesAreCopied(t *testing.T) {
 		t.Errorf("%q is kept with all of the request", c.Names[0])
 	}
 }
+
+func TestListed(t *testing.T) {
+	r, now := New(0), time.Unix(6000, 0)
+	r.Listed([16]byte{1}, "a", now)
+	if !r.WasListed([16]byte{1}, "a", now.Add(59*time.Second)) || r.WasListed([16]byte{1}, "a", now.Add(time.Minute)) ||
+		r.WasListed([16]byte{1}, "b", now) || r.WasListed([16]byte{2}, "a", now) {
+		t.Error("a list must be known only in its minute and project")
+	}
+}

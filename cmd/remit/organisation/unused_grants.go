@@ -21,13 +21,17 @@ func newUnusedGrantsCommand(c *api.Connection) *cobra.Command {
 	)
 	cmd := &cobra.Command{
 		Use:   "unused",
-		Short: "List grants that no check has used recently",
-		Long: `Lists the grants in a project that no check on any node has used for a number of days. To revoke
-one, run remit revoke PRINCIPAL --on RESOURCE.
+		Short: "List grants that have not been used recently",
+		Long: `Lists the grants in a project that no check or list on any node has used for a number of days. To
+revoke one, run remit revoke PRINCIPAL --on RESOURCE.
 
 A check uses the grant that provides the requested permission. If several do, it uses the one
-highest in the resource hierarchy. Everything granted to a principal on one resource counts as a
-single grant. A new grant counts as used on the day it was created.`,
+highest in the resource hierarchy. A list filter uses every grant that can select a row. Listing a
+principal's resources or held permissions uses the grants behind the result. Explanations and
+reviews, such as remit who and remit where without --resource, use none.
+
+Everything granted to a principal on one resource counts as a single grant. A grant counts as used
+on the day it was created or moved, or its principal was renamed.`,
 		Example: `  remit usage unused
   remit usage unused --days 90 -o json`,
 		Args: cli.ExactArgs(),

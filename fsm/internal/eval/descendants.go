@@ -28,7 +28,7 @@ func (g *Graph) Descendants(patterns []string, goesOn func(kept int) bool) (all 
 	for ok = true; ok && len(level) > 0; subtrees, next = level, next[:0] {
 		g.Stored.index.WithinEach(subtrees, func(i int, parent, child string) bool {
 			kept := 0
-			if (parent == level[i] || g.Closed.Applies(level[i], parent)) && !g.Closed.Applies(level[i], child) && !g.Closed.Has(child) {
+			if g.passesOn(level[i], parent, child) {
 				if len(next) == cap(next) { // append would grow a long list by only a quarter
 					next = slices.Grow(next, len(next))
 				}
@@ -44,6 +44,33 @@ func (g *Graph) Descendants(patterns []string, goesOn func(kept int) bool) (all 
 		level = found.add(next)
 	}
 	return found.all, ok
+}
+
+// passesOn reports whether a link is needed, and enough, for its child to inherit a grant on a pattern.
+func (g *Graph) passesOn(pattern, parent, child string) bool {
+	return (parent == pattern || g.Closed.Applies(pattern, parent)) && !g.Closed.Applies(pattern, child) && !g.Closed.Has(child)
+}
+
+// MayHaveDescendant reports whether one of the Descendants of a pattern matches. It takes its work from steps, and reports true once they
+// are used up.
+func (g *Graph) MayHaveDescendant(pattern string, matches func(uri string) bool, steps *int) (found bool) {
+	if *steps--; *steps < 0 {
+		return true
+	}
+	seen := map[string]bool{}
+	for stack := []string{pattern}; g.Stored != nil && len(stack) > 0 && !found; {
+		pattern, stack = stack[len(stack)-1], stack[:len(stack)-1]
+		g.Stored.index.WithinEach([]string{Plain(pattern)}, func(_ int, parent, child string) bool {
+			if *steps--; *steps < 0 {
+				found = true
+			} else if !seen[child] && g.passesOn(pattern, parent, child) {
+				child = strings.Clone(child)
+				seen[child], stack, found = true, append(stack, child), matches(child)
+			}
+			return !found
+		})
+	}
+	return found
 }
 
 // An arena stores many texts in few allocations, one after the other.

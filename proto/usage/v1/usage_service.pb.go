@@ -209,7 +209,8 @@ type UnusedGrant struct {
 	PrincipalId string `protobuf:"bytes,1,opt,name=principal_id,json=principalId,proto3" json:"principal_id,omitempty"`
 	// The resource.
 	ResourceUri string `protobuf:"bytes,2,opt,name=resource_uri,json=resourceUri,proto3" json:"resource_uri,omitempty"`
-	// The last date on which a check used the grant, such as 2026-12-21. Empty if no use is known.
+	// The last date on which a check or a list used the grant, such as 2026-12-21. Empty if no use is
+	// known.
 	LastNeeded string `protobuf:"bytes,3,opt,name=last_needed,json=lastNeeded,proto3" json:"last_needed,omitempty"`
 	// Whether this is a grant to everyone. If so, principal_id is empty.
 	Everyone      bool `protobuf:"varint,4,opt,name=everyone,proto3" json:"everyone,omitempty"`

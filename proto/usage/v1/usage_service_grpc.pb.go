@@ -34,8 +34,8 @@ type UsageServiceClient interface {
 	// checked names. Any node returns results for the whole cluster. Requires a key of the
 	// organisation.
 	GetUsage(ctx context.Context, in *GetUsageRequest, opts ...grpc.CallOption) (*GetUsageResponse, error)
-	// ListUnusedGrants lists the grants in a project that no check has used for a given number of
-	// days. A short or empty page is not necessarily the last.
+	// ListUnusedGrants lists the grants in a project that no check or list has used for a given
+	// number of days. A short or empty page is not necessarily the last.
 	ListUnusedGrants(ctx context.Context, in *ListUnusedGrantsRequest, opts ...grpc.CallOption) (*ListUnusedGrantsResponse, error)
 	// GetMismatches compares remit's decisions with those of another system, which checks supply in
 	// expected. It returns the remaining mismatches, grouped by cause. Any node returns results for
@@ -91,8 +91,8 @@ type UsageServiceServer interface {
 	// checked names. Any node returns results for the whole cluster. Requires a key of the
 	// organisation.
 	GetUsage(context.Context, *GetUsageRequest) (*GetUsageResponse, error)
-	// ListUnusedGrants lists the grants in a project that no check has used for a given number of
-	// days. A short or empty page is not necessarily the last.
+	// ListUnusedGrants lists the grants in a project that no check or list has used for a given
+	// number of days. A short or empty page is not necessarily the last.
 	ListUnusedGrants(context.Context, *ListUnusedGrantsRequest) (*ListUnusedGrantsResponse, error)
 	// GetMismatches compares remit's decisions with those of another system, which checks supply in
 	// expected. It returns the remaining mismatches, grouped by cause. Any node returns results for

@@ -28,14 +28,19 @@ type translation struct {
 	project *fsm.Project
 	budget  *fsm.Budget
 	who     fsm.Subject
-	shared  int // how many segments all templates begin with
+	used    func(holder, uri string)
+	shared  int     // how many segments all templates begin with
+	matches []match // for appliesToRows: one for each edge, and one for the resource, since a match caches for one template
 	err     error
 }
 
 // Filter selects the rows on which a subject, and its actor if it has one, has a permission. The project must have the budget. Once that
-// is used up, the result is wrong.
-func (t *Table) Filter(p *fsm.Project, budget *fsm.Budget, who fsm.Subject, wanted *fsm.Permission) (*accessv1.Expression, error) {
-	x := &translation{Table: t, project: p, budget: budget, who: who, shared: len(t.resource.segments)}
+// is used up, the result is wrong. It calls used, unless that is nil, for each grant that can select a row.
+func (t *Table) Filter(
+	p *fsm.Project, budget *fsm.Budget, who fsm.Subject, wanted *fsm.Permission, used func(holder, uri string),
+) (*accessv1.Expression, error) {
+	x := &translation{Table: t, project: p, budget: budget, who: who, used: used, shared: len(t.resource.segments)}
+	x.matches = make([]match, len(t.edges)+1)
 	for _, other := range t.templates {
 		for x.shared > len(other.segments) || !slices.Equal(other.segments[:x.shared], t.resource.segments[:x.shared]) {
 			x.shared--
@@ -57,7 +62,7 @@ func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expre
 		err error // which counts only if the class reaches a row
 	}
 	var classes []class
-	reach, err := x.project.Reach(holder, x.searched(), wanted, func(alternatives [][]fsm.Condition) int {
+	reach, err := x.project.ReachUsing(holder, x.searched(), wanted, func(alternatives [][]fsm.Condition) int {
 		var c class
 		var all []*expression
 		for _, conditions := range alternatives {
@@ -78,7 +83,7 @@ func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expre
 			i, classes = len(classes), append(classes, c)
 		}
 		return i
-	})
+	}, x.appliesToRows, x.used)
 	x.err = cmp.Or(x.err, err)
 	var all []*expression
 	for i, patterns := range reach {
@@ -87,6 +92,19 @@ func (x *translation) allowed(holder fsm.Subject, wanted *fsm.Permission) *expre
 		}
 	}
 	return x.limited(or(all...))
+}
+
+// appliesToRows reports whether a grant on a pattern can apply to the resource of a row, or to one of its parents. It saves the work
+// if nobody records uses.
+func (x *translation) appliesToRows(pattern string) bool {
+	if x.used == nil {
+		return false
+	}
+	_, ok := x.matching(x.resource, pattern, &x.matches[len(x.edges)])
+	for i := 0; !ok && i < len(x.edges); i++ {
+		_, ok = x.matching(x.edges[i].parent, pattern, &x.matches[i])
+	}
+	return ok
 }
 
 // searched returns the subtrees whose grants and links matter. A parent outside the tenant gets its own, since a common ancestor would have

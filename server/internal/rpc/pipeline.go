@@ -131,7 +131,7 @@ func New(cfg Config) *Pipeline {
 	p.Reader = &Reader{States: p.States, Turns: turns.New(cores)}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)
-	p.Writer = &Writer{States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1)}
+	p.Writer = &Writer{States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted}
 	p.Versions = &Versions{Reader: p.Reader, memory: p.Memory, node: p.Peers.self, started: started}
 	return p
 }

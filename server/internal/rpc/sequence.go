@@ -80,6 +80,9 @@ func (s *Sequence) Write(ctx context.Context) (written []Written, err error) {
 	s.submit(ctx)
 	for i, wait := range s.waits {
 		result, token, err := s.steps[i].settle(wait())
+		if err == nil {
+			s.writer.noteNewGrants(result)
+		}
 		if open, ok := errors.AsType[*AttemptError](err); ok && i > 0 {
 			open.NotApplied = false // the earlier steps were
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/tokens"
 	"github.com/remit-io/remit/server/seed"
+	"github.com/remit-io/remit/server/usage"
 )
 
 // Writer puts commands into the log.
@@ -25,6 +26,7 @@ type Writer struct {
 	// LevelMu is held while the level rises. Writes wait, since they are validated at one level.
 	LevelMu sync.RWMutex
 	Swept   chan struct{} // wakes the sweeper
+	usage   *usage.Recorder
 }
 
 // A partWriter collects the write of a call that is a part of a transaction.
@@ -77,7 +79,24 @@ func (cs *Writer) replicate(ctx context.Context, c *Call, command *fsm.Command) 
 		return nil, "", err
 	}
 	c.ReleaseTurn()
-	return c.settle(cs.States.Log.Apply(ctx, data))
+	result, token, err := c.settle(cs.States.Log.Apply(ctx, data))
+	if err == nil {
+		cs.noteNewGrants(result)
+	}
+	return result, token, err
+}
+
+// noteNewGrants keeps what a command granted from being listed as unused at once. Use is tracked by principal and resource, so a grant
+// that was moved or renamed is new too.
+func (cs *Writer) noteNewGrants(result *fsm.Result) {
+	now := time.Now()
+	for i := range result.Changes {
+		c := &result.Changes[i]
+		isRenewed := c.Action == fsm.Updated && c.Before.Until != 0 && (c.Until == 0 || c.Until > c.Before.Until)
+		if c.Type == fsm.TypeGrant && (c.Action == fsm.Granted || isRenewed) {
+			cs.usage.Granted(c.Project, c.Grant.Principal, c.Grant.URI, now)
+		}
+	}
 }
 
 // settle interprets what the log returns for a call's command.
@@ -166,6 +185,7 @@ func (cs *Writer) Propose(ctx context.Context, body fsm.Body) error {
 	if r := result.(*fsm.Result); r.Err != nil {
 		return r.Err
 	}
+	cs.noteNewGrants(result.(*fsm.Result)) // the sweeper completes renames
 	return nil
 }
 

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"context"
 	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -11,6 +14,9 @@ import (
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
+
+// Recording uses adds about half to the time that a filter takes per grant. So one with more than manyUses records them once a minute.
+const manyUses = 100
 
 // GetListFilter returns a filter for the rows of a table on which a principal has a permission.
 func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilterRequest) (*accessv1.GetListFilterResponse, error) {
@@ -36,9 +42,29 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 			return nil, fsm.Denied("principal.assignment.get", fsm.ManagementURI(v.Organisation, "project", v.Project.Name, "resource")+strings.TrimSuffix(uri, "/"))
 		}
 	}
-	filter, err := table.Filter(v.Project, w.Budget, who, wanted)
+	var used func(holder, uri string)
+	request, now, uses := describeFilter(req, who.Actor), time.Now(), 0
+	if !s.peers.Usage.WasListed(v.Project.ID, request, now) {
+		record := s.recordUse(v)
+		used = func(holder, uri string) {
+			uses++
+			record(holder, uri)
+		}
+	}
+	filter, err := table.Filter(v.Project, w.Budget, who, wanted, used)
 	if err := cmp.Or(w.Err(), err); err != nil { // what the budget cut short may lack an exclusion
 		return nil, err
 	}
+	if uses > manyUses {
+		s.peers.Usage.Listed(v.Project.ID, request, now)
+	}
 	return &accessv1.GetListFilterResponse{Filter: filter, Token: s.TokenOf(v.State)}, nil
+}
+
+// describeFilter is the same for requests that differ only in the state that they read. The actor can come from the key.
+func describeFilter(req *accessv1.GetListFilterRequest, actor string) string {
+	req = proto.CloneOf(req)
+	req.Token, req.Consistency = "", 0
+	encoded, _ := proto.MarshalOptions{Deterministic: true}.MarshalAppend([]byte(actor+"\x00"), req) // it was decoded, so it is valid
+	return string(encoded)
 }

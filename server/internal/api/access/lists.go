@@ -7,6 +7,7 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
@@ -20,12 +21,13 @@ import (
 
 // A row is a grantee that a list looked at, with what it comes to.
 type row struct {
-	grantee  fsm.Grantee
-	acting   index.Grant // of who acts for the grantee, if the list is about that
-	actingOn string      // where the actor inherits, in place of that grant
-	message  *accessv1.Holder
-	stored   *fsm.Source // in a list of stored grants
-	isNamed  bool        // whether it comes from namedHolders
+	grantee     fsm.Grantee
+	acting      index.Grant // of who acts for the grantee, if the list is about that
+	actingOn    string      // where the actor inherits, in place of that grant
+	message     *accessv1.Holder
+	stored      *fsm.Source  // in a list of stored grants
+	by, actorBy []fsm.Source // what gives the access, including what the message omits
+	isNamed     bool         // whether it comes from namedHolders
 	// withClosed sets these.
 	closed      []string // what the list leaves out since it has the row
 	isTruncated bool     // whether there are more of them
@@ -225,7 +227,29 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 			resp.Holders = append(resp.Holders, h.message)
 		}
 	}
+	if req.Permission != "" && !req.IncludeSources && !req.IncludeConditional { // otherwise it is a review, which must not hide unused grants
+		s.recordRows(v, holders)
+	}
 	return resp, nil
+}
+
+// recordUse returns a function that keeps a grant from being listed as unused.
+func (s *Service) recordUse(v convert.View) func(holder, uri string) {
+	project, now := v.Project.ID, time.Now()
+	return func(holder, uri string) { s.peers.Usage.Use(project, holder, uri, now) }
+}
+
+// recordRows records the use of the grants behind a list of resources.
+func (s *Service) recordRows(v convert.View, rows []*row) {
+	used := s.recordUse(v)
+	for _, r := range rows {
+		for i := range r.by {
+			used(r.by[i].Principal, r.by[i].URI)
+		}
+		for i := range r.actorBy {
+			used(r.actorBy[i].Principal, r.actorBy[i].URI)
+		}
+	}
 }
 
 // ListHeldPermissions returns a page of the permissions that a principal has on a resource.
@@ -242,7 +266,7 @@ func (s *Service) ListHeldPermissions(ctx context.Context, req *accessv1.ListHel
 	list := rpc.ListingOf(v, "held permissions", rpc.DescribeSubject(who, uri))
 	permissions, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[checkedPermission], error) {
 		return rpc.Source[checkedPermission]{
-			After: func(place string) iter.Seq[checkedPermission] { return checkAll(v, who, uri, place) },
+			After: func(place string) iter.Seq[checkedPermission] { return checkAll(v, who, uri, place, s.recordUse(v)) },
 			Place: func(p checkedPermission) string { return p.name },
 			Keep:  func(p checkedPermission) bool { return p.isHeld },
 			Weigh: func(p checkedPermission) int { return len(p.name) },
@@ -280,12 +304,12 @@ type checkedPermission struct {
 const checkedAtOnce = 100
 
 // checkAll yields each permission of the project after the given name, and whether the subject has it.
-func checkAll(v convert.View, who fsm.Subject, uri, behind string) iter.Seq[checkedPermission] {
+func checkAll(v convert.View, who fsm.Subject, uri, behind string, used func(holder, uri string)) iter.Seq[checkedPermission] {
 	return func(yield func(checkedPermission) bool) {
 		var names []string
 		checker := v.Project.Checker()
 		ask := func() bool {
-			decision, err := checker.Check(who, []string{uri}, names, nil)
+			decision, err := checker.Check(who, []string{uri}, names, used)
 			missing := map[string]bool{}
 			for _, m := range decision.Missing {
 				for _, name := range m.Permissions {
@@ -355,7 +379,7 @@ func holdersOf(
 			if !ok {
 				return false
 			}
-			if omits != nil {
+			if r.by, r.actorBy = held.By, held.ActorBy; omits != nil {
 				held.By = slices.DeleteFunc(slices.Clone(held.By), omits)
 			}
 			r.message = &accessv1.Holder{ResourceUri: held.URI}

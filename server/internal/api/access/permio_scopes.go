@@ -40,9 +40,17 @@ func (p *Permio) ListAccess(ctx context.Context, req *permiov1.ListAccessRequest
 	places := []string{under}
 	if resp.CoversAll = q.allows(under); !resp.CoversAll {
 		list := rpc.ListingOf(v, "permio access", rpc.DescribeSubject(who, req.Permission, under))
-		if places, resp.Pagination, err = q.page(list, req.Pagination); err != nil {
+		var rows []*row
+		if rows, resp.Pagination, err = q.page(list, req.Pagination); err != nil {
 			return nil, err
 		}
+		places = nil
+		for _, r := range rows {
+			places = append(places, r.message.ResourceUri)
+		}
+		p.service.recordRows(v, rows)
+	} else if _, err := v.Project.CheckUsing(who, []string{under}, []string{req.Permission}, p.service.recordUse(v)); err != nil {
+		return nil, err
 	}
 	for _, place := range places {
 		scope := &permiov1.AccessScope{Uri: place, Scope: permiov1.AccessScopeKind_ACCESS_SCOPE_KIND_SUBTREE}
@@ -94,7 +102,7 @@ func (q scopeQuery) exception(place string) string {
 }
 
 // page returns a page of the resources and patterns that ListResources would return.
-func (q scopeQuery) page(list rpc.Listing, page *paginationv1.PaginationRequest) (places []string, next *paginationv1.PaginationResponse, err error) {
+func (q scopeQuery) page(list rpc.Listing, page *paginationv1.PaginationRequest) ([]*row, *paginationv1.PaginationResponse, error) {
 	descendants := &fsm.Descendants{Subject: q.who, URI: q.under, Wanted: q.wanted}
 	from := holdersOf(q.View, q.who, q.under, q.wanted, nil, func(fsm.Grantee) bool { return true }, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
 		if q.who.Actor != "" { // the order of the grants is not that of the scopes, which are intersections
@@ -106,11 +114,7 @@ func (q scopeQuery) page(list rpc.Listing, page *paginationv1.PaginationRequest)
 		})
 	})
 	from.Weigh = func(r *row) int { return len(r.message.ResourceUri) }
-	rows, next, err := rpc.Page(q.work, list, page, from)
-	for _, r := range rows {
-		places = append(places, r.message.ResourceUri)
-	}
-	return places, next, err
+	return rpc.Page(q.work, list, page, from)
 }
 
 // keyOf sorts grants by their scopes as the SDKs show them. The zero grant comes before all that reach below the resource.

@@ -197,7 +197,6 @@ func (s *Service) writeGrants(ctx context.Context, c *rpc.Call, t *transaction) 
 		}
 		if len(changes) > 0 {
 			s.usage.Grant(c.Caller.Organisation.ID, now)
-			s.usage.Granted(many.project.ID, g.Principal, g.URI, now)
 		}
 		resp.Results[place] = &changesv1.Result{Result: &changesv1.Result_Grant{
 			Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{Changed: changed, Until: convert.Until(shared.Until), Token: token},

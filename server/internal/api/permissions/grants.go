@@ -29,10 +29,8 @@ func (s *Service) GrantUserPermissionsAndRolesOnResource(ctx context.Context, re
 	if err != nil {
 		return nil, err
 	}
-	if uri, err := index.ParsePattern(req.ResourceUri); err == nil && len(result.Changes) > 0 {
-		now := time.Now()
-		s.usage.Grant(c.Caller.Organisation.ID, now)
-		s.usage.Granted(v.Project.ID, req.UserId, uri, now)
+	if len(result.Changes) > 0 {
+		s.usage.Grant(c.Caller.Organisation.ID, time.Now())
 	}
 	return &permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse{
 		Changed: c.Changed(v.Project.Name, req.ResourceUri, result.Changes), Until: convert.Until(c.Until), Token: token,
