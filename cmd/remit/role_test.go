@@ -282,3 +282,12 @@ Project:      production
 ID:           <id>
 `), "removed from role refunder: the condition 'amount >= 0', the condition 'amount <= 800'\n"}, "role", "create", "refunder", "--permission", "refund.create", "--replace")
 }
+
+func TestRoleWithPatternWarns(t *testing.T) {
+	startProxy(t)
+	stage(t, "permission create read")
+	mentions(t, cli.ExitOK, "warning: condition 'ip != 10.0.0.0/8'", "role create outside --permission read --if ip!=10.0.0.0/8")
+	mentions(t, cli.ExitOK, "warning: condition 'email != *@rival.com'", "role update outside --add-if email!=*@rival.com")
+	stage(t, "grant anna --role outside --on /a")
+	mentions(t, cli.ExitDenied, "anna has read on /a, but only through a role with conditions", "check anna read --on /b --explain")
+}

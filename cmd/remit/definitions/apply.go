@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -78,6 +79,8 @@ In a terminal, the command asks for confirmation if anyone would lose access.`,
 					if p, err = makePlan(cmd.Context(), c, cmd, node, f, prune); err != nil {
 						return err
 					}
+				} else {
+					p.warnOfPatterns(cmd)
 				}
 				if cmd.Flags().Changed("max-deletions") {
 					if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), most); err != nil {
@@ -129,11 +132,35 @@ func (p *plan) make(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 	}
 	defer preview.HintAtUndo(c, cmd, m.tokens...)
 	return c.Print(cmd, m.last, func() error {
-		if p.isSaved { // maybe it was already
-			return cli.WriteLines(cmd, []string{fmt.Sprintf("project %s already matches the plan", cli.Name(p.project))})
+		if p.isSaved { // applying it again can succeed, and change nothing
+			switch changed, isKnown := changedAnything(m.last); {
+			case isKnown && !changed:
+				return cli.WriteLines(cmd, []string{fmt.Sprintf("project %s already matches the plan", cli.Name(p.project))})
+			case !isKnown && c.EventAt(cmd, m.last.GetToken()) == nil: // there is no event, or the key may not read it
+				return cli.WriteLines(cmd, []string{fmt.Sprintf("project %s matches the plan", cli.Name(p.project))})
+			}
 		}
 		return cli.WriteLines(cmd, []string{fmt.Sprintf("applied to project %s: %s", cli.Name(p.project), cli.Count(len(p.lines), "change"))})
 	})
+}
+
+// changedAnything reports whether a transaction changed something. Only some kinds of results say so, and a retry has none.
+func changedAnything(applied *changesv1.ApplyResponse) (changed, isKnown bool) {
+	isKnown = len(applied.GetResults()) > 0
+	for _, result := range applied.GetResults() {
+		result.ProtoReflect().Range(func(kind protoreflect.FieldDescriptor, value protoreflect.Value) bool {
+			if kind.Name() == "require" {
+				return true
+			}
+			if field := kind.Message().Fields().ByName("changed"); field != nil && value.Message().Has(field) {
+				changed = changed || value.Message().Get(field).Bool()
+			} else {
+				isKnown = false
+			}
+			return true
+		})
+	}
+	return changed, changed || isKnown
 }
 
 // takesAway reports whether a plan does more than to add.

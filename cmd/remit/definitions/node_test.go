@@ -255,6 +255,36 @@ applied to project production: 3 changes
 		cli.ErrDiffers, "test", "-f", path)
 }
 
+func TestPatternsInConditions(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	plan := filepath.Join(s.dir, "plan.json")
+	path := s.write("permissions: {read: }\nroles:\n  outside: {permissions: [read], if: ['email != \"*@rival.com\"', region = eu]}")
+	for _, c := range []struct {
+		args     []string
+		warnings int
+	}{
+		{[]string{"test", "-f", path}, 1},
+		{[]string{"diff", "-f", path, "--out", plan}, 1},
+		{[]string{"apply", "-f", path, "--dry-run"}, 1},
+		{[]string{"apply", plan}, 1},
+		{[]string{"apply", "-f", path}, 0},
+	} {
+		if _, stderr, err := s.remit(c.args...); strings.Count(stderr, "looks like") != c.warnings {
+			t.Errorf("%q: %q, %v, want %d warnings", c.args, stderr, err, c.warnings)
+		}
+	}
+}
+
+func TestExplainsConditionalGrantsElsewhere(t *testing.T) {
+	t.Parallel()
+	s := newSession(t)
+	path := s.write("permissions: {read: }\nroles: {small: {permissions: [read], if: n <= 5}, all: [read]}\n" +
+		"grants: {/a: {anna: small, ben: small}, /b: {ben: all}}\ntests:\n- anna may read on /c\n- ben may read on /c\nowns: [/a, /b]")
+	s.prints(path+":5:3: anna may read on /c: anna has it on /a only, through a role with conditions\n"+
+		path+":6:3: ben may read on /c: ben has it on /b only, and on /a through a role with conditions\n", cli.ErrDiffers, "test", "-f", path)
+}
+
 func TestPlans(t *testing.T) {
 	t.Parallel()
 	s := newSession(t)
@@ -265,7 +295,15 @@ func TestPlans(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.write("permissions: {other: }") // the plan has all that it needs
-	s.prints(planned+"project production already matches the plan\n", nil, "apply", plan)
+	s.prints(planned+"applied to project production: 3 changes\n", nil, "apply", plan)
+	s.prints(planned+"project production matches the plan\n", nil, "apply", plan)
+
+	s.write("owns: /b\ngrants: {/b: {anna: reader}}")
+	if _, _, err := s.remit("diff", "-f", path, "--out", plan); !errors.Is(err, cli.ErrDiffers) {
+		t.Fatal(err)
+	}
+	s.prints("+ anna: role reader on /b\napplied to project production: 1 change\n", nil, "apply", plan)
+	s.prints("+ anna: role reader on /b\nproject production already matches the plan\n", nil, "apply", plan)
 
 	s.write("owns: /a\ngrants: {/a: {anna: [], ben: reader}}")
 	if _, _, err := s.remit("diff", "-f", path, "--out", plan); !errors.Is(err, cli.ErrDiffers) {

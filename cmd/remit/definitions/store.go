@@ -164,6 +164,8 @@ func longest[T any, K comparable](all []T, what func(T) (K, time.Time)) (differe
 type Definition struct {
 	Calls   [][]*changesv1.Change
 	Changed []string // what happens to roles that the project has already, in words
+	// Warnings are about the conditions that roles gain.
+	Warnings []string
 	// TakesAway is whether one of these loses something.
 	TakesAway bool
 }
@@ -188,6 +190,9 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 		wanted.roles[i].conditions = append(namesOf(had), added...)
 	}
 	d := &Definition{}
+	for _, w := range wanted.patternWarnings(now) {
+		d.Warnings = append(d.Warnings, w.text)
+	}
 	for _, r := range compareRoles(wanted, now) {
 		changes := &plan{}
 		changes.role(r)

@@ -37,7 +37,7 @@ The exit code is 0 if all tests pass, 1 if a test fails, and 2 if the file is in
 			if err := m.failure(cmd, f.path); err != nil {
 				return err
 			}
-			f.openDoubts(&project{}).warn(cmd, f.path)
+			append(f.openDoubts(&project{}), f.patternWarnings(&project{})...).warn(cmd, f.path)
 			asked, failed, wrong := f.ask(m, now)
 			if err := wrong.failure(cmd, f.path); err != nil {
 				return err

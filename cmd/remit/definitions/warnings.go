@@ -6,11 +6,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // warnings returns what is valid, but probably a mistake, among what the file adds to a project. So a file that was applied has none.
@@ -53,7 +55,34 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 			all.add(at, "%s", w.Text)
 		}
 	}
+	return append(all, f.patternWarnings(now)...)
+}
+
+// patternWarnings is about the conditions that the file adds to roles. Quotes do not silence it, since people quote patterns too.
+func (f *file) patternWarnings(now *project) (all mistakes) {
+	for _, r := range f.roles {
+		for _, c := range r.conditions {
+			if !slices.Contains(now.roles[r.text].GetConditions(), c.text) {
+				for _, warning := range lookalike.ConditionWarnings(c.text) {
+					all = append(all, mistake{c.at, "role " + cli.Name(r.text) + ": " + cli.Printable(warning)})
+				}
+			}
+		}
+	}
 	return all
+}
+
+// warnOfPatterns is patternWarnings for a saved plan, which has no file.
+func (p *plan) warnOfPatterns(cmd *cobra.Command) {
+	seen := map[string]bool{} // a role can be narrowed first, and widened later
+	for _, change := range p.changes {
+		for _, warning := range lookalike.ConditionWarnings(change.GetSetRoleConditions().GetConditions()...) {
+			if !seen[warning] {
+				seen[warning] = true
+				cmd.PrintErrln("warning: " + cli.Printable(warning))
+			}
+		}
+	}
 }
 
 // staying returns the names that the project keeps. One that is pruned may well be replaced by one that looks like it.

@@ -17,6 +17,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // setConditions is the change that gives a role all of its conditions.
@@ -76,6 +77,9 @@ func parseConditions(cmd *cobra.Command, flag string, texts []string) (all []str
 		for _, c := range comparisons {
 			if c.Doubt != "" {
 				cmd.PrintErrln("warning: " + c.Doubt)
+			}
+			for _, warning := range lookalike.ConditionWarnings(c.Text) {
+				cmd.PrintErrln("warning: " + cli.Printable(warning))
 			}
 			if c.Text == canonical(text) { // there was nothing to split or unquote
 				c.Text = text

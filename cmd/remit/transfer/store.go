@@ -40,6 +40,9 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 	if err != nil {
 		return api.ExplainLook(err, "an import first reads the existing permissions, roles and groups")
 	}
+	for _, warning := range defined.Warnings {
+		cmd.PrintErrln("warning: " + warning)
+	}
 	for _, line := range defined.Changed {
 		cmd.PrintErrln(cli.Printable(line))
 	}

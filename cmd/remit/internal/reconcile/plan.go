@@ -80,7 +80,7 @@ type Plan struct {
 	// NotCompared names the kinds of records that remit stores there, and that no query covers.
 	NotCompared []string   `json:"not_compared,omitempty"`
 	Skipped     []*Skipped `json:"skipped,omitempty"`
-	// Warnings are about display names.
+	// Warnings are about display names, and conditions that look like patterns.
 	Warnings []string `json:"warnings,omitempty"`
 
 	before, after hierarchy
@@ -117,6 +117,9 @@ func newPlan(stored, desired side, now Expiry, f *failures) *Plan {
 		}
 		return 1
 	})
+	for _, d := range p.Differences {
+		p.Warnings = append(p.Warnings, d.patternWarnings()...)
+	}
 	p.Skipped = f.skipped()
 	return p
 }

@@ -127,3 +127,11 @@ func TestTenantOf(t *testing.T) {
 		}
 	}
 }
+
+func TestPlanWarnsOfNewPatterns(t *testing.T) {
+	stored := side{roles: map[string]*Definition{"old": {Conditions: set{"a = *"}}}}
+	desired := side{roles: map[string]*Definition{"old": {Conditions: set{"a = *", "b = 1..5"}}, "new": {Conditions: set{"c = x", "ip = 10.0.0.0/8"}}}}
+	if got := newPlan(stored, desired, 0, newFailures("")).Warnings; len(got) != 2 {
+		t.Errorf("got %q, want warnings about b and ip", got)
+	}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
 	"github.com/remit-io/remit/cmd/remit/internal/conditions"
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/lookalike"
 )
 
 // A Definition is the content of a scoped role.
@@ -54,6 +55,21 @@ func (d *Definition) changesFrom(old *Definition) string {
 	list("role ", old.Includes, d.Includes)
 	list("if ", old.Conditions, d.Conditions)
 	return strings.Join(all, ", ")
+}
+
+// patternWarnings is about the conditions that a difference adds to a role.
+func (d *Difference) patternWarnings() (all []string) {
+	if d.Definition == nil {
+		return nil
+	}
+	added := d.Definition.Conditions
+	if d.StoredDefinition != nil {
+		added = added.minus(d.StoredDefinition.Conditions)
+	}
+	for _, warning := range lookalike.ConditionWarnings(added...) {
+		all = append(all, "role "+cli.Name(d.Role)+": "+warning)
+	}
+	return all
 }
 
 // meet returns a definition that gives no more than either one.

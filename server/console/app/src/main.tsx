@@ -6,6 +6,7 @@ import { LocationProvider, useLocation } from 'preact-iso/router';
 import { useCaller, type Caller } from './caller';
 import { menuOf } from './menu';
 import type { Member } from './messages';
+import { Dialog } from './parts/dialog';
 import { Entity, Icon } from './parts/icon';
 import { Expires, Link, Listed, Name, Until } from './parts/names';
 import { Empty } from './parts/states';
@@ -114,6 +115,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
   const subject = query[about];
   const View = subject || !about || about === 'uri' ? Known : NotFound;
   const announce = useCallback((text: ComponentChildren) => setSaid(text), []);
+  const [warnings, warn] = useState<string[]>([]);
   const kept = useRef(new Map<string, unknown>()).current;
   const session: Session = useMemo(
     () => ({
@@ -125,6 +127,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
       changes,
       can: (right) => me.rights.includes(right),
       announce,
+      warn,
       kept,
       isReached,
     }),
@@ -283,6 +286,20 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
         )}
       </div>
       {isSearching && <Search onClose={closeSearch} />}
+      {warnings.length > 0 && (
+        <Dialog title="Saved with warnings" onClose={() => warn([])}>
+          <form onSubmit={(event) => (event.preventDefault(), warn([]))}>
+            {warnings.map((warning) => (
+              <p class="warning">{warning}</p>
+            ))}
+            <footer>
+              <button type="submit" class="primary">
+                OK
+              </button>
+            </footer>
+          </form>
+        </Dialog>
+      )}
     </SessionContext.Provider>
   );
 }

@@ -161,6 +161,7 @@ export interface Explanation {
     similar_permissions: string[];
     similar_principals: string[];
     held_on: string[];
+    held_conditionally?: boolean | null;
     roles: Named[];
     revoked: Event | null;
     /** What would give it, if the closed resource was open. */

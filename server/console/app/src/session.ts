@@ -17,6 +17,8 @@ export interface Session {
   /** Whether the key has this right of administration somewhere. Whether it may do something is for the API to say. */
   can(right: string): boolean;
   announce(text: ComponentChildren): void;
+  /** warn shows the warnings about a write until they are dismissed. */
+  warn(warnings: string[]): void;
   /** Whether the node answers. */
   isReached: boolean;
   /** What views keep while somebody looks at others, until they sign out. */

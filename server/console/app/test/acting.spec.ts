@@ -73,6 +73,18 @@ test('editing a role keeps the conditions of an included one', async ({ node, si
   expect(role).toMatchObject({ permissions: [], conditions: ['status != draft', 'owner is principal'] });
 });
 
+test('a condition that looks like a pattern is saved with a warning', async ({ signedIn: page }) => {
+  await open(page, 'roles');
+  await page.getByRole('button', { name: 'New role' }).click();
+  await page.getByRole('dialog').getByLabel('Name', { exact: true }).fill('outside');
+  await page.getByRole('dialog').getByLabel('Conditions').fill('ip not in 10.0.0.0/8');
+  await page.getByRole('dialog').getByRole('button', { name: 'Create' }).click();
+  const warnings = page.getByRole('dialog', { name: 'Saved with warnings' });
+  await expect(warnings.getByText('10.0.0.0/8 looks like an IP range')).toBeVisible();
+  await warnings.getByRole('button', { name: 'OK' }).click();
+  await expect(page.getByRole('dialog')).toBeHidden();
+});
+
 test('conditions are split at "and", and "or" is rejected', async ({ node, signedIn: page }) => {
   await open(page, 'roles');
   await page.getByRole('button', { name: 'New role' }).click();

@@ -456,7 +456,7 @@ function Denial({
         )}
         {denial.held_on.length > 0 && (
           <>
-            <dt>Allowed on</dt>
+            <dt>{denial.held_conditionally ? 'Allowed with conditions on' : 'Allowed on'}</dt>
             <dd>
               <Listed>
                 {denial.held_on.map((other) => (

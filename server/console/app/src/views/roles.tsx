@@ -129,8 +129,10 @@ function Some({ names }: { names: string[] }) {
   );
 }
 
+type Saved = { token: string; results: { set_role_conditions?: { warnings?: string[] } }[] };
+
 export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }) {
-  const { api, project, announce } = useSession();
+  const { api, project, announce, warn } = useSession();
   const { go } = useAddress();
   const [began] = useState(role);
   const [local, setLocal] = useState(role ? localName(role) : '');
@@ -178,7 +180,9 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         const creation = scope ? { create_scoped_role: { ...values, name: local, scope } } : { create_role: values };
         const change = began ? { update_role: { id: began.id, ...values } } : creation;
         const changes = [change, ...limiting(began?.id ?? name)];
-        await api.write('POST', '/changes-service/v1/changes', { project_name: project, changes }, motive);
+        const request = { project_name: project, changes };
+        const { results } = await api.write<Saved>('POST', '/changes-service/v1/changes', request, motive);
+        warn(results.flatMap((result) => result.set_role_conditions?.warnings ?? []));
         announce(
           <>
             Saved <Name>{name}</Name>.
