@@ -114,8 +114,7 @@ func TestLeaderAwaitsNobodyForLong_Long(t *testing.T) {
 	}
 }
 
-// Raft takes no writes while it hands leadership over, and waits with that for the
-// follower that is to lead. One that dies just then must not keep it from giving up.
+// A leadership transfer whose target dies must end, so that the leader takes writes again.
 func TestHandoverToWhoDies(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)

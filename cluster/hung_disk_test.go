@@ -96,8 +96,7 @@ func TestHungWriteEndsTheNode_Long(t *testing.T) {
 	}
 }
 
-// A voter that does not take over keeps Raft waiting. Asked again meanwhile, it could keep the leader from taking writes
-// for ever.
+// Repeated transfers to a voter that never takes over must not keep the leader from taking writes.
 func TestHandoverToWhoHangs(t *testing.T) {
 	t.Parallel()
 	c := startCluster(t, 3)
