@@ -88,7 +88,7 @@ func TestNewConnectionsFollowTheCAFile(t *testing.T) {
 					return stream.SendMsg(&permissionsv1.CheckPermissionResponse{Passed: true, Token: tokenAt(0, 1)})
 				}))
 			listener.Store(bufconn.Listen(1 << 16))
-			go server.Serve(listener.Load())
+			go func(l net.Listener) { _ = server.Serve(l) }(listener.Load())
 			_, err := client.Check(t.Context(), Principal("anna"), "read", "/a")
 			if (err == nil) != (step.failure == "") || err != nil && !strings.Contains(err.Error(), step.failure) {
 				t.Errorf("step %d: got %v, want %q", i, err, step.failure)

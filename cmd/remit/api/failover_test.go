@@ -22,7 +22,7 @@ func TestConnectionsFollowTheCAFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go server.Serve(listener)
+	go func() { _ = server.Serve(listener) }()
 	defer server.Stop()
 
 	t.Setenv("REMIT_TLS_CA", "overridden.pem")
