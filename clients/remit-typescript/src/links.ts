@@ -15,8 +15,11 @@ export interface NewLink extends Link {
   previousParent?: string | undefined;
 }
 
-/** Parents of the resource that is checked, and links for further hops. */
-export type Parents = readonly (string | Link)[];
+/**
+ * Parents of the resource that is checked, and links for further hops. A null parent, or a link with a null end, is
+ * missing, as a NULL column is in a list filter.
+ */
+export type Parents = readonly (string | null | { resource: string | null; parent: string | null })[];
 
 /** A resource as `Remit.describeResources` returns it. */
 export interface ResourceDescription {
@@ -36,8 +39,16 @@ export interface LinkFields {
 /** Returns the request field, unless it is empty: an older node rejects it. */
 export function parentsField(...lists: (Parents | undefined)[]): { parents?: LinkFields[] } {
   if (lists.every((list) => list === undefined)) return {};
-  const parents = lists.flatMap((list) => list ?? []).map(linkFields);
+  const parents = lists
+    .flatMap((list) => list ?? [])
+    .filter((link) => !isMissing(link))
+    .map(linkFields);
   return parents.length > 0 ? { parents } : {};
+}
+
+// Undefined stays an error, because it is more likely a misspelt field than an empty column.
+function isMissing(link: unknown): boolean {
+  return link === null || (isObject(link) && (link.resource === null || link.parent === null));
 }
 
 function linkFields(link: unknown): LinkFields {

@@ -100,6 +100,9 @@ export async function waitResult(
   id: string | number | bigint,
   options: CallOptions = {},
 ): Promise<Result> {
+  if (typeof id === 'number' && !Number.isSafeInteger(id)) {
+    throw invalid('INVALID_PARAMETER', `invalid row ID ${id}: it is not a safe integer; pass a bigint or a string`);
+  }
   return withTimeout(options, { row: String(id) }, (signal) => poll(db, String(id), signal));
 }
 

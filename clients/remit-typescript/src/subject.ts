@@ -1,6 +1,6 @@
 import { invalid } from './errors.js';
 import type { LinkFields } from './links.js';
-import { decimal, quote } from './text.js';
+import { decimal, mayBeRounded, quote } from './text.js';
 
 // No unique symbol: in an object literal, TypeScript would widen that to any symbol.
 export type Everyone = symbol & { readonly brand: 'everyone' };
@@ -22,8 +22,8 @@ export type Subject =
       actor?: string | undefined;
     };
 
-/** The request attributes against which role conditions are evaluated. */
-export type Values = Readonly<Record<string, string | number | bigint | boolean | undefined>>;
+/** The request attributes against which role conditions are evaluated. Null and undefined are missing values. */
+export type Values = Readonly<Record<string, string | number | bigint | boolean | null | undefined>>;
 
 /** A subject, values and parents, as the API has them. */
 export interface SubjectFields {
@@ -35,7 +35,7 @@ export interface SubjectFields {
   parents?: LinkFields[];
 }
 
-export function subjectFields(subject: Subject, values: Values | undefined): SubjectFields {
+export function subjectFields(subject: Subject, values: Values | null | undefined): SubjectFields {
   const { principal, groups, actor } =
     typeof subject === 'object' && subject !== null ? subject : { principal: subject };
   const who = principal === everyone ? { everyone: true as const } : { principal_id: name(principal, 'principal') };
@@ -56,12 +56,16 @@ export function name(value: unknown, field: string): string {
 }
 
 function valueTexts(values: Values): Record<string, string> {
-  const given = Object.entries(values).filter(([, value]) => value !== undefined);
+  const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
   return Object.fromEntries(given.map(([key, value]) => [key, valueText(key, value)]));
 }
 
 function valueText(key: string, value: unknown): string {
   if (typeof value === 'string' || typeof value === 'boolean') return String(value);
+  if (mayBeRounded(value)) {
+    const message = `value ${quote(key)} is ${quote(value)}, which is not a safe integer: pass a bigint or a string`;
+    throw invalid('INVALID_VALUE', message, { name: key });
+  }
   if (typeof value === 'bigint' || (typeof value === 'number' && Number.isFinite(value))) return decimal(value);
   throw invalid('INVALID_VALUE', `value ${quote(key)} is ${quote(value)}: expected a string or a finite number`, {
     name: key,

@@ -12,6 +12,11 @@ export function quote(value: unknown): string {
   return typeof value === 'object' && value !== null ? 'an object' : String(value);
 }
 
+/** Whether a number is too large to be exact, so that it may be the neighbour of the ID that the caller means. */
+export function mayBeRounded(value: unknown): boolean {
+  return typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER;
+}
+
 /** Writes a finite number without an exponent: for remit, 1e21 is no number. */
 export function decimal(number: number | bigint): string {
   const text = String(number);

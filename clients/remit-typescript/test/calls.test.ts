@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 
 import { everyone, type Remit, RemitError, ResourceList, resource } from '@remit-io/client';
+import * as outbox from '@remit-io/client/outbox';
 import { sqlite } from '@remit-io/client/sql';
 
 import { after } from './support/clock.js';
@@ -72,10 +73,10 @@ test('an end that is no valid date is refused, and does not grant for ever', asy
 test('numbers are sent as plain decimals', async (t) => {
   const { remit, sent } = scripted(t, yes);
   await remit.check(...question, {
-    values: { a: 1.5e21, b: -1.25e-7, c: 12.5, d: 2n ** 64n, e: true, f: undefined, g: -0 },
+    values: { a: 2 ** 53 - 1, b: -1.25e-7, c: 12.5, d: 2n ** 64n, e: true, f: undefined, g: -0, h: null },
   });
   const expected = {
-    a: '1500000000000000000000',
+    a: '9007199254740991',
     b: '-0.000000125',
     c: '12.5',
     d: '18446744073709551616',
@@ -83,9 +84,24 @@ test('numbers are sent as plain decimals', async (t) => {
     g: '0',
   };
   assert.deepEqual(sent[0]?.body.values, expected);
-  for (const amount of [NaN, Infinity, null, {}].map(untyped)) {
+  for (const amount of [NaN, Infinity, 2 ** 53, -(2 ** 53), 1.5e21, {}].map(untyped)) {
     await assert.rejects(remit.check(...question, { values: { amount } }), { reason: 'INVALID_VALUE' });
   }
+});
+
+test('a number that may have been rounded is never sent', async (t) => {
+  const { remit, sent } = scripted(t, yes);
+  const rounded = Number('9007199254740993');
+  assert.equal(resource('doc', 2 ** 53 - 1, 9007199254740993n, -0), '/doc/9007199254740991/9007199254740993/0');
+  for (const id of [rounded, -rounded, 1e21, 1.5, NaN])
+    assert.throws(() => resource('doc', id), { reason: 'INVALID_RESOURCE_URI', message: /safe integer/ });
+  const expected = { reason: 'INVALID_PARAMETER' };
+  await assert.rejects(remit.request('GET', '/history-service/v1/events', { revision: rounded }), expected);
+  await assert.rejects(remit.request('POST', '/access-service/v1/filter', { values: { id: rounded } }), expected);
+  await assert.rejects(outbox.wait({ query: () => assert.fail() }, rounded), expected);
+  assert.equal(sent.length, 0);
+  await remit.request('GET', '/history-service/v1/events', { revision: 9007199254740993n });
+  assert.equal(sent[0]?.url.searchParams.get('revision'), '9007199254740993');
 });
 
 test('long lists go in parts, and empty ones make no call', async (t) => {

@@ -36,6 +36,22 @@ test('malformed parents allow nothing', async () => {
   await assert.rejects(granted().link({ resource: '/a', parent: '/b' }, misplaced), { reason: 'INVALID_LINK' });
 });
 
+test('a null parent or value is missing, and gives no access', async () => {
+  const remit = fake([
+    { ...grant, kind: 'grant', resource: '/folders/1' },
+    { kind: 'create_role', name: 'outsider', permissions: ['read'] },
+    { kind: 'set_role_conditions', name: 'outsider', conditions: ['region != eu'] },
+    { kind: 'grant', principal: 'anna', resource: '/a', roles: ['outsider'] },
+  ]);
+  const missing = [null, { resource: null, parent: '/folders/1' }, { resource: '/a', parent: null }];
+  assert.equal(await remit.check(...question, { parents: missing, values: { region: null } }), false);
+  assert.equal(await remit.check(...question, { parents: [...missing, '/folders/1'] }), true);
+  assert.deepEqual(await remit.filter('anna', 'read', ['/a'], { parents: () => missing }), []);
+  const one = { subject: 'anna', permission: 'read', resource: '/a' };
+  const results = await remit.checkMany([one, { ...one, values: { region: null } }], { values: { region: 'us' } });
+  assert.deepEqual(results, [true, false]);
+});
+
 test('an older node serves checks until they have parents', async (t) => {
   const { remit } = scripted(t, ({ text }) =>
     text.includes('parents') ? failure(3, 'INVALID_BODY', { field: 'parents' }) : yes(),
