@@ -1,6 +1,9 @@
+import { defaultConcurrency } from '#platform';
+
 import { type Answer, errorOf, parseAnswer, unexpected } from './answer.js';
 import { RemitError } from './errors.js';
 import { type Node, Nodes, urlOf } from './nodes.js';
+import { Queue } from './queue.js';
 import type { Settings } from './settings.js';
 import { sleep, TimedOut, type Waiter, within } from './time.js';
 import { type HttpMethod, type HttpResponse, NotSent, type Transport } from './transport.js';
@@ -25,6 +28,8 @@ export interface Call {
   readonly requestId?: string;
   /** How much longer than usual an attempt may take. */
   readonly extraMs?: number;
+  /** A long poll is not queued: it would hold a slot for seconds, and waiting for one would delay its events. */
+  readonly isLongPoll?: boolean;
 }
 
 export interface Reply {
@@ -38,6 +43,10 @@ interface Failure {
   readonly error?: RemitError;
   readonly cause?: unknown;
   readonly mayBeApplied: boolean;
+  /** Whether the deadline has passed. */
+  readonly isLast?: boolean;
+  /** How long a gateway has asked to wait. */
+  readonly retryAfterMs?: number | undefined;
 }
 
 /** Asks one node after the other, until one answers or the deadline comes. */
@@ -45,43 +54,62 @@ export class Attempts {
   readonly #nodes: Nodes;
   readonly #transport: Transport;
   readonly #authorization: string;
+  // Writes have their own slots, because they hang while there is no leader, and checks do not.
+  readonly #reads: Queue;
+  readonly #writes: Queue;
   #isClosed = false;
 
-  constructor({ urls, key }: Settings, transport: Transport) {
+  constructor({ urls, key, maxConcurrency = defaultConcurrency }: Settings, transport: Transport) {
     this.#nodes = new Nodes(urls, transport);
     this.#transport = transport;
     this.#authorization = `Bearer ${key}`;
+    this.#reads = new Queue(maxConcurrency);
+    this.#writes = new Queue(maxConcurrency);
   }
 
   async call(call: Call, limits: Limits): Promise<Reply> {
     const body = call.body && JSON.stringify(call.body);
     const left = () => limits.deadline - performance.now();
     const asked = new Set<Node>();
+    const notBefore = new Map<Node, number>();
     const failures: Failure[] = [];
+    let round = 0;
+
+    // The node is chosen after the queue, when more is known about which ones have failed.
+    const attempt = async (queuedMs: number) => {
+      const node = this.#isClosed ? undefined : this.#nodes.next(asked);
+      if (!node) return undefined;
+      // Time in the queue does not shorten an attempt, or a healthy node would seem to hang.
+      const ms = Math.min((attemptMs + (call.extraMs ?? 0)) * 2 ** round, left() + queuedMs);
+      const outcome = await this.#attempt(node, call, body, ms, limits);
+      if (!('answer' in outcome) && outcome.error?.reason !== 'RATE_LIMIT_EXCEEDED') {
+        this.#nodes.failed(node);
+        asked.add(node);
+        if (outcome.retryAfterMs !== undefined) notBefore.set(node, performance.now() + outcome.retryAfterMs);
+      }
+      return outcome;
+    };
 
     this.#nodes.refresh();
-    for (let round = 0; left() > 0 && !this.#isClosed;) {
-      const ms = Math.min((attemptMs + (call.extraMs ?? 0)) * 2 ** round, left());
-      const node = this.#nodes.next(asked);
-      if (!node) {
-        if (await this.#awaitLookup(Math.min(attemptMs, left()), limits)) continue;
-        this.#nodes.refresh();
-        const pauseMs = Math.min(firstPauseMs * 2 ** round++, maxPauseMs) * (1 - Math.random() / 2);
-        await sleep(Math.min(pauseMs, left()), limits);
-        asked.clear();
-        continue;
-      }
-
-      const outcome = await this.#attempt(node, call, body, ms, limits);
-      if ('answer' in outcome) return outcome;
-      failures.push(outcome);
-      if (outcome.error?.reason === 'RATE_LIMIT_EXCEEDED') {
+    while (left() > 0 && !this.#isClosed) {
+      if (this.#nodes.hasNext(asked)) {
+        const outcome = await this.#withSlot(call, limits, failures.length > 0, attempt);
+        if (!outcome) continue;
+        if ('answer' in outcome) return outcome;
+        failures.push(outcome);
+        if (outcome.isLast) break;
+        if (outcome.error?.reason !== 'RATE_LIMIT_EXCEEDED') continue;
         const waitMs = Math.max(Number(outcome.error.metadata.retry_after) * 1000 || 1000, firstPauseMs);
         if (waitMs >= left()) break;
         await sleep(waitMs, limits);
-      } else {
-        this.#nodes.failed(node);
-        asked.add(node);
+      } else if (!(await this.#awaitLookup(Math.min(attemptMs, left()), limits))) {
+        this.#nodes.refresh();
+        const pauseMs = Math.min(firstPauseMs * 2 ** round++, maxPauseMs) * (1 - Math.random() / 2);
+        const earliest = asked.size > 0 ? Math.min(...Array.from(asked, (node) => notBefore.get(node) ?? 0)) : 0;
+        if (earliest >= limits.deadline) break;
+        await sleep(Math.min(Math.max(pauseMs, earliest - performance.now()), left()), limits);
+        const now = Math.max(performance.now(), earliest); // a timer can fire a little early
+        for (const node of asked) if ((notBefore.get(node) ?? 0) <= now) asked.delete(node);
       }
     }
     throw this.#lastError(call, failures);
@@ -90,6 +118,39 @@ export class Attempts {
   close(): void {
     this.#isClosed = true;
     this.#transport.close?.();
+  }
+
+  /** Runs an attempt when there is a slot for it. If the deadline passes first, an attempt under way keeps its slot. */
+  async #withSlot(
+    call: Call,
+    limits: Limits,
+    isRetry: boolean,
+    attempt: (queuedMs: number) => Promise<Reply | Failure | undefined>,
+  ): Promise<Reply | Failure | undefined> {
+    if (call.isLongPoll) return attempt(0);
+    const queue = call.requestId === undefined ? this.#reads : this.#writes;
+    const isQueued = !queue.tryTake();
+    const queuedAt = performance.now();
+    let isSent = false;
+    const run = async (slot: Promise<void>) => {
+      // Even a free slot is awaited, so that no attempt's time runs while the caller is still starting a burst.
+      await slot;
+      try {
+        if (isQueued && performance.now() >= limits.deadline) throw new TimedOut();
+        isSent = true;
+        return await attempt(performance.now() - queuedAt);
+      } finally {
+        queue.release();
+      }
+    };
+    if (!isQueued) return run(Promise.resolve());
+    try {
+      return await within(limits.deadline - queuedAt, limits, (cancellation) => run(queue.take(cancellation, isRetry)));
+    } catch (error) {
+      if (!(error instanceof TimedOut)) throw error;
+      const cause = new Error("the call waited behind others in the client's queue, which maxConcurrency limits");
+      return { cause, mayBeApplied: isSent, isLast: true };
+    }
   }
 
   /** Says whether a lookup has ended, so that there may be more nodes. */
@@ -146,7 +207,8 @@ export class Attempts {
       return { error, mayBeApplied: error.reason === 'OUTCOME_UNKNOWN' || error.code === 'DEADLINE_EXCEEDED' };
     }
     if (!error && (status === 408 || status === 429 || status >= 500)) {
-      return { cause: new Error(`${node.url.host}: HTTP status ${status}`), mayBeApplied: true };
+      const cause = new Error(`${node.url.host}: HTTP status ${status}`);
+      return { cause, mayBeApplied: true, retryAfterMs: retryAfterMsOf(response) };
     }
     if (!error && (status !== 200 || !answer)) {
       this.#nodes.failed(node);
@@ -167,13 +229,24 @@ export class Attempts {
     }
     if (this.#isClosed) return new RemitError('CANCELLED', 'CLIENT_CLOSED', 'the client is closed: create a new one');
     const message = `no node responded in time${why}: check the URL, and that the nodes are running`;
-    return error ?? new RemitError('UNAVAILABLE', 'NO_ANSWER', message, {}, { cause });
+    const waitMs = failures.at(-1)?.retryAfterMs ?? 0;
+    const metadata = waitMs > 0 ? { retry_after: String(Math.ceil(waitMs / 1000)) } : {};
+    return error ?? new RemitError('UNAVAILABLE', 'NO_ANSWER', message, metadata, { cause });
   }
 }
 
 export function isWorthRetry({ code, reason }: RemitError): boolean {
   if (code === 'DEADLINE_EXCEEDED') return reason !== 'NOT_EVERYWHERE';
   return code === 'UNAVAILABLE' || reason === 'NODE_BUSY' || reason === 'RATE_LIMIT_EXCEEDED';
+}
+
+/** Reads `Retry-After`, which is a number of seconds or an HTTP date. */
+function retryAfterMsOf({ status, retryAfter = '' }: HttpResponse): number | undefined {
+  if (status !== 429 && status !== 503) return undefined;
+  if (/^\d+$/.test(retryAfter)) return Number(retryAfter) * 1000;
+  // The obsolete asctime format has no time zone.
+  const date = /^[a-z]{3}/i.test(retryAfter) ? Date.parse(retryAfter.replace(/( GMT)?$/, ' GMT')) : NaN;
+  return Number.isNaN(date) ? undefined : date - Date.now();
 }
 
 function messageOf(error: unknown): string {

@@ -84,7 +84,7 @@ export class Cache {
     });
     try {
       const { answer, sentAt } = await this.#attempts.call(
-        { path: `history-service/v1/change?${query.toString()}`, extraMs: waitMs },
+        { path: `history-service/v1/change?${query.toString()}`, extraMs: waitMs, isLongPoll: true },
         { deadline: performance.now() + waitMs + timeoutMs, signal: this.#closing.signal, isBackground: true },
       );
       const changed = field(answer, 'changed', isBoolean);

@@ -22,7 +22,11 @@ export function fetchTransport(fetch: Fetch): Transport {
         const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
         throw cause instanceof Error && wasNotConnected(cause) ? new NotSent(cause) : cause;
       }
-      return { status: response.status, body: response.body ? await readBody(response.body) : '' };
+      return {
+        status: response.status,
+        retryAfter: response.headers?.get('retry-after') ?? undefined,
+        body: response.body ? await readBody(response.body) : '',
+      };
     },
   };
 }

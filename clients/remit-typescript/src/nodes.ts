@@ -64,6 +64,10 @@ export class Nodes {
     return lookups.length > 0 ? Promise.race(lookups) : undefined;
   }
 
+  hasNext(asked: ReadonlySet<Node>): boolean {
+    return this.#hosts.some(({ nodes }) => nodes.some((node) => !asked.has(node)));
+  }
+
   /** The next node, of those that a call has not asked yet. */
   next(asked: ReadonlySet<Node>): Node | undefined {
     const now = performance.now();

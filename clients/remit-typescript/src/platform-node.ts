@@ -17,6 +17,12 @@ const certificateStart = '-----BEGIN CERTIFICATE-----';
 // Firewalls forget idle connections without a word, and the next attempt on one would hang.
 const idleMs = 30_000;
 
+export const defaultConcurrency = 64;
+
+export function warn(message: string): void {
+  process.emitWarning(message, 'RemitWarning');
+}
+
 export function platformTransport(ca: string | undefined): Transport {
   const options = { keepAlive: true, timeout: idleMs };
   const plain = new http.Agent(options);
@@ -70,7 +76,11 @@ function exchange(
       });
       response.on('error', reject);
       response.on('end', () =>
-        resolve({ status: response.statusCode ?? 0, body: decoder.decode(Buffer.concat(chunks)) }),
+        resolve({
+          status: response.statusCode ?? 0,
+          retryAfter: response.headers['retry-after'],
+          body: decoder.decode(Buffer.concat(chunks)),
+        }),
       );
     });
     request.end(body);

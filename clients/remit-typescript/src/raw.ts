@@ -5,7 +5,7 @@ import { invalid } from './errors.js';
 import { type Freshness, freshnessFields, freshnessOf, isOutdated } from './freshness.js';
 import type { ReadOptions, WriteOptions } from './options.js';
 import { extraMsOf, requestIdOf, type Session } from './session.js';
-import { quote } from './text.js';
+import { mayBeRounded, quote } from './text.js';
 import { parseToken } from './token.js';
 import type { HttpMethod } from './transport.js';
 import { withQuery } from './url.js';
@@ -43,12 +43,14 @@ export async function rawRequest(
     throw invalid('INVALID_SETTING', `invalid method ${quote(method)}: expected one of ${methods.join(', ')}`);
   }
   const path = relativePath(target);
+  rejectRounded(given);
   const fields =
     inProject.test(path) && !('projectName' in given) ? { project_name: session.project, ...given } : given;
   const everywhere = given.everywhere === true || path === 'access-service/v1/principals/stop';
   const waitMs = longPolls.has(path) ? pollMs : 0;
   const call: Call = {
     method,
+    isLongPoll: waitMs > 0,
     ...(method === 'POST' || method === 'PUT' ? { path, body: fields } : { path: withQuery(path, fields) }),
     extraMs: waitMs + extraMsOf(Array.isArray(given.changes) ? given.changes.length : 0, everywhere),
   };
@@ -75,6 +77,14 @@ async function read(session: Session, call: Call, freshness: Freshness, limits: 
     if (!isOutdated(freshness, error)) throw error;
     return read(session, call, { kind: 'consistent' }, limits);
   }
+}
+
+function rejectRounded(fields: object): void {
+  JSON.stringify(fields, (parameter, value: unknown) => {
+    if (!mayBeRounded(value)) return typeof value === 'bigint' ? undefined : value; // a query can have a bigint
+    const message = `field ${quote(parameter)} is ${quote(value)}, which is not a safe integer: pass a string`;
+    throw invalid('INVALID_PARAMETER', message, { parameter });
+  });
 }
 
 function keepToken(session: Session, answer: Answer): Answer {

@@ -1,6 +1,6 @@
-import { platformTransport } from '#platform';
+import { platformTransport, warn } from '#platform';
 
-import { type Answer, tokenOf } from './answer.js';
+import { type Answer, isObject, isObjects, isStrings, tokenOf } from './answer.js';
 import { Attempts, type Call, type Limits } from './attempts.js';
 import { Cache } from './cache.js';
 import type { ChangeFields } from './changes.js';
@@ -111,6 +111,7 @@ export class Session {
   /** Makes a call as it is, with failover. */
   async send(call: Call, limits: Limits): Promise<Answer> {
     const { answer } = await this.#attempts.call(call, limits).catch(explainOlderNode);
+    if (call.requestId !== undefined) conditionWarnings(call, answer).forEach((warning) => warn(warning));
     return answer;
   }
 
@@ -136,6 +137,13 @@ export class Session {
   keep(token: Token): void {
     if (!this.#token || !isAtLeast(this.#token, token)) this.#token = token;
   }
+}
+
+/** Returns a node's warnings about the conditions that a write has stored. An older node sends none. */
+function conditionWarnings({ path }: Call, answer: Answer): string[] {
+  const results = path === changesPath && isObjects(answer.results) ? answer.results : [];
+  const responses = path.endsWith('/conditions') ? [answer] : results.map((result) => result.set_role_conditions);
+  return responses.flatMap((response) => (isObject(response) && isStrings(response.warnings) ? response.warnings : []));
 }
 
 export function requestIdOf({ requestId = crypto.randomUUID() }: WriteOptions): string {

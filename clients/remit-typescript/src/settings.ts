@@ -22,6 +22,11 @@ export interface RemitOptions {
   insecure?: boolean | undefined;
   /** The timeout of a call, including retries. Defaults to 10,000. */
   timeoutMs?: number | undefined;
+  /**
+   * How many reads, and how many writes, can be in flight at once. Further calls wait, within their timeout. Defaults to
+   * 64 in Node.js, and to no limit in other runtimes.
+   */
+  maxConcurrency?: number | undefined;
   /** Caches the decisions of `check`, `checkMany` and `filter`. Disabled by default. */
   cache?: CacheOptions | undefined;
   /** A custom `fetch` for all requests. It is then responsible for DNS and TLS. */
@@ -34,6 +39,7 @@ export interface Settings {
   readonly project: string;
   readonly ca: string | undefined;
   readonly timeoutMs: number;
+  readonly maxConcurrency: number | undefined;
   readonly cache: { readonly maxAgeMs: number; readonly maxEntries: number } | undefined;
 }
 
@@ -46,7 +52,7 @@ export function settingsOf(options: RemitOptions): Settings {
   }
   if (options.ca && options.fetch)
     throw wrong('ca does not apply to a custom fetch: configure that fetch to trust the certificate');
-  const { cache } = options;
+  const { cache, maxConcurrency } = options;
   return {
     urls: urlsOf(
       options.url ?? env('REMIT_URL') ?? 'http://127.0.0.1:7600',
@@ -56,6 +62,7 @@ export function settingsOf(options: RemitOptions): Settings {
     project: options.project ?? env('REMIT_PROJECT') ?? '',
     ca: (options.ca ?? env('REMIT_TLS_CA')) || undefined,
     timeoutMs: atLeast(1, 'timeoutMs', options.timeoutMs ?? 10_000),
+    maxConcurrency: maxConcurrency === undefined ? undefined : Math.floor(atLeast(1, 'maxConcurrency', maxConcurrency)),
     cache: cache && {
       maxAgeMs: atLeast(100, 'cache.maxAgeMs', cache.maxAgeMs),
       maxEntries: atLeast(1, 'cache.maxEntries', cache.maxEntries ?? 10_000),

@@ -18,6 +18,8 @@ export interface HttpRequest {
 export interface HttpResponse {
   readonly status: number;
   readonly body: string;
+  /** The header `Retry-After`. */
+  readonly retryAfter: string | undefined;
 }
 
 /** What differs between Node and runtimes that have only `fetch`. */

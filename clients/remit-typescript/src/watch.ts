@@ -80,14 +80,14 @@ async function poll(
   query: Record<string, unknown>,
   signal: AbortSignal | undefined,
 ): Promise<Answer> {
-  const call = { path: withQuery('history-service/v1/events/next', query), extraMs: pollMs };
+  const call = { path: withQuery('history-service/v1/events/next', query), extraMs: pollMs, isLongPoll: true };
   for (;;) {
     try {
       // This leaves time for a whole poll after one to a hung node.
       return await session.send(call, session.begin({ signal, timeoutMs: 3 * pollMs }));
     } catch (error) {
       if (!(error instanceof RemitError) || !isWorthRetry(error)) throw error;
-      await sleep(retryMs, { signal });
+      await sleep(Math.max(Number(error.metadata.retry_after) * 1000 || 0, retryMs), { signal });
     }
   }
 }

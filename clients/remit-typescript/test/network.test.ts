@@ -39,6 +39,12 @@ function resolveTo(t: TestContext, addresses: (name: string) => string[] | Promi
   );
 }
 
+test("a gateway's Retry-After reaches the client", async (t) => {
+  const gateway = http.createServer((_, response) => response.writeHead(429, { 'Retry-After': '600' }).end());
+  const remit = new Remit({ ...patient, url: `http://127.0.0.1:${await listen(t, gateway)}` });
+  await assert.rejects(remit.check(...question), { reason: 'NO_ANSWER', metadata: { retry_after: '600' } });
+});
+
 test('a name with several addresses fails over when one accepts and hangs', async (t) => {
   const hosts: unknown[] = [];
   let hung = 0;

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { after, test } from 'node:test';
 
-import { everyone, scopedName } from '@remit-io/client';
+import { everyone, Remit, scopedName } from '@remit-io/client';
 import { startNode } from '@remit-io/client/fixture';
 
 import { policy, reader, readers, until } from '../support/fixture.js';
@@ -173,4 +174,24 @@ test('input that would select something else is rejected', async () => {
   ] as const) {
     await assert.rejects(call, { reason }, String(call));
   }
+});
+
+test('3,000 simultaneous checks succeed with the default settings, on few connections', async (t) => {
+  const { client, url, key, project } = await node.newProject();
+  const token = await client.grant(reader('anna', '/a/7'));
+  const remit = new Remit({ url, key, project });
+  let [open, most] = [0, 0];
+  const count = (message: unknown) => {
+    most = Math.max(most, ++open);
+    untyped(message).socket.once('close', () => open--);
+  };
+  subscribe('net.client.socket', count);
+  t.after(() => void unsubscribe('net.client.socket', count));
+  const checks = Array.from({ length: 3000 }, (_, i) => remit.check('anna', 'read', `/a/${i}`, { token }));
+  assert.deepEqual(
+    (await Promise.all(checks)).flatMap((allowed, i) => (allowed ? [i] : [])),
+    [7],
+  );
+  // A connection that has timed out may still be closing when the next one opens.
+  assert.ok(most > 1 && most <= 2 * 64, `${most} connections`);
 });
