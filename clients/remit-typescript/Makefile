@@ -14,9 +14,8 @@ node_modules/.package-lock.json: package-lock.json
 	npm ci --ignore-scripts --loglevel=error
 
 # The folders are prerequisites too, so that nothing stays of a file that was removed.
-dist/index.js: node_modules/.package-lock.json package.json tsconfig.json $(shell find src)
-	rm -rf dist
-	$(bin)/tsc
+dist/index.js: node_modules/.package-lock.json package.json tsconfig.json build.js $(shell find src)
+	node build.js
 
 build/test/puppet.js: dist/index.js $(shell find test/.)
 	rm -rf build/test
@@ -46,17 +45,24 @@ test-databases: install
 slow/node_modules/.package-lock.json: slow/package-lock.json
 	cd slow && npm ci --ignore-scripts --loglevel=error
 
-# These tests use the package as npm would install it.
-test-slow: install slow/node_modules/.package-lock.json
+# NestJS's ts-jest needs an older TypeScript, so this is a project of its own.
+slow/jest/node_modules/.package-lock.json: slow/jest/package-lock.json
+	cd slow/jest && npm ci --ignore-scripts --loglevel=error
+
+# These tests use the package as npm would install it, and the binary at the root.
+test-slow: install slow/node_modules/.package-lock.json slow/jest/node_modules/.package-lock.json
 	$(MAKE) package DIST=build
 	rm -rf slow/node_modules/@remit-io
 	mkdir -p slow/node_modules/@remit-io/client
 	tar -xzf build/remit-io-client-*.tgz -C slow/node_modules/@remit-io/client --strip-components=1
-	slow/$(bin)/attw --quiet --ignore-rules cjs-resolves-to-esm -- build/remit-io-client-*.tgz
+	slow/$(bin)/attw --quiet -- build/remit-io-client-*.tgz
+	cd slow/jest && REMIT_BINARY="$(abspath ../../bin/remit)" $(bin)/jest
+	cd slow/jest && $(bin)/tsc -p nest --noEmit && $(bin)/jest --config nest/jest.json
 	cd slow && $(bin)/prisma generate --no-hints --schema prisma/postgresql.prisma
 	cd slow && $(bin)/prisma generate --no-hints --schema prisma/sqlite.prisma
 	rm -rf slow/build
 	$(bin)/tsc -p slow
+	cp -R slow/generated/*-classic slow/build/slow/generated
 	node --test --test-reporter=spec --test-concurrency=1 slow/build/slow/*.test.js
 
 package: dist/index.js

@@ -10,13 +10,18 @@ import * as sql from '@remit-io/client/sql';
 import { coveredIds, padded, Random } from '../test/support/lists.js';
 import { untyped } from '../test/support/nodes.js';
 import { startPostgres } from '../test/support/postgres.js';
+import * as classic from './generated/postgresql-classic/index.js';
 import { Prisma, PrismaClient as PostgresClient } from './generated/postgresql/client.js';
+import * as classicSQLite from './generated/sqlite-classic/index.js';
 import { PrismaClient as SQLiteClient } from './generated/sqlite/client.js';
 
 const server = await startPostgres();
 const pg = new PostgresClient({ adapter: new PrismaPg(server.connection) });
 const lite = new SQLiteClient({ adapter: new PrismaLibSql({ url: ':memory:' }) });
-after(() => pg.$disconnect().then(() => server.stop()));
+// These come from the generator prisma-client-js, and the others from prisma-client.
+const classicPg = new classic.PrismaClient({ adapter: new PrismaPg(server.connection) });
+const classicLite = new classicSQLite.PrismaClient({ adapter: new PrismaLibSql({ url: ':memory:' }) });
+after(() => Promise.all([pg.$disconnect(), classicPg.$disconnect()]).then(() => server.stop()));
 
 const rows = new Random(1).rows();
 for (const prisma of [pg, lite]) {
@@ -85,9 +90,9 @@ for (const [provider, most, prisma, condition] of [
   });
 }
 
-test('list filters work with the required, mapped and enum fields of a generated client', async () => {
+test('list filters work with the required, mapped and enum fields of a client from each generator', async () => {
   await pg.$executeRaw`CREATE TYPE "Status" AS ENUM ('draft', 'published')`;
-  for (const prisma of [pg, lite]) {
+  for (const prisma of [pg, lite, classicLite]) {
     await prisma.$executeRaw`CREATE TABLE posts (id int PRIMARY KEY, folder_id bigint, slug text, status "Status")`;
     await prisma.$executeRaw`INSERT INTO posts VALUES (1, NULL, 'a', 'draft'), (2, 9007199254740993, 'A', 'published'), (3, 9007199254740992, 'a ', 'draft')`;
   }
@@ -113,11 +118,18 @@ test('list filters work with the required, mapped and enum fields of a generated
       { select: { id: true }, orderBy: { id: 'asc' } },
       ['slug'],
     ] as const;
-    const raw = permittedSql(filter, Prisma, 'postgresql', { columns: { folderId: 'folder_id' } });
+    const options = { columns: { folderId: 'folder_id' } };
+    const raw = permittedSql(filter, Prisma, 'postgresql', options);
+    const classicRaw: classic.Prisma.Sql = permittedSql(filter, classic.Prisma, 'postgresql', options);
+    const classicLiteRaw = permittedSql(filter, classicSQLite.Prisma, 'sqlite', options);
     for (const query of [
       pg.post.findMany({ where: permitted(filter, pg.post, 'postgresql', { exactText }), ...page }),
       lite.post.findMany({ where: { OR: [permitted(filter, lite.post, 'sqlite', { exactText })] }, ...page }),
       pg.$queryRaw<{ id: number }[]>`SELECT id FROM posts WHERE id > ${0} AND ${raw} ORDER BY id`,
+      classicPg.post.findMany({ where: permitted(filter, classicPg.post, 'postgresql', { exactText }), ...page }),
+      classicLite.post.findMany({ where: permitted(filter, classicLite.post, 'sqlite', { exactText }), ...page }),
+      classicPg.$queryRaw<{ id: number }[]>`SELECT id FROM posts WHERE id > ${0} AND ${classicRaw} ORDER BY id`,
+      classicLite.$queryRaw<{ id: number }[]>`SELECT id FROM posts WHERE id > ${0} AND ${classicLiteRaw} ORDER BY id`,
     ])
       assert.deepEqual(idsOf(await query), expected, JSON.stringify(expression));
   }

@@ -1,4 +1,15 @@
-import { Column, getTableColumns, getTableName, is, SQL, sql, StringChunk, Table } from 'drizzle-orm';
+import {
+  Column,
+  getTableColumns,
+  getTableName,
+  getTableUniqueName,
+  is,
+  SQL,
+  sql,
+  type SQLWrapper,
+  StringChunk,
+  Table,
+} from 'drizzle-orm';
 import { MySqlColumn } from 'drizzle-orm/mysql-core';
 import { PgColumn } from 'drizzle-orm/pg-core';
 import { SQLiteColumn } from 'drizzle-orm/sqlite-core';
@@ -19,6 +30,8 @@ export type Columns = Table | Readonly<Record<string, Column>>;
  * Templates can name a column by its key in the schema or by its name in the database, optionally after its table's
  * name and a dot. If several of the tables have a name, the first counts.
  *
+ * In `db.query`, pass only the queried table. Columns of several tables need `db.select()` with a join.
+ *
  * @example db.select().from(docs).where(permitted(await remit.listFilter(user, 'doc.read', description), docs))
  */
 export function permitted(filter: ListFilter, table: Columns, ...joined: Columns[]): SQL {
@@ -30,10 +43,11 @@ export function permitted(filter: ListFilter, table: Columns, ...joined: Columns
       'expected a Drizzle table for PostgreSQL, MySQL or SQLite, or an object of its columns',
     );
   const columns = new Map(named.toReversed());
+  const isJoin = new Set(named.map(([, column]) => getTableUniqueName(column.table))).size > 1;
   return build(filterCondition(filter, database), (name) => {
     const column = columns.get(name);
     if (!column) throw unknownColumn(name, [...columns.keys()].toSorted());
-    return column;
+    return isJoin ? pinned(column) : column;
   });
 }
 
@@ -59,7 +73,15 @@ function namesOf(table: Columns): [string, Column][] {
   return [...plain, ...plain.map(([name, c]): [string, Column] => [`${getTableName(c.table)}.${name}`, c])];
 }
 
-function build(pieces: readonly Piece[], columnOf: (name: string) => Column): SQL {
+/**
+ * Keeps a column with its table. Relational queries move every column in a condition to the queried table, but
+ * `mapColumnsInSQLToAlias` does not look into a wrapper. The database then rejects a table that is not in the query.
+ */
+function pinned(column: Column): SQLWrapper {
+  return { getSQL: () => new SQL([column]), shouldOmitSQLParens: () => true };
+}
+
+function build(pieces: readonly Piece[], columnOf: (name: string) => SQLWrapper): SQL {
   return new SQL(
     pieces.map((piece) => {
       if (typeof piece === 'string') return new StringChunk(piece);

@@ -24,6 +24,10 @@ export type Code = Exclude<(typeof codes)[number], 'OK'>;
 
 /** The error that a failed call throws, unless its signal aborted it. A denied check is not an error. */
 export class RemitError extends Error {
+  static {
+    shareAcrossCopies(this, 'RemitError');
+  }
+
   override readonly name = 'RemitError';
   readonly code: Code;
   /** A stable identifier, such as `ROLE_NOT_FOUND`. Branch on this, because the message may change. */
@@ -43,6 +47,20 @@ export class RemitError extends Error {
     this.reason = reason;
     this.metadata = metadata;
   }
+}
+
+/**
+ * Makes `instanceof` accept the errors of another copy of the SDK, for a process that loads both module formats.
+ * Subclasses keep the usual test.
+ */
+export function shareAcrossCopies(type: abstract new (...args: never[]) => Error, name: string): void {
+  const brand = Symbol.for(`remit.${name}`);
+  Object.defineProperty(type.prototype, brand, { value: true });
+  Object.defineProperty(type, Symbol.hasInstance, {
+    value(this: unknown, value: unknown) {
+      return this === type ? brand in Object(value) : Function.prototype[Symbol.hasInstance].call(this, value);
+    },
+  });
 }
 
 export function invalid(reason: string, message: string, metadata?: Record<string, string>): RemitError {

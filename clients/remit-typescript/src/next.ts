@@ -1,5 +1,6 @@
 import { isObject } from './answer.js';
 import type { Remit } from './client.js';
+import { shareAcrossCopies } from './errors.js';
 import {
   type GuardOptions,
   judge,
@@ -39,6 +40,10 @@ export interface Guard {
 
 /** The error that `assert` throws. */
 export class RefusalError extends Error {
+  static {
+    shareAcrossCopies(this, 'RefusalError');
+  }
+
   override readonly name = 'RefusalError';
   readonly status: Refusal;
 

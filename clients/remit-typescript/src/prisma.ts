@@ -39,6 +39,11 @@ export function permitted<Fields extends Record<keyof Fields, FieldReference>>(
   return { AND: [new PrismaWhere(fields, validDatabase(provider), exactText).render(expressionOf(filter))] };
 }
 
+interface Namespace<Sql> {
+  readonly Sql: new (texts: string[], values: Parameter[]) => Sql;
+  readonly sql: (texts: string[], ...values: Parameter[]) => Sql;
+}
+
 /**
  * Returns a condition for `$queryRaw` that selects the rows of a list filter. Never negate it.
  *
@@ -47,12 +52,10 @@ export function permitted<Fields extends Record<keyof Fields, FieldReference>>(
  */
 export function permittedSql<Sql>(
   filter: ListFilter,
-  namespace: { readonly Sql: new (texts: string[], values: Parameter[]) => Sql },
+  namespace: Pick<Namespace<Sql>, 'Sql'> | Pick<Namespace<Sql>, 'sql'>,
   provider: Database,
   options: ColumnOptions = {},
 ): Sql {
-  if (!namespace?.Sql)
-    throw unsupportedFilter('expected the Prisma namespace: import { Prisma } from your generated client');
   const texts = [''];
   const values: Parameter[] = [];
   for (const piece of filterCondition(filter, provider)) {
@@ -60,7 +63,11 @@ export function permittedSql<Sql>(
     else if ('column' in piece) texts[values.length] += identifier(piece.column, provider, options);
     else texts[values.push(piece.value)] = '';
   }
-  return new namespace.Sql(texts, values);
+  const { Sql, sql }: Partial<Namespace<Sql>> = namespace ?? {};
+  if (Sql) return new Sql(texts, values);
+  // The generator prisma-client-js declares Sql in its types, but does not export it.
+  if (sql) return sql(texts, ...values);
+  throw unsupportedFilter('expected the Prisma namespace: import { Prisma } from your generated client');
 }
 
 /** The databases in which Prisma can compare resource paths exactly. */

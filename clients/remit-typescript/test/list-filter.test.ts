@@ -1,14 +1,21 @@
 // What the shared database cases cannot show about list filters.
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { inspect } from 'node:util';
 
-import { Sql } from '@prisma/client/runtime/client';
+import { Sql, sqltag } from '@prisma/client/runtime/client';
 import type { ColumnType, Comparison, ListFilter } from '@remit-io/client';
 import * as drizzle from '@remit-io/client/drizzle';
+import * as knex from '@remit-io/client/knex';
+import * as kysely from '@remit-io/client/kysely';
 import * as prisma from '@remit-io/client/prisma';
 import { permitted } from '@remit-io/client/sql';
 import { fake } from '@remit-io/client/testing';
+import { drizzle as connect } from 'drizzle-orm/libsql';
 import { alias, integer, PgDialect, pgTable } from 'drizzle-orm/pg-core';
+import * as lite from 'drizzle-orm/sqlite-core';
+import { CamelCasePlugin, Kysely, PostgresDialect } from 'kysely';
+import createKnex from 'knex';
 
 import { answer, failure, scripted, token, untyped } from './support/nodes.js';
 
@@ -79,6 +86,8 @@ test('no renderer takes an unknown or malformed tree', () => {
     const expected = { reason: 'UNSUPPORTED_FILTER', message: /upgrade|malformed/ };
     assert.throws(() => permitted(filter, 'mysql'), expected);
     assert.throws(() => drizzle.permitted(filter, docs), expected);
+    assert.throws(() => knex.permitted(filter, createKnex({ client: 'pg' })), expected);
+    assert.throws(() => kysely.permitted(filter, 'sqlite'), expected);
     assert.throws(() => prisma.permitted(filter, model, 'sqlite'), expected);
     assert.throws(() => prisma.permittedSql(filter, { Sql }, 'sqlite'), expected);
   }
@@ -104,6 +113,51 @@ test('Drizzle finds columns by key, by name and by table', () => {
   }))
     assert.equal(new PgDialect().sqlToQuery(drizzle.permitted(seven(name), ...tables)).sql, `(${column} = $1::bigint)`);
   assert.throws(() => drizzle.permitted(seven('other.id'), docs), { reason: 'UNKNOWN_COLUMN' });
+});
+
+test("Drizzle's findMany never takes another table's column for one of the queried table", async () => {
+  // The key in the schema differs from the table's name, so findMany has to rename the table's own columns.
+  const files = lite.sqliteTable('stored_files', { id: lite.integer() });
+  const folders = lite.sqliteTable('folders', { id: lite.integer() });
+  const db = connect(':memory:', { schema: { files, folders } });
+  await db.run('CREATE TABLE stored_files AS SELECT 7 AS id UNION SELECT 8');
+  for (const where of [
+    drizzle.permitted(seven('folders.id'), files, folders),
+    drizzle.permitted(seven('folders.id'), folders, files),
+    drizzle.permitted(seven('folder'), { id: files.id, folder: folders.id }),
+    drizzle.permitted(seven('parent.id'), files, lite.alias(files, 'parent')),
+  ])
+    await assert.rejects(db.query.files.findMany({ where }), (error) => inspect(error).includes('no such column'));
+  assert.deepEqual(await db.query.files.findMany({ where: drizzle.permitted(seven('id'), files) }), [{ id: 7 }]);
+  assert.deepEqual(await db.query.files.findMany({ where: (f) => drizzle.permitted(seven('id'), f) }), [{ id: 7 }]);
+});
+
+test('Knex and Kysely map names, and number the parameters with those of the query', () => {
+  const options = { columns: { folder: 'd.folderId' } };
+  const expected = 'select * from "docs" as "d" where "id" > $1 and ("d"."folder_id" = $2::bigint)';
+  const pg = createKnex({ client: 'pg', wrapIdentifier: (name, quote) => quote(name.replace('Id', '_id')) });
+  const query = pg('docs as d')
+    .where('id', '>', 1)
+    .where(knex.permitted(seven('folder'), pg, options));
+  assert.deepEqual(query.toSQL().toNative(), { sql: expected, bindings: [1, '7'] });
+  assert.throws(() => knex.permitted(seven('id'), createKnex({ client: 'mssql' })), { reason: 'UNSUPPORTED_DATABASE' });
+
+  const dialect = new PostgresDialect({ pool: () => assert.fail() });
+  const { sql, parameters } = new Kysely<{ docs: { id: number } }>({ dialect, plugins: [new CamelCasePlugin()] })
+    .selectFrom('docs as d')
+    .selectAll()
+    .where('id', '>', 1)
+    .where(kysely.permitted(seven('folder'), 'postgresql', options))
+    .compile();
+  assert.deepEqual([sql, parameters], [expected, [1, '7']]);
+});
+
+test('permittedSql takes the namespace of prisma-client-js, which has no Sql', () => {
+  const filter = leaf('id', 'INT', 'IN', ids(25_000));
+  assert.deepEqual(
+    prisma.permittedSql(filter, { sql: sqltag }, 'mysql'),
+    prisma.permittedSql(filter, { Sql }, 'mysql'),
+  );
 });
 
 test('100,000 IDs take a few parameters', () => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 
 test('the root manifest, which npm uses for a Git URL, describes this package', () => {
@@ -9,8 +8,5 @@ test('the root manifest, which npm uses for a Git URL, describes this package', 
     assert.deepEqual(root[name], own[name], name);
   }
   assert.deepEqual({ ...own.devDependencies, ...root.devDependencies }, own.devDependencies);
-  for (const name of Object.keys({ ...own.exports, ...root.exports })) {
-    const file = own.exports[name].default ?? own.exports[name];
-    assert.equal(root.exports[name], `./${join('clients/remit-typescript', file)}`);
-  }
+  assert.equal(JSON.stringify(root.exports).replaceAll('/clients/remit-typescript', ''), JSON.stringify(own.exports));
 });

@@ -7,10 +7,14 @@ export interface ColumnOptions {
   columns?: Readonly<Record<string, string>> | undefined;
 }
 
+export function columnName(name: string, { columns = {} }: ColumnOptions): string {
+  return (Object.hasOwn(columns, name) && columns[name]) || name;
+}
+
 /** Quotes a column's name. SQLite gets backticks, because it reads an unknown "name" as a string. */
-export function identifier(name: string, database: Database, { columns = {} }: ColumnOptions): string {
+export function identifier(name: string, database: Database, options: ColumnOptions): string {
   const mark = database === 'postgresql' ? '"' : '`';
-  const parts = ((Object.hasOwn(columns, name) && columns[name]) || name).split('.');
+  const parts = columnName(name, options).split('.');
   return parts.map((part) => mark + part.replaceAll(mark, mark + mark) + mark).join('.');
 }
 

@@ -5,10 +5,13 @@ import { test } from 'node:test';
 import * as Prisma from '@prisma/client/runtime/client';
 import { type ListFilter, RemitError, ResourceList } from '@remit-io/client';
 import * as drizzle from '@remit-io/client/drizzle';
+import * as knex from '@remit-io/client/knex';
+import * as kysely from '@remit-io/client/kysely';
 import * as prisma from '@remit-io/client/prisma';
 import * as plain from '@remit-io/client/sql';
 
 import { untyped } from '../support/nodes.js';
+import { builders } from './builders.js';
 import { shared } from './cases.js';
 import { mariadb, mysql, postgres, sqlite } from './connections.js';
 import { prismaClient, type Rows } from './prisma.js';
@@ -61,6 +64,24 @@ for (const [tableName, table] of Object.entries(shared.tables)) {
       });
 
       await t.test('Drizzle', () => verifyAll((filter) => db.select(drizzle.permitted(filter, db.schema))));
+
+      const other = builders(connect.name);
+      t.after(() => Promise.all([other.knex.destroy(), other.kysely.destroy()]));
+      // Their SQL is that of the plain renderer, so a sample is enough for CI.
+      const sample = cases.filter((_, i) => process.env.REMIT_NIGHTLY || i % 10 === 0);
+      await t.test('Knex', async () => {
+        for (const c of sample) {
+          const where = knex.permitted({ expression: c.filter }, other.knex);
+          await verify(c, other.knex(tableName).select(key).where(where));
+        }
+      });
+
+      await t.test('Kysely', async () => {
+        for (const c of sample) {
+          const where = kysely.permitted({ expression: c.filter }, database);
+          await verify(c, other.kysely.selectFrom(tableName).select(key).where(where).execute());
+        }
+      });
 
       await t.test('Prisma, raw', () =>
         verifyAll((filter) =>
