@@ -31,18 +31,19 @@ func TestSync(t *testing.T) {
 		}
 	}
 	run(map[string]func(*syncRig){
-		"order": (*syncRig).testOrder, "rejected": (*syncRig).testRejected, "malformed": (*syncRig).testMalformed, "gone": (*syncRig).testGone,
-		"blocked": (*syncRig).testManyBlocked, "removal": (*syncRig).testRemovals, "killed": (*syncRig).testKilled,
+		"order": (*syncRig).testOrder, "rejected": (*syncRig).testRejected, "gone": (*syncRig).testGone,
+		"killed": (*syncRig).testKilled,
 		"paused": (*syncRig).testPaused, "restore": (*syncRig).testRestore, "released": (*syncRig).testReleasedRelay,
 	}, global, perKey)
-	// These take the same paths in both orders, for the most part.
+	// These mostly take the same paths in both orders, so only a nightly run tests both.
 	run(map[string]func(*syncRig){
 		"expiry": (*syncRig).testExpiry, "history": (*syncRig).testHistory, "pruning": (*syncRig).testPruning, "labels": (*syncRig).testLabels,
 		"limits": (*syncRig).testRateLimits, "configuration": (*syncRig).testConfiguration, "large": (*syncRig).testLargeRows,
 		"group": (*syncRig).testRecreatedGroup, "epoch": (*syncRig).testNewEpoch, "database-restore": (*syncRig).testDatabaseRestore,
 		"status": (*syncRig).testStatus, "cut-off": (*syncRig).testResetCutOff, "rls": (*syncRig).testRowLevelSecurity,
 		"serializable": (*syncRig).testSerializable, "snapshot": (*syncRig).testOldSnapshot, "sql-ascii": (*syncRig).testSQLASCII,
-		"pgbouncer": (*syncRig).testPgBouncer, "many-gone": (*syncRig).testManyGone,
+		"pgbouncer": (*syncRig).testPgBouncer, "many-gone": (*syncRig).testManyGone, "malformed": (*syncRig).testMalformed,
+		"blocked": (*syncRig).testManyBlocked, "removal": (*syncRig).testRemovals,
 	}, []syncOrder{perKey, global}[:min(testsize.Of(1, 2), 2)]...)
 	run(map[string]func(*syncRig){
 		"early": (*syncRig).testEarly, "early-renames": (*syncRig).testEarlyBesideRenames, "early-since": (*syncRig).testEarlyUnchangedSince,
