@@ -90,6 +90,7 @@ nav:
       - reference/cli.md
       - reference/configuration.md
       - reference/limits.md
+      - reference/tested-software.md
   - Development:
       - architecture.md
       - releasing.md
