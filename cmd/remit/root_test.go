@@ -228,7 +228,7 @@ func TestCommandsStandAlone(t *testing.T) {
 }
 
 // connectionFlags are the flags of user commands that have variables.
-var connectionFlags = []string{"addr", "key", "project", "timeout", "tls", "tls-ca", "insecure", "output", "database"}
+var connectionFlags = []string{"addr", "key", "project", "timeout", "tls", "tls-ca", "insecure", "output", "database", "database-schema"}
 
 func TestEveryCommandIsDocumented(t *testing.T) {
 	t.Parallel()
