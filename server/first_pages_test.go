@@ -62,6 +62,8 @@ func firstPages(t *testing.T) {
 	access := accessv1.NewAccessServiceClient(api.conn)
 	history, usage := historyv1.NewHistoryServiceClient(api.conn), usagev1.NewUsageServiceClient(api.conn)
 	page, search := &paginationv1.PaginationRequest{Limit: proto.Int32(rpc.MaxPage)}, proto.String("manager")
+	// This comes first, because other lists count as uses.
+	unused := do(api, usage.ListUnusedGrants, &usagev1.ListUnusedGrantsRequest{ProjectName: project, Days: 1, Pagination: page}).Grants
 	for name, found := range map[string]func() int{
 		"principals": func() int {
 			return len(do(api, api.ListPrincipals, &permissionsv1.ListPrincipalsRequest{ProjectName: project, Search: search, Pagination: page}).Principals)
@@ -96,9 +98,7 @@ func firstPages(t *testing.T) {
 			members := do(api, access.ListGroupMembers, &accessv1.ListGroupMembersRequest{ProjectName: project, Name: "group:all", Recursive: true, Pagination: page}).Members
 			return len(slices.DeleteFunc(members, func(m *accessv1.Membership) bool { return fsm.IsGroup(m.PrincipalId) }))
 		},
-		"unused grants": func() int {
-			return len(do(api, usage.ListUnusedGrants, &usagev1.ListUnusedGrantsRequest{ProjectName: project, Days: 1, Pagination: page}).Grants) / 2
-		},
+		"unused grants": func() int { return len(unused) / 2 },
 	} {
 		if n := found(); n != want {
 			t.Errorf("%s: the first page has %d of %d", name, n, want)

@@ -87,7 +87,6 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 
 // A full call has no room for an extra change that restores a merged item.
 func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
-	t.Parallel()
 	s := newStory(t, fsm.MaxLevel)
 	s.tell("provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v")
 	var many []*changesv1.Change
@@ -102,7 +101,6 @@ func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
 
 // One role of a step is merged and the other is not, so its inverse is two changes, and a full call overflows.
 func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
-	t.Parallel()
 	s := newStory(t, fsm.MaxLevel)
 	var many []*changesv1.Change
 	for i := range changes.MaxChanges - 2 {

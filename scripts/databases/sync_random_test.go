@@ -58,18 +58,19 @@ type randomRow struct {
 }
 
 func (r *randomSync) run() {
-	for i := range 20 {
+	tenants := min(testsize.Of(8, 20), 20)
+	for i := range tenants {
 		q := &randomQueue{modelTenant: newModelTenant(r.Rand, fmt.Sprint("/ws/", i))}
 		r.queues[q.key], r.keys = q, append(r.keys, q.key)
 		r.add(q, &randomRow{changes: []modelChange{q.createGroup(), q.createRole(q.roles[0][0]), q.createRole(q.roles[1][0])}})
 	}
 	relays := []syncRelay{r.relay(), r.relay()}
-	for range testsize.Of(3, 10) {
+	for range min(testsize.Of(3, 10), 10) {
 		for _, key := range r.keys {
 			r.operate(r.queues[key], false)
 		}
-		killAt := r.IntN(200)
-		for i := range 200 {
+		killAt := r.IntN(10 * tenants)
+		for i := range 10 * tenants {
 			if r.draw(r.queues[r.keys[r.IntN(len(r.keys))]]); i == killAt {
 				for j := range relays {
 					relays[j].Kill()

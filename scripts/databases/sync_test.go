@@ -18,7 +18,7 @@ func TestSync(t *testing.T) {
 	t.Parallel()
 	pg := newPostgres(t, memoryDir(t), "fsync=off", "autovacuum=off", "max_connections=300")
 	var all sync.WaitGroup // they mostly wait, so more run at once than -parallel allows
-	running := make(chan struct{}, 10)
+	running := make(chan struct{}, 6)
 	run := func(tests map[string]func(*syncRig), orders ...syncOrder) {
 		for name, test := range tests {
 			for _, order := range orders {

@@ -221,14 +221,14 @@ func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResources
 	if resp.ClosedResources, err = closedIn(holders, req.AcceptClosedResources); err != nil {
 		return nil, err
 	}
+	if req.Permission != "" && !req.IncludeSources && !req.IncludeConditional { // otherwise it is a review, which must not hide unused grants
+		s.recordRows(v, holders)
+	}
 	for _, h := range withMessages(holders) {
 		resp.ResourceUris = append(resp.ResourceUris, h.message.ResourceUri)
 		if req.IncludeSources {
 			resp.Holders = append(resp.Holders, h.message)
 		}
-	}
-	if req.Permission != "" && !req.IncludeSources && !req.IncludeConditional { // otherwise it is a review, which must not hide unused grants
-		s.recordRows(v, holders)
 	}
 	return resp, nil
 }
