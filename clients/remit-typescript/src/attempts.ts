@@ -223,14 +223,20 @@ export class Attempts {
     const error = failures.findLast((failure) => failure.error)?.error;
     const cause = error ?? failures.at(-1)?.cause ?? this.#nodes.lookupError;
     const why = cause === undefined ? '' : ` (${messageOf(cause)})`;
+    const waitMs = failures.at(-1)?.retryAfterMs ?? 0;
+    const metadata = waitMs > 0 ? { retry_after: String(Math.ceil(waitMs / 1000)) } : {};
     if (requestId !== undefined && failures.some((failure) => failure.mayBeApplied)) {
       const message = `the write may have been applied${why}: retry it with requestId ${requestId}`;
-      return new RemitError('UNAVAILABLE', 'OUTCOME_UNKNOWN', message, { request_id: requestId }, { cause });
+      return new RemitError(
+        'UNAVAILABLE',
+        'OUTCOME_UNKNOWN',
+        message,
+        { ...metadata, request_id: requestId },
+        { cause },
+      );
     }
     if (this.#isClosed) return new RemitError('CANCELLED', 'CLIENT_CLOSED', 'the client is closed: create a new one');
     const message = `no node responded in time${why}: check the URL, and that the nodes are running`;
-    const waitMs = failures.at(-1)?.retryAfterMs ?? 0;
-    const metadata = waitMs > 0 ? { retry_after: String(Math.ceil(waitMs / 1000)) } : {};
     return error ?? new RemitError('UNAVAILABLE', 'NO_ANSWER', message, metadata, { cause });
   }
 }

@@ -30,25 +30,31 @@ export type Columns = Table | Readonly<Record<string, Column>>;
  * Templates can name a column by its key in the schema or by its name in the database, optionally after its table's
  * name and a dot. If several of the tables have a name, the first counts.
  *
- * In `db.query`, pass only the queried table. Columns of several tables need `db.select()` with a join.
+ * In `db.query`, pass the table that the `where` callback receives: Drizzle takes any single table for the queried one.
+ * Columns of several tables need `db.select()` with a join.
  *
  * @example db.select().from(docs).where(permitted(await remit.listFilter(user, 'doc.read', description), docs))
  */
 export function permitted(filter: ListFilter, table: Columns, ...joined: Columns[]): SQL {
   const named = [table, ...joined].flatMap(namesOf);
-  const database = databaseOf(named[0]?.[1]);
-  if (!database)
+  const first = named[0]?.[1];
+  const database = databaseOf(first);
+  if (!first || !database)
     throw invalid(
       'UNSUPPORTED_DATABASE',
       'expected a Drizzle table for PostgreSQL, MySQL or SQLite, or an object of its columns',
     );
   const columns = new Map(named.toReversed());
-  const isJoin = new Set(named.map(([, column]) => getTableUniqueName(column.table))).size > 1;
-  return build(filterCondition(filter, database), (name) => {
+  const isJoined = (column: Column) => getTableUniqueName(column.table) !== getTableUniqueName(first.table);
+  const condition = build(filterCondition(filter, database), (name) => {
     const column = columns.get(name);
     if (!column) throw unknownColumn(name, [...columns.keys()].toSorted());
-    return isJoin ? pinned(column) : column;
+    // The first table must follow a nested query's alias, or its columns would be those of the outer row.
+    return isJoined(column) ? pinned(column) : column;
   });
+  if (!named.some(([, column]) => isJoined(column))) return condition;
+  // This is always true, and fails unless the first table is in the query.
+  return sql`(${condition} and (${pinned(first)} is null or 1 = 1))`;
 }
 
 /**

@@ -21,7 +21,8 @@ const databases = new Map<string, Database>([
 
 /**
  * Returns a condition that selects the rows of a list filter, for PostgreSQL, MySQL or SQLite. Never negate it.
- * Knex quotes the column names, so its `wrapIdentifier` applies.
+ * Knex quotes the column names, so its `wrapIdentifier` applies. An `orWhere` beside it bypasses it, so group your
+ * alternatives in a callback.
  *
  * @example knex('docs').where(permitted(await remit.listFilter(user, 'doc.read', description), knex))
  */

@@ -8,7 +8,7 @@ export type { ColumnOptions, Database };
 
 /**
  * Returns a condition that selects the rows of a list filter. Never negate it. Kysely quotes the column names, so its
- * plugins apply.
+ * plugins apply. A raw `or` beside it bypasses it, so use `eb.or`.
  *
  * @example db.selectFrom('docs').selectAll().where(permitted(filter, 'postgresql'))
  */

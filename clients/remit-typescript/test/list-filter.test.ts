@@ -11,6 +11,7 @@ import * as kysely from '@remit-io/client/kysely';
 import * as prisma from '@remit-io/client/prisma';
 import { permitted } from '@remit-io/client/sql';
 import { fake } from '@remit-io/client/testing';
+import { relations } from 'drizzle-orm';
 import { drizzle as connect } from 'drizzle-orm/libsql';
 import { alias, integer, PgDialect, pgTable } from 'drizzle-orm/pg-core';
 import * as lite from 'drizzle-orm/sqlite-core';
@@ -111,7 +112,10 @@ test('Drizzle finds columns by key, by name and by table', () => {
     place: '"docs"."folder_id"',
     'other.id': '"other"."id"',
   }))
-    assert.equal(new PgDialect().sqlToQuery(drizzle.permitted(seven(name), ...tables)).sql, `(${column} = $1::bigint)`);
+    assert.equal(
+      new PgDialect().sqlToQuery(drizzle.permitted(seven(name), ...tables)).sql,
+      `((${column} = $1::bigint) and ("docs"."id" is null or 1 = 1))`,
+    );
   assert.throws(() => drizzle.permitted(seven('other.id'), docs), { reason: 'UNKNOWN_COLUMN' });
 });
 
@@ -130,6 +134,23 @@ test("Drizzle's findMany never takes another table's column for one of the queri
     await assert.rejects(db.query.files.findMany({ where }), (error) => inspect(error).includes('no such column'));
   assert.deepEqual(await db.query.files.findMany({ where: drizzle.permitted(seven('id'), files) }), [{ id: 7 }]);
   assert.deepEqual(await db.query.files.findMany({ where: (f) => drizzle.permitted(seven('id'), f) }), [{ id: 7 }]);
+});
+
+test("a nested query of Drizzle filters the inner table's rows, not the outer one's", async () => {
+  const nodes = lite.sqliteTable('nodes', { id: lite.integer(), parent: lite.integer() });
+  const folders = lite.sqliteTable('folders', { id: lite.integer() });
+  const related = relations(nodes, ({ one, many }) => ({
+    above: one(nodes, { fields: [nodes.parent], references: [nodes.id], relationName: 'tree' }),
+    children: many(nodes, { relationName: 'tree' }),
+  }));
+  const db = connect(':memory:', { schema: { nodes, related } });
+  await db.run('CREATE TABLE nodes AS SELECT 7 AS id, NULL AS parent UNION SELECT 8, 7');
+  const where = drizzle.permitted(seven('id'), nodes, folders);
+  const found = await db.query.nodes.findMany({ with: { children: { where } } });
+  assert.deepEqual(
+    found.map((node) => node.children),
+    [[], []],
+  );
 });
 
 test('Knex and Kysely map names, and number the parameters with those of the query', () => {
