@@ -181,6 +181,23 @@ func (s *syncRig) testEarlyBesideRenames() {
 	s.holds()
 }
 
+// testEarlyPreconditions: a precondition sees a grant that was revoked early under an earlier path or name.
+func (s *syncRig) testEarlyPreconditions() {
+	s.relay()
+	s.deliver("/a", syncRole("old"), syncRoles("grant", "anna", "/a/old", "old"), syncRoles("grant", "ben", "/a/old", "old"))
+	s.block("/a")
+	s.insert("/a", `{"move_resource": {"resource_uri": "/a/old", "new_resource_uri": "/a/new"}}`)
+	s.insert("/a", `{"update_role": {"id": "old", "name": "new", "permissions": ["document.read"]}}`)
+	const condition = `{"require": {%q: {"principal_id": %q, "resource_uri": "/a/new", "roles": ["new"]}}}`
+	s.insert("/a", fmt.Sprintf(condition, "grant_exists", "anna"), syncRoles("revoke", "anna", "/a/new", "new"))
+	id := s.insert("/a", fmt.Sprintf(condition, "grant_missing", "ben"), syncRoles("revoke", "ben", "/a/new", "new"), syncAccess("grant", "eve", "/a"))
+	s.settles(id, "blocked")
+	s.holds()
+	s.prints("deleted", "sync skip --yes 2")
+	s.settles(id, "rejected CONDITION_NOT_MET")
+	s.holds()
+}
+
 // testEarlyUnchangedSince: a row's own revocation does not count as a change since its token, but another writer's does.
 func (s *syncRig) testEarlyUnchangedSince() {
 	s.relay()

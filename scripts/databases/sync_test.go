@@ -48,6 +48,7 @@ func TestSync(t *testing.T) {
 	run(map[string]func(*syncRig){
 		"early": (*syncRig).testEarly, "early-renames": (*syncRig).testEarlyBesideRenames, "early-since": (*syncRig).testEarlyUnchangedSince,
 		"early-restore": (*syncRig).testEarlyAfterRestore, "fairness": (*syncRig).testFairness, "masks": (*syncRig).testMasks,
+		"early-preconditions": (*syncRig).testEarlyPreconditions,
 	}, perKey)
 	run(map[string]func(*syncRig){"privileges": (*syncRig).testDefaultPrivileges, "upgrade": (*syncRig).testUpgrade}, global)
 	all.Wait()

@@ -269,12 +269,12 @@ func (s *Session) planEarly(ctx context.Context, b *backlog, r *row) error {
 		}
 	}
 	b.renames[r.key] = renames
-	held, err := s.probeGrants(ctx, b.holdings, r)
+	held, err := s.probeGrants(ctx, b.holdings, r, renames)
 	if err != nil {
 		return err
 	}
 	for _, h := range held {
-		subjects = append(subjects, h.Grant.holdingSubject(), allHoldings)
+		subjects = append(subjects, h.Grant.holdingSubject(), h.Grant.principalSubject(), allHoldings)
 	}
 	if len(held) > 0 {
 		r.note.Held = pack(held)

@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -82,6 +84,56 @@ func (h *holding) apply(change *changesv1.Change) bool {
 	return len(h.Items) != before
 }
 
+// follow reports whether a rename has altered the holding: it brings the items of a moved grant, or gives one another name.
+func (h *holding) follow(rename *changesv1.Change, held map[grantKey]storedHolding) (changed bool) {
+	if source, ok := h.Grant.before(rename); ok && held[source].holding != nil {
+		h.Items = slices.Concat(h.Items, held[source].Items)
+		return true
+	}
+	isRole, from, to := true, rename.GetUpdateRole().GetId(), rename.GetUpdateRole().GetName()
+	if p := rename.GetUpdatePermission(); p != nil {
+		isRole, from, to = false, p.Name, p.NewName
+	}
+	h.Items = slices.Clone(h.Items)
+	for n, i := range h.Items {
+		if to != "" && i.IsRole == isRole && slices.Contains(i.Names, from) {
+			h.Items[n], changed = &item{isRole, append([]string{to}, filter(i.Names, isID)...)}, true
+		}
+	}
+	return changed
+}
+
+func isID(name string) bool {
+	_, ok := fsm.ParseID(name)
+	return ok
+}
+
+// before returns the grant that a move turns into this one.
+func (g grantKey) before(change *changesv1.Change) (source grantKey, ok bool) {
+	move := change.GetMoveResource()
+	if move == nil || !index.Covers(canonical(move.NewResourceUri), g.URI) {
+		return g, false
+	}
+	return grantKey{g.Principal, canonical(move.ResourceUri) + strings.TrimPrefix(g.URI, canonical(move.NewResourceUri))}, true
+}
+
+// watched returns the grants of a row's preconditions, and those that queued moves will turn into them.
+func watched(r *row, renames []rowChange) (all []grantKey) {
+	for _, change := range r.request.Changes {
+		if c, g := grantCondition(change); c != nil && len(all) < batchChanges && !slices.Contains(all, g) {
+			all = append(all, g)
+		}
+	}
+	for _, rename := range slices.Backward(renames) {
+		for _, g := range all { // not those that it appends
+			if source, ok := g.before(rename.change); ok && len(all) < batchChanges && !slices.Contains(all, source) {
+				all = append(all, source)
+			}
+		}
+	}
+	return all
+}
+
 // holdings are the latest copies, by ordering key.
 type holdings map[string]map[grantKey]storedHolding
 
@@ -123,7 +175,7 @@ func sinceOf(change *changesv1.Change) string {
 // holdingSubjects returns the subjects that a change needs in order to read or update holdings.
 func holdingSubjects(change *changesv1.Change, isBlocked bool) []subject {
 	if c, g := grantCondition(change); c != nil {
-		return append(g.subjects(), g.holdingSubject())
+		return append(g.subjects(), g.holdingSubject(), g.principalSubject())
 	}
 	if isBlocked {
 		return nil
@@ -134,7 +186,8 @@ func holdingSubjects(change *changesv1.Change, isBlocked bool) []subject {
 	case *changesv1.Change_Revoke:
 		return []subject{grantKeyOf(c.Revoke).holdingSubject()}
 	case *changesv1.Change_RemovePrincipal, *changesv1.Change_RemovePrincipalFromResource, *changesv1.Change_RemoveResource, *changesv1.Change_MoveResource,
-		*changesv1.Change_DeleteGroup, *changesv1.Change_DeleteRole, *changesv1.Change_DeletePermission:
+		*changesv1.Change_DeleteGroup, *changesv1.Change_DeleteRole, *changesv1.Change_DeletePermission, *changesv1.Change_UpdateRole,
+		*changesv1.Change_UpdatePermission:
 		return []subject{allHoldings}
 	}
 	return nil
@@ -152,6 +205,11 @@ func (b *backlog) planPreconditions(r *row, unchanged []string) {
 			}
 		}
 		p.change = renewed(p.change, unchanged, r.earlyToken)
+		for _, h := range held { // before a move empties its source
+			if isRename(p.change) && h.follow(p.change, held) && h.row > r.id {
+				changed[h.row] = h.all
+			}
+		}
 		for _, h := range held {
 			if h.apply(p.change) && h.row > r.id {
 				changed[h.row] = h.all
@@ -210,17 +268,12 @@ func mustNotWait(err error) bool {
 }
 
 // probeGrants returns the holdings of a row's preconditions, as far as they can be read.
-func (s *Session) probeGrants(ctx context.Context, known holdings, r *row) (held []*holding, err error) {
-	seen := map[grantKey]bool{}
-	for _, change := range r.request.Changes {
-		c, g := grantCondition(change)
-		if c == nil || seen[g] || len(seen) >= batchChanges {
-			continue
-		}
+func (s *Session) probeGrants(ctx context.Context, known holdings, r *row, renames []rowChange) (held []*holding, err error) {
+	for _, g := range watched(r, renames) {
 		h := &holding{Grant: g}
-		if seen[g] = true; known[r.key][g].holding != nil {
+		if known[r.key][g].holding != nil {
 			h.Items = known[r.key][g].Items
-		} else if h.Items, err = s.outbox.readGrant(ctx, cmp.Or(c.ProjectName, s.outbox.Project), g); mustNotWait(err) {
+		} else if h.Items, err = s.outbox.readGrant(ctx, s.outbox.Project, g); mustNotWait(err) {
 			break
 		} else if err != nil {
 			return nil, err

@@ -66,6 +66,9 @@ func (g grantKey) subjects() []subject {
 
 func (g grantKey) holdingSubject() subject { return subject{"holding", g.Principal, g.URI} }
 
+// principalSubject finds the holdings of a grant under its earlier paths, too.
+func (g grantKey) principalSubject() subject { return subject{kind: "holdings of", first: g.Principal} }
+
 // restricted returns the subjects of a restriction.
 func restricted(restriction *changesv1.Change) (all []subject) {
 	switch c := restriction.Change.(type) {
