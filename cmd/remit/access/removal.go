@@ -211,6 +211,7 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 					cmd.PrintErrln("note: this " + line)
 				}
 			}
+			api.WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 			defer c.NoteLinked(cmd, tried.Effect)
 			return c.Print(cmd, tried, func() error {
 				return cli.WriteLines(cmd, slices.Concat(lines, closedThere(c, cmd, client, r.change).staying(c), api.EffectLines(tried.Effect)))
@@ -226,6 +227,7 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 			for _, line := range slices.Concat(scoped.lines("deletes"), r.unlinked(c, cmd, "removes"), closed.staying(c)) {
 				cmd.PrintErrln("  " + line)
 			}
+			api.WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 			if counts := scoped.String(); counts != "" {
 				deed = "deletes " + counts + ", and " + deed
 			}

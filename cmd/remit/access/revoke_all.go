@@ -8,10 +8,12 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -53,6 +55,7 @@ func revokeAll(
 			changes = append(changes, revocation(request, at))
 		}
 	}
+	preview.Warned = warnOfUndoSize(c, cmd, who, all)
 	if done, err := preview.Only(c, cmd, changes...); done || err != nil {
 		return err
 	}
@@ -86,6 +89,32 @@ func revokeAll(
 		defer api.HintAtUndo(c, cmd, revoked.GetToken())
 	}
 	return c.Print(cmd, revoked, func() error { return cli.WriteLines(cmd, append(lines, before.kept(c, who)...)) })
+}
+
+// warnOfUndoSize warns if revoking the grants does not fit into the history. A dry run cannot tell, since it has only the first call.
+func warnOfUndoSize(c *api.Connection, cmd *cobra.Command, who *subject, all []*permissionsv1.Assignment) (warned bool) {
+	size := int64(fsm.HistoryChunkBytes)
+	for call := range slices.Chunk(all, 1000) {
+		var changes []fsm.Change
+		for _, a := range call {
+			g := fsm.Grant{Principal: who.principal, URI: a.GetResourceUri()}
+			for _, p := range a.GetPermissions() {
+				g.Permissions, size = append(g.Permissions, &fsm.Permission{Name: p.GetName()}), size+int64(proto.Size(p.GetUntil()))
+			}
+			for _, r := range a.GetRoles() {
+				g.Roles, size = append(g.Roles, &fsm.Role{Name: r.GetName()}), size+int64(proto.Size(r.GetUntil()))
+			}
+			changes = append(changes, fsm.Change{Action: fsm.Revoked, Type: fsm.TypeGrant, Scope: fsm.Scope{Project: fsm.ID{1}}, ProjectName: c.Project, Grant: g})
+		}
+		size += int64(fsm.HistoryCallBytes + fsm.HistoryBytesOf(changes))
+	}
+	if size > fsm.MinHistoryBytes {
+		limit, _, err := c.HistoryLimit(cmd.Context()) // an error must not hold back a revocation
+		if warned = err == nil && size > limit; warned {
+			api.WarnOfUndoSize(cmd, &changesv1.TooLargeToUndo{HistoryBytes: &size, HistoryMaxBytes: &limit})
+		}
+	}
+	return warned
 }
 
 // revokeEach revokes grants: as many in each call as it takes or, where the cluster is older than that, one. It returns the last answer,

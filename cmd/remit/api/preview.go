@@ -16,7 +16,9 @@ type Preview struct {
 	// Deed is what the change does beside that, such as "create role editor". A dry run says it first.
 	Deed string
 	// Whole is whether the deed says all that there is to say to people.
-	Whole  bool
+	Whole bool
+	// Warned is whether the command has already said that it is too large to undo.
+	Warned bool
 	dryRun bool
 	effect *changesv1.Effect // nil if nobody knows: the key may not see it, or the cluster is too old
 }
@@ -58,6 +60,9 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	tried, err := changesv1.NewChangesServiceClient(c.node).Apply(ctx, request)
 	if len(first) < len(changes) && tried.GetEffect() != nil {
 		tried.Effect.More = true
+	}
+	if !p.Warned {
+		WarnOfUndoSize(cmd, tried.GetEffect().GetTooLargeToUndo())
 	}
 	if !p.dryRun {
 		if p.effect = tried.GetEffect(); reason.Of(err) == "TIMED_OUT" {

@@ -97,6 +97,7 @@ func (p *plan) show(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnI
 	case err != nil:
 		return err
 	default:
+		api.WarnOfUndoSize(cmd, effect.GetTooLargeToUndo())
 		isCut := effect.GetPagination().GetNextCursor() != ""
 		effect.Pagination = nil
 		lines := api.EffectLines(effect)

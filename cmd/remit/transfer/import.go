@@ -245,7 +245,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if entries, err = o.withLinks(cmd, source, entries); err != nil {
 		return err
 	}
-	canUndo, err := o.checkUndoSize(c, cmd, client, source.definitions, entries)
+	canUndo, err := o.checkUndoSize(c, cmd, source.definitions, entries)
 	if err != nil {
 		return err
 	}

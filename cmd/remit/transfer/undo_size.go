@@ -2,8 +2,6 @@ package transfer
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"runtime"
 	"slices"
 	"sync"
@@ -18,21 +16,16 @@ import (
 	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
-	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
 const (
-	// callBytes is more than the history keeps of a call beside its changes: key, peer, reason and operation.
-	callBytes = 1 << 10
-	// chunkBytes is how much of older changes can share a chunk with the first call. The history drops whole chunks.
-	chunkBytes = 64 << 10
+	callBytes, chunkBytes = fsm.HistoryCallBytes, fsm.HistoryChunkBytes
 	// maxSortedRights is up to how many different roles and permissions a node sorts the grants of a call, which compresses them better.
 	maxSortedRights = 256
 )
 
 // checkUndoSize warns if the import may not fit into the history, which undo reads, and asks at a terminal. It reports whether it fits.
-func (o *options) checkUndoSize(c *api.Connection, cmd *cobra.Command, client clients, definitions [][]*changesv1.Change, entries []entry) (fits bool, err error) {
+func (o *options) checkUndoSize(c *api.Connection, cmd *cobra.Command, definitions [][]*changesv1.Change, entries []entry) (fits bool, err error) {
 	size := historyBytes(c.Project, entries) + chunkBytes
 	for _, changes := range definitions {
 		size += int64(callBytes + 4*proto.Size(&changesv1.ApplyRequest{Changes: changes})) // the history has ids beside the names
@@ -40,7 +33,7 @@ func (o *options) checkUndoSize(c *api.Connection, cmd *cobra.Command, client cl
 	if size <= fsm.MinHistoryBytes {
 		return true, nil
 	}
-	limit, isKnown, err := historyLimit(cmd.Context(), client)
+	limit, isKnown, err := c.HistoryLimit(cmd.Context())
 	if err != nil || size <= limit {
 		return err == nil, err
 	}
@@ -48,30 +41,14 @@ func (o *options) checkUndoSize(c *api.Connection, cmd *cobra.Command, client cl
 	if !isKnown {
 		keeps += " by default (this node is too old to report its limit)"
 	}
-	raised := fmt.Sprintf("%dMiB", (size+size/4)>>20+1) // with room for what others change meanwhile
 	cmd.PrintErrf("warning: this import is too large to undo: its changes take up to %s of history, and the cluster %s; it also evicts older changes\n",
 		cli.ByteSize(uint64(size)), keeps)
-	cmd.PrintErrln("hint: to be able to undo it, first raise the limit with a cluster key: " + cli.Command("history limits", nil, "--max-size", raised))
+	api.HintAtHistoryLimit(cmd, size)
 	if o.dryRun || !cli.IsTerminal(cmd.InOrStdin()) {
 		return false, nil
 	}
 	confirm := cli.Confirmation{Yes: o.confirm.Yes, Verb: "import"}
 	return false, confirm.Agree(cmd, "Import it anyway?", "this import is too large to undo")
-}
-
-// historyLimit returns the size limit of the cluster's history. A node of an earlier release tells only cluster keys.
-func historyLimit(ctx context.Context, client clients) (bytes int64, isKnown bool, err error) {
-	me, err := organisationv1.NewOrganisationServiceClient(client.node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{
-		Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
-	})
-	if err != nil || me.HistoryMaxBytes != nil {
-		return me.GetHistoryMaxBytes(), true, err
-	}
-	if me.GetOperator() {
-		limits, err := clusterv1.NewClusterServiceClient(client.node).GetHistoryLimits(ctx, &clusterv1.GetHistoryLimitsRequest{})
-		return limits.GetLimits().GetMaxBytes(), true, err
-	}
-	return fsm.DefaultHistoryBytes, false, nil
 }
 
 // historyBytes estimates how much history the entries take if each of them changes something. It encodes them as a node does, call by call.

@@ -1074,9 +1074,12 @@ type Effect struct {
 	TimedOut bool `protobuf:"varint,12,opt,name=timed_out,json=timedOut,proto3" json:"timed_out,omitempty"`
 	// True if a changed resource inherits from a linked resource whose grants the caller cannot read.
 	// Their principals are omitted, and more is true.
-	Redacted      *bool `protobuf:"varint,13,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Redacted *bool `protobuf:"varint,13,opt,name=redacted,proto3,oneof" json:"redacted,omitempty"`
+	// Set if the history cannot keep enough to undo the changes. For a removal or a move, this covers
+	// all the calls that it takes. Only the first page of a dry run of Apply has it.
+	TooLargeToUndo *TooLargeToUndo `protobuf:"bytes,14,opt,name=too_large_to_undo,json=tooLargeToUndo,proto3,oneof" json:"too_large_to_undo,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Effect) Reset() {
@@ -1200,6 +1203,88 @@ func (x *Effect) GetRedacted() bool {
 	return false
 }
 
+func (x *Effect) GetTooLargeToUndo() *TooLargeToUndo {
+	if x != nil {
+		return x.TooLargeToUndo
+	}
+	return nil
+}
+
+// TooLargeToUndo says why changes could not be undone.
+type TooLargeToUndo struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The size limit of the history, if the changes exceed it or incomplete is true.
+	HistoryMaxBytes *int64 `protobuf:"varint,1,opt,name=history_max_bytes,json=historyMaxBytes,proto3,oneof" json:"history_max_bytes,omitempty"`
+	// An estimate of the bytes that the changes take in the history. It is set with history_max_bytes
+	// if the caller may list who has access in the whole organisation.
+	HistoryBytes *int64 `protobuf:"varint,2,opt,name=history_bytes,json=historyBytes,proto3,oneof" json:"history_bytes,omitempty"`
+	// True if counting stopped early, at the work limit of a read or at the deadline, before it
+	// reached history_max_bytes. The changes may still fit.
+	Incomplete bool `protobuf:"varint,3,opt,name=incomplete,proto3" json:"incomplete,omitempty"`
+	// The deleted groups that have more members and grants than the history keeps, whatever its limit.
+	Groups        []string `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TooLargeToUndo) Reset() {
+	*x = TooLargeToUndo{}
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TooLargeToUndo) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TooLargeToUndo) ProtoMessage() {}
+
+func (x *TooLargeToUndo) ProtoReflect() protoreflect.Message {
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TooLargeToUndo.ProtoReflect.Descriptor instead.
+func (*TooLargeToUndo) Descriptor() ([]byte, []int) {
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *TooLargeToUndo) GetHistoryMaxBytes() int64 {
+	if x != nil && x.HistoryMaxBytes != nil {
+		return *x.HistoryMaxBytes
+	}
+	return 0
+}
+
+func (x *TooLargeToUndo) GetHistoryBytes() int64 {
+	if x != nil && x.HistoryBytes != nil {
+		return *x.HistoryBytes
+	}
+	return 0
+}
+
+func (x *TooLargeToUndo) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *TooLargeToUndo) GetGroups() []string {
+	if x != nil {
+		return x.Groups
+	}
+	return nil
+}
+
 // Difference is a permission that a principal would gain or lose on and below a resource, except
 // where the principal already had it or still keeps it. It also applies to the resources that
 // inherit from there through links, which are not listed separately.
@@ -1237,7 +1322,7 @@ type Difference struct {
 
 func (x *Difference) Reset() {
 	*x = Difference{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1334,7 @@ func (x *Difference) String() string {
 func (*Difference) ProtoMessage() {}
 
 func (x *Difference) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[6]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1347,7 @@ func (x *Difference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Difference.ProtoReflect.Descriptor instead.
 func (*Difference) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{6}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Difference) GetPrincipalId() string {
@@ -1394,7 +1479,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1406,7 +1491,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[7]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1419,7 +1504,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{7}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Result) GetResult() isResult_Result {
@@ -1951,7 +2036,7 @@ type RemovePrincipalRequest struct {
 
 func (x *RemovePrincipalRequest) Reset() {
 	*x = RemovePrincipalRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2048,7 @@ func (x *RemovePrincipalRequest) String() string {
 func (*RemovePrincipalRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[8]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2061,7 @@ func (x *RemovePrincipalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{8}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *RemovePrincipalRequest) GetProjectName() string {
@@ -2030,7 +2115,7 @@ type RemovePrincipalResponse struct {
 
 func (x *RemovePrincipalResponse) Reset() {
 	*x = RemovePrincipalResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2042,7 +2127,7 @@ func (x *RemovePrincipalResponse) String() string {
 func (*RemovePrincipalResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[9]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2055,7 +2140,7 @@ func (x *RemovePrincipalResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovePrincipalResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{9}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemovePrincipalResponse) GetRemoved() int32 {
@@ -2102,7 +2187,7 @@ type RemovePrincipalFromResourceRequest struct {
 
 func (x *RemovePrincipalFromResourceRequest) Reset() {
 	*x = RemovePrincipalFromResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2114,7 +2199,7 @@ func (x *RemovePrincipalFromResourceRequest) String() string {
 func (*RemovePrincipalFromResourceRequest) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[10]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2127,7 +2212,7 @@ func (x *RemovePrincipalFromResourceRequest) ProtoReflect() protoreflect.Message
 
 // Deprecated: Use RemovePrincipalFromResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{10}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemovePrincipalFromResourceRequest) GetProjectName() string {
@@ -2187,7 +2272,7 @@ type RemovePrincipalFromResourceResponse struct {
 
 func (x *RemovePrincipalFromResourceResponse) Reset() {
 	*x = RemovePrincipalFromResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2284,7 @@ func (x *RemovePrincipalFromResourceResponse) String() string {
 func (*RemovePrincipalFromResourceResponse) ProtoMessage() {}
 
 func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[11]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2297,7 @@ func (x *RemovePrincipalFromResourceResponse) ProtoReflect() protoreflect.Messag
 
 // Deprecated: Use RemovePrincipalFromResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemovePrincipalFromResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{11}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RemovePrincipalFromResourceResponse) GetRemoved() int32 {
@@ -2257,7 +2342,7 @@ type RemoveResourceRequest struct {
 
 func (x *RemoveResourceRequest) Reset() {
 	*x = RemoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2354,7 @@ func (x *RemoveResourceRequest) String() string {
 func (*RemoveResourceRequest) ProtoMessage() {}
 
 func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[12]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2367,7 @@ func (x *RemoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*RemoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{12}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RemoveResourceRequest) GetProjectName() string {
@@ -2345,7 +2430,7 @@ type RemoveResourceResponse struct {
 
 func (x *RemoveResourceResponse) Reset() {
 	*x = RemoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2357,7 +2442,7 @@ func (x *RemoveResourceResponse) String() string {
 func (*RemoveResourceResponse) ProtoMessage() {}
 
 func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[13]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2370,7 +2455,7 @@ func (x *RemoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*RemoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{13}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RemoveResourceResponse) GetRemoved() int32 {
@@ -2445,7 +2530,7 @@ type MoveResourceRequest struct {
 
 func (x *MoveResourceRequest) Reset() {
 	*x = MoveResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2457,7 +2542,7 @@ func (x *MoveResourceRequest) String() string {
 func (*MoveResourceRequest) ProtoMessage() {}
 
 func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[14]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2470,7 +2555,7 @@ func (x *MoveResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceRequest.ProtoReflect.Descriptor instead.
 func (*MoveResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{14}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *MoveResourceRequest) GetProjectName() string {
@@ -2531,7 +2616,7 @@ type MoveResourceResponse struct {
 
 func (x *MoveResourceResponse) Reset() {
 	*x = MoveResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2543,7 +2628,7 @@ func (x *MoveResourceResponse) String() string {
 func (*MoveResourceResponse) ProtoMessage() {}
 
 func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[15]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2556,7 +2641,7 @@ func (x *MoveResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveResourceResponse.ProtoReflect.Descriptor instead.
 func (*MoveResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{15}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *MoveResourceResponse) GetMoved() int32 {
@@ -2597,7 +2682,7 @@ type CloseResourceRequest struct {
 
 func (x *CloseResourceRequest) Reset() {
 	*x = CloseResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2609,7 +2694,7 @@ func (x *CloseResourceRequest) String() string {
 func (*CloseResourceRequest) ProtoMessage() {}
 
 func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[16]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2622,7 +2707,7 @@ func (x *CloseResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceRequest.ProtoReflect.Descriptor instead.
 func (*CloseResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{16}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CloseResourceRequest) GetProjectName() string {
@@ -2666,7 +2751,7 @@ type CloseResourceResponse struct {
 
 func (x *CloseResourceResponse) Reset() {
 	*x = CloseResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2678,7 +2763,7 @@ func (x *CloseResourceResponse) String() string {
 func (*CloseResourceResponse) ProtoMessage() {}
 
 func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[17]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2691,7 +2776,7 @@ func (x *CloseResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseResourceResponse.ProtoReflect.Descriptor instead.
 func (*CloseResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{17}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CloseResourceResponse) GetChanged() bool {
@@ -2725,7 +2810,7 @@ type OpenResourceRequest struct {
 
 func (x *OpenResourceRequest) Reset() {
 	*x = OpenResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2737,7 +2822,7 @@ func (x *OpenResourceRequest) String() string {
 func (*OpenResourceRequest) ProtoMessage() {}
 
 func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[18]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2750,7 +2835,7 @@ func (x *OpenResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceRequest.ProtoReflect.Descriptor instead.
 func (*OpenResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{18}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *OpenResourceRequest) GetProjectName() string {
@@ -2794,7 +2879,7 @@ type OpenResourceResponse struct {
 
 func (x *OpenResourceResponse) Reset() {
 	*x = OpenResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2806,7 +2891,7 @@ func (x *OpenResourceResponse) String() string {
 func (*OpenResourceResponse) ProtoMessage() {}
 
 func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[19]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2819,7 +2904,7 @@ func (x *OpenResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenResourceResponse.ProtoReflect.Descriptor instead.
 func (*OpenResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{19}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OpenResourceResponse) GetChanged() bool {
@@ -2877,7 +2962,7 @@ type UndoRequest struct {
 
 func (x *UndoRequest) Reset() {
 	*x = UndoRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2889,7 +2974,7 @@ func (x *UndoRequest) String() string {
 func (*UndoRequest) ProtoMessage() {}
 
 func (x *UndoRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[20]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2902,7 +2987,7 @@ func (x *UndoRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoRequest.ProtoReflect.Descriptor instead.
 func (*UndoRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{20}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *UndoRequest) GetProjectName() string {
@@ -3020,7 +3105,7 @@ type UndoResponse struct {
 
 func (x *UndoResponse) Reset() {
 	*x = UndoResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3032,7 +3117,7 @@ func (x *UndoResponse) String() string {
 func (*UndoResponse) ProtoMessage() {}
 
 func (x *UndoResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[21]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3045,7 +3130,7 @@ func (x *UndoResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoResponse.ProtoReflect.Descriptor instead.
 func (*UndoResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{21}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *UndoResponse) GetUndone() []*v14.Event {
@@ -3116,7 +3201,7 @@ type Conflict struct {
 
 func (x *Conflict) Reset() {
 	*x = Conflict{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3128,7 +3213,7 @@ func (x *Conflict) String() string {
 func (*Conflict) ProtoMessage() {}
 
 func (x *Conflict) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[22]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3141,7 +3226,7 @@ func (x *Conflict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Conflict.ProtoReflect.Descriptor instead.
 func (*Conflict) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{22}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Conflict) GetRevision() uint64 {
@@ -3189,7 +3274,7 @@ type UndeleteRequest struct {
 
 func (x *UndeleteRequest) Reset() {
 	*x = UndeleteRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3201,7 +3286,7 @@ func (x *UndeleteRequest) String() string {
 func (*UndeleteRequest) ProtoMessage() {}
 
 func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[23]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3214,7 +3299,7 @@ func (x *UndeleteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteRequest.ProtoReflect.Descriptor instead.
 func (*UndeleteRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{23}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *UndeleteRequest) GetProjectName() string {
@@ -3256,7 +3341,7 @@ type UndeleteResponse struct {
 
 func (x *UndeleteResponse) Reset() {
 	*x = UndeleteResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3268,7 +3353,7 @@ func (x *UndeleteResponse) String() string {
 func (*UndeleteResponse) ProtoMessage() {}
 
 func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[24]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3281,7 +3366,7 @@ func (x *UndeleteResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndeleteResponse.ProtoReflect.Descriptor instead.
 func (*UndeleteResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{24}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *UndeleteResponse) GetToken() string {
@@ -3335,7 +3420,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3432,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[25]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +3445,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{25}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ExportRequest) GetProjectName() string {
@@ -3467,7 +3552,7 @@ type ExportResponse struct {
 
 func (x *ExportResponse) Reset() {
 	*x = ExportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3479,7 +3564,7 @@ func (x *ExportResponse) String() string {
 func (*ExportResponse) ProtoMessage() {}
 
 func (x *ExportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[26]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3492,7 +3577,7 @@ func (x *ExportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportResponse.ProtoReflect.Descriptor instead.
 func (*ExportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{26}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ExportResponse) GetRows() []*Row {
@@ -3565,7 +3650,7 @@ type Restrictions struct {
 
 func (x *Restrictions) Reset() {
 	*x = Restrictions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3577,7 +3662,7 @@ func (x *Restrictions) String() string {
 func (*Restrictions) ProtoMessage() {}
 
 func (x *Restrictions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[27]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3590,7 +3675,7 @@ func (x *Restrictions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restrictions.ProtoReflect.Descriptor instead.
 func (*Restrictions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{27}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Restrictions) GetClosedResources() []string {
@@ -3646,7 +3731,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3743,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[28]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3756,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{28}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportRequest) GetProjectName() string {
@@ -3734,7 +3819,7 @@ type ImportResponse struct {
 
 func (x *ImportResponse) Reset() {
 	*x = ImportResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3746,7 +3831,7 @@ func (x *ImportResponse) String() string {
 func (*ImportResponse) ProtoMessage() {}
 
 func (x *ImportResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[29]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3759,7 +3844,7 @@ func (x *ImportResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportResponse.ProtoReflect.Descriptor instead.
 func (*ImportResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{29}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportResponse) GetRows() int32 {
@@ -3819,7 +3904,7 @@ type Line struct {
 
 func (x *Line) Reset() {
 	*x = Line{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3831,7 +3916,7 @@ func (x *Line) String() string {
 func (*Line) ProtoMessage() {}
 
 func (x *Line) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[30]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3844,7 +3929,7 @@ func (x *Line) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Line.ProtoReflect.Descriptor instead.
 func (*Line) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{30}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Line) GetPrincipal() string {
@@ -3941,7 +4026,7 @@ type Definitions struct {
 
 func (x *Definitions) Reset() {
 	*x = Definitions{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3953,7 +4038,7 @@ func (x *Definitions) String() string {
 func (*Definitions) ProtoMessage() {}
 
 func (x *Definitions) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[31]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3966,7 +4051,7 @@ func (x *Definitions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Definitions.ProtoReflect.Descriptor instead.
 func (*Definitions) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{31}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Definitions) GetPermissions() []*v11.CreatePermissionRequest {
@@ -4045,7 +4130,7 @@ type NamedResource struct {
 
 func (x *NamedResource) Reset() {
 	*x = NamedResource{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4057,7 +4142,7 @@ func (x *NamedResource) String() string {
 func (*NamedResource) ProtoMessage() {}
 
 func (x *NamedResource) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[32]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4070,7 +4155,7 @@ func (x *NamedResource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NamedResource.ProtoReflect.Descriptor instead.
 func (*NamedResource) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{32}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *NamedResource) GetResourceUri() string {
@@ -4102,7 +4187,7 @@ type ScopedRoleDefinition struct {
 
 func (x *ScopedRoleDefinition) Reset() {
 	*x = ScopedRoleDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4199,7 @@ func (x *ScopedRoleDefinition) String() string {
 func (*ScopedRoleDefinition) ProtoMessage() {}
 
 func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[33]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4212,7 @@ func (x *ScopedRoleDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedRoleDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedRoleDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{33}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ScopedRoleDefinition) GetRole() *v11.CreateRoleRequest {
@@ -4164,7 +4249,7 @@ type ScopedGroupDefinition struct {
 
 func (x *ScopedGroupDefinition) Reset() {
 	*x = ScopedGroupDefinition{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4176,7 +4261,7 @@ func (x *ScopedGroupDefinition) String() string {
 func (*ScopedGroupDefinition) ProtoMessage() {}
 
 func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[34]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4189,7 +4274,7 @@ func (x *ScopedGroupDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ScopedGroupDefinition.ProtoReflect.Descriptor instead.
 func (*ScopedGroupDefinition) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{34}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ScopedGroupDefinition) GetGroup() *v12.CreateGroupRequest {
@@ -4219,7 +4304,7 @@ type ConditionalRole struct {
 
 func (x *ConditionalRole) Reset() {
 	*x = ConditionalRole{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4231,7 +4316,7 @@ func (x *ConditionalRole) String() string {
 func (*ConditionalRole) ProtoMessage() {}
 
 func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[35]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4244,7 +4329,7 @@ func (x *ConditionalRole) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConditionalRole.ProtoReflect.Descriptor instead.
 func (*ConditionalRole) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{35}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ConditionalRole) GetRole() *v11.CreateRoleRequest {
@@ -4289,7 +4374,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4301,7 +4386,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[36]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4314,7 +4399,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{36}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Row) GetPrincipalId() string {
@@ -4401,7 +4486,7 @@ type LinkResourceRequest struct {
 
 func (x *LinkResourceRequest) Reset() {
 	*x = LinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4413,7 +4498,7 @@ func (x *LinkResourceRequest) String() string {
 func (*LinkResourceRequest) ProtoMessage() {}
 
 func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[37]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4426,7 +4511,7 @@ func (x *LinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*LinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{37}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *LinkResourceRequest) GetProjectName() string {
@@ -4486,7 +4571,7 @@ type LinkResourceResponse struct {
 
 func (x *LinkResourceResponse) Reset() {
 	*x = LinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4498,7 +4583,7 @@ func (x *LinkResourceResponse) String() string {
 func (*LinkResourceResponse) ProtoMessage() {}
 
 func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[38]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4511,7 +4596,7 @@ func (x *LinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*LinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{38}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *LinkResourceResponse) GetChanged() bool {
@@ -4554,7 +4639,7 @@ type UnlinkResourceRequest struct {
 
 func (x *UnlinkResourceRequest) Reset() {
 	*x = UnlinkResourceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4566,7 +4651,7 @@ func (x *UnlinkResourceRequest) String() string {
 func (*UnlinkResourceRequest) ProtoMessage() {}
 
 func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[39]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4579,7 +4664,7 @@ func (x *UnlinkResourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceRequest.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{39}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *UnlinkResourceRequest) GetProjectName() string {
@@ -4630,7 +4715,7 @@ type UnlinkResourceResponse struct {
 
 func (x *UnlinkResourceResponse) Reset() {
 	*x = UnlinkResourceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4642,7 +4727,7 @@ func (x *UnlinkResourceResponse) String() string {
 func (*UnlinkResourceResponse) ProtoMessage() {}
 
 func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[40]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4655,7 +4740,7 @@ func (x *UnlinkResourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnlinkResourceResponse.ProtoReflect.Descriptor instead.
 func (*UnlinkResourceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{40}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *UnlinkResourceResponse) GetChanged() bool {
@@ -4693,7 +4778,7 @@ type SetDisplayNameRequest struct {
 
 func (x *SetDisplayNameRequest) Reset() {
 	*x = SetDisplayNameRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4705,7 +4790,7 @@ func (x *SetDisplayNameRequest) String() string {
 func (*SetDisplayNameRequest) ProtoMessage() {}
 
 func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[41]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4718,7 +4803,7 @@ func (x *SetDisplayNameRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameRequest.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{41}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SetDisplayNameRequest) GetProjectName() string {
@@ -4769,7 +4854,7 @@ type SetDisplayNameResponse struct {
 
 func (x *SetDisplayNameResponse) Reset() {
 	*x = SetDisplayNameResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4781,7 +4866,7 @@ func (x *SetDisplayNameResponse) String() string {
 func (*SetDisplayNameResponse) ProtoMessage() {}
 
 func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[42]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4794,7 +4879,7 @@ func (x *SetDisplayNameResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetDisplayNameResponse.ProtoReflect.Descriptor instead.
 func (*SetDisplayNameResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{42}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SetDisplayNameResponse) GetChanged() bool {
@@ -4828,7 +4913,7 @@ type GetCursorRequest struct {
 
 func (x *GetCursorRequest) Reset() {
 	*x = GetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4840,7 +4925,7 @@ func (x *GetCursorRequest) String() string {
 func (*GetCursorRequest) ProtoMessage() {}
 
 func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[43]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4853,7 +4938,7 @@ func (x *GetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorRequest.ProtoReflect.Descriptor instead.
 func (*GetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{43}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *GetCursorRequest) GetProjectName() string {
@@ -4897,7 +4982,7 @@ type GetCursorResponse struct {
 
 func (x *GetCursorResponse) Reset() {
 	*x = GetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4909,7 +4994,7 @@ func (x *GetCursorResponse) String() string {
 func (*GetCursorResponse) ProtoMessage() {}
 
 func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[44]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4922,7 +5007,7 @@ func (x *GetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetCursorResponse.ProtoReflect.Descriptor instead.
 func (*GetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{44}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *GetCursorResponse) GetValue() string {
@@ -4956,7 +5041,7 @@ type SetCursorRequest struct {
 
 func (x *SetCursorRequest) Reset() {
 	*x = SetCursorRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4968,7 +5053,7 @@ func (x *SetCursorRequest) String() string {
 func (*SetCursorRequest) ProtoMessage() {}
 
 func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[45]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4981,7 +5066,7 @@ func (x *SetCursorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorRequest.ProtoReflect.Descriptor instead.
 func (*SetCursorRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{45}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *SetCursorRequest) GetProjectName() string {
@@ -5023,7 +5108,7 @@ type SetCursorResponse struct {
 
 func (x *SetCursorResponse) Reset() {
 	*x = SetCursorResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5035,7 +5120,7 @@ func (x *SetCursorResponse) String() string {
 func (*SetCursorResponse) ProtoMessage() {}
 
 func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[46]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5048,7 +5133,7 @@ func (x *SetCursorResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetCursorResponse.ProtoReflect.Descriptor instead.
 func (*SetCursorResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{46}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *SetCursorResponse) GetToken() string {
@@ -5073,7 +5158,7 @@ type ApplySequenceRequest struct {
 
 func (x *ApplySequenceRequest) Reset() {
 	*x = ApplySequenceRequest{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5085,7 +5170,7 @@ func (x *ApplySequenceRequest) String() string {
 func (*ApplySequenceRequest) ProtoMessage() {}
 
 func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[47]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5098,7 +5183,7 @@ func (x *ApplySequenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceRequest.ProtoReflect.Descriptor instead.
 func (*ApplySequenceRequest) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{47}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ApplySequenceRequest) GetProjectName() string {
@@ -5128,7 +5213,7 @@ type ApplySequenceResponse struct {
 
 func (x *ApplySequenceResponse) Reset() {
 	*x = ApplySequenceResponse{}
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5140,7 +5225,7 @@ func (x *ApplySequenceResponse) String() string {
 func (*ApplySequenceResponse) ProtoMessage() {}
 
 func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[48]
+	mi := &file_proto_changes_v1_changes_service_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5153,7 +5238,7 @@ func (x *ApplySequenceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ApplySequenceResponse.ProtoReflect.Descriptor instead.
 func (*ApplySequenceResponse) Descriptor() ([]byte, []int) {
-	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{48}
+	return file_proto_changes_v1_changes_service_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ApplySequenceResponse) GetResponses() []*ApplyResponse {
@@ -5250,7 +5335,7 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	"\aresults\x18\x01 \x03(\v2\x12.changes.v1.ResultR\aresults\x12\x14\n" +
 	"\x05token\x18\x02 \x01(\tR\x05token\x12/\n" +
 	"\x06effect\x18\x03 \x01(\v2\x12.changes.v1.EffectH\x00R\x06effect\x88\x01\x01B\t\n" +
-	"\a_effect\"\xd6\x04\n" +
+	"\a_effect\"\xb8\x05\n" +
 	"\x06Effect\x12\x18\n" +
 	"\againing\x18\x01 \x01(\x03R\againing\x12\x16\n" +
 	"\x06losing\x18\x02 \x01(\x03R\x06losing\x12\x12\n" +
@@ -5267,9 +5352,20 @@ const file_proto_changes_v1_changes_service_proto_rawDesc = "" +
 	" \x01(\x03R\x0fexpiringEarlier\x12%\n" +
 	"\x0eexpiring_later\x18\v \x01(\x03R\rexpiringLater\x12\x1b\n" +
 	"\ttimed_out\x18\f \x01(\bR\btimedOut\x12\x1f\n" +
-	"\bredacted\x18\r \x01(\bH\x01R\bredacted\x88\x01\x01B\r\n" +
+	"\bredacted\x18\r \x01(\bH\x01R\bredacted\x88\x01\x01\x12J\n" +
+	"\x11too_large_to_undo\x18\x0e \x01(\v2\x1a.changes.v1.TooLargeToUndoH\x02R\x0etooLargeToUndo\x88\x01\x01B\r\n" +
 	"\v_paginationB\v\n" +
-	"\t_redacted\"\xd8\x04\n" +
+	"\t_redactedB\x14\n" +
+	"\x12_too_large_to_undo\"\xcb\x01\n" +
+	"\x0eTooLargeToUndo\x12/\n" +
+	"\x11history_max_bytes\x18\x01 \x01(\x03H\x00R\x0fhistoryMaxBytes\x88\x01\x01\x12(\n" +
+	"\rhistory_bytes\x18\x02 \x01(\x03H\x01R\fhistoryBytes\x88\x01\x01\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x03 \x01(\bR\n" +
+	"incomplete\x12\x16\n" +
+	"\x06groups\x18\x04 \x03(\tR\x06groupsB\x14\n" +
+	"\x12_history_max_bytesB\x10\n" +
+	"\x0e_history_bytes\"\xd8\x04\n" +
 	"\n" +
 	"Difference\x12!\n" +
 	"\fprincipal_id\x18\x01 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -5662,7 +5758,7 @@ func file_proto_changes_v1_changes_service_proto_rawDescGZIP() []byte {
 	return file_proto_changes_v1_changes_service_proto_rawDescData
 }
 
-var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_proto_changes_v1_changes_service_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*ApplyRequest)(nil),                                        // 0: changes.v1.ApplyRequest
 	(*Condition)(nil),                                           // 1: changes.v1.Condition
@@ -5670,239 +5766,241 @@ var file_proto_changes_v1_changes_service_proto_goTypes = []any{
 	(*Change)(nil),                                              // 3: changes.v1.Change
 	(*ApplyResponse)(nil),                                       // 4: changes.v1.ApplyResponse
 	(*Effect)(nil),                                              // 5: changes.v1.Effect
-	(*Difference)(nil),                                          // 6: changes.v1.Difference
-	(*Result)(nil),                                              // 7: changes.v1.Result
-	(*RemovePrincipalRequest)(nil),                              // 8: changes.v1.RemovePrincipalRequest
-	(*RemovePrincipalResponse)(nil),                             // 9: changes.v1.RemovePrincipalResponse
-	(*RemovePrincipalFromResourceRequest)(nil),                  // 10: changes.v1.RemovePrincipalFromResourceRequest
-	(*RemovePrincipalFromResourceResponse)(nil),                 // 11: changes.v1.RemovePrincipalFromResourceResponse
-	(*RemoveResourceRequest)(nil),                               // 12: changes.v1.RemoveResourceRequest
-	(*RemoveResourceResponse)(nil),                              // 13: changes.v1.RemoveResourceResponse
-	(*MoveResourceRequest)(nil),                                 // 14: changes.v1.MoveResourceRequest
-	(*MoveResourceResponse)(nil),                                // 15: changes.v1.MoveResourceResponse
-	(*CloseResourceRequest)(nil),                                // 16: changes.v1.CloseResourceRequest
-	(*CloseResourceResponse)(nil),                               // 17: changes.v1.CloseResourceResponse
-	(*OpenResourceRequest)(nil),                                 // 18: changes.v1.OpenResourceRequest
-	(*OpenResourceResponse)(nil),                                // 19: changes.v1.OpenResourceResponse
-	(*UndoRequest)(nil),                                         // 20: changes.v1.UndoRequest
-	(*UndoResponse)(nil),                                        // 21: changes.v1.UndoResponse
-	(*Conflict)(nil),                                            // 22: changes.v1.Conflict
-	(*UndeleteRequest)(nil),                                     // 23: changes.v1.UndeleteRequest
-	(*UndeleteResponse)(nil),                                    // 24: changes.v1.UndeleteResponse
-	(*ExportRequest)(nil),                                       // 25: changes.v1.ExportRequest
-	(*ExportResponse)(nil),                                      // 26: changes.v1.ExportResponse
-	(*Restrictions)(nil),                                        // 27: changes.v1.Restrictions
-	(*ImportRequest)(nil),                                       // 28: changes.v1.ImportRequest
-	(*ImportResponse)(nil),                                      // 29: changes.v1.ImportResponse
-	(*Line)(nil),                                                // 30: changes.v1.Line
-	(*Definitions)(nil),                                         // 31: changes.v1.Definitions
-	(*NamedResource)(nil),                                       // 32: changes.v1.NamedResource
-	(*ScopedRoleDefinition)(nil),                                // 33: changes.v1.ScopedRoleDefinition
-	(*ScopedGroupDefinition)(nil),                               // 34: changes.v1.ScopedGroupDefinition
-	(*ConditionalRole)(nil),                                     // 35: changes.v1.ConditionalRole
-	(*Row)(nil),                                                 // 36: changes.v1.Row
-	(*LinkResourceRequest)(nil),                                 // 37: changes.v1.LinkResourceRequest
-	(*LinkResourceResponse)(nil),                                // 38: changes.v1.LinkResourceResponse
-	(*UnlinkResourceRequest)(nil),                               // 39: changes.v1.UnlinkResourceRequest
-	(*UnlinkResourceResponse)(nil),                              // 40: changes.v1.UnlinkResourceResponse
-	(*SetDisplayNameRequest)(nil),                               // 41: changes.v1.SetDisplayNameRequest
-	(*SetDisplayNameResponse)(nil),                              // 42: changes.v1.SetDisplayNameResponse
-	(*GetCursorRequest)(nil),                                    // 43: changes.v1.GetCursorRequest
-	(*GetCursorResponse)(nil),                                   // 44: changes.v1.GetCursorResponse
-	(*SetCursorRequest)(nil),                                    // 45: changes.v1.SetCursorRequest
-	(*SetCursorResponse)(nil),                                   // 46: changes.v1.SetCursorResponse
-	(*ApplySequenceRequest)(nil),                                // 47: changes.v1.ApplySequenceRequest
-	(*ApplySequenceResponse)(nil),                               // 48: changes.v1.ApplySequenceResponse
-	(*v1.PaginationRequest)(nil),                                // 49: pagination.v1.PaginationRequest
-	(*v11.CreatePermissionRequest)(nil),                         // 50: permissions.v1.CreatePermissionRequest
-	(*v11.UpdatePermissionRequest)(nil),                         // 51: permissions.v1.UpdatePermissionRequest
-	(*v11.DeletePermissionRequest)(nil),                         // 52: permissions.v1.DeletePermissionRequest
-	(*v11.CreateRoleRequest)(nil),                               // 53: permissions.v1.CreateRoleRequest
-	(*v11.UpdateRoleRequest)(nil),                               // 54: permissions.v1.UpdateRoleRequest
-	(*v11.DeleteRoleRequest)(nil),                               // 55: permissions.v1.DeleteRoleRequest
-	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 56: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 57: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	(*v12.CreateGroupRequest)(nil),                              // 58: access.v1.CreateGroupRequest
-	(*v12.DeleteGroupRequest)(nil),                              // 59: access.v1.DeleteGroupRequest
-	(*v12.AddGroupMembersRequest)(nil),                          // 60: access.v1.AddGroupMembersRequest
-	(*v12.RemoveGroupMembersRequest)(nil),                       // 61: access.v1.RemoveGroupMembersRequest
-	(*v13.CreateAPIKeyRequest)(nil),                             // 62: organisation.v1.CreateAPIKeyRequest
-	(*v13.InvalidateAPIKeyRequest)(nil),                         // 63: organisation.v1.InvalidateAPIKeyRequest
-	(*v12.SetRoleConditionsRequest)(nil),                        // 64: access.v1.SetRoleConditionsRequest
-	(*v12.StopPrincipalRequest)(nil),                            // 65: access.v1.StopPrincipalRequest
-	(*v12.StartPrincipalRequest)(nil),                           // 66: access.v1.StartPrincipalRequest
-	(*v13.CreateActorKeyRequest)(nil),                           // 67: organisation.v1.CreateActorKeyRequest
-	(*v12.CreateScopedRoleRequest)(nil),                         // 68: access.v1.CreateScopedRoleRequest
-	(*v12.CreateScopedGroupRequest)(nil),                        // 69: access.v1.CreateScopedGroupRequest
-	(*v1.PaginationResponse)(nil),                               // 70: pagination.v1.PaginationResponse
-	(*timestamppb.Timestamp)(nil),                               // 71: google.protobuf.Timestamp
-	(*v11.CreatePermissionResponse)(nil),                        // 72: permissions.v1.CreatePermissionResponse
-	(*v11.UpdatePermissionResponse)(nil),                        // 73: permissions.v1.UpdatePermissionResponse
-	(*v11.DeletePermissionResponse)(nil),                        // 74: permissions.v1.DeletePermissionResponse
-	(*v11.CreateRoleResponse)(nil),                              // 75: permissions.v1.CreateRoleResponse
-	(*v11.UpdateRoleResponse)(nil),                              // 76: permissions.v1.UpdateRoleResponse
-	(*v11.DeleteRoleResponse)(nil),                              // 77: permissions.v1.DeleteRoleResponse
-	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 78: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 79: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	(*v12.CreateGroupResponse)(nil),                             // 80: access.v1.CreateGroupResponse
-	(*v12.DeleteGroupResponse)(nil),                             // 81: access.v1.DeleteGroupResponse
-	(*v12.AddGroupMembersResponse)(nil),                         // 82: access.v1.AddGroupMembersResponse
-	(*v12.RemoveGroupMembersResponse)(nil),                      // 83: access.v1.RemoveGroupMembersResponse
-	(*v13.CreateAPIKeyResponse)(nil),                            // 84: organisation.v1.CreateAPIKeyResponse
-	(*v13.InvalidateAPIKeyResponse)(nil),                        // 85: organisation.v1.InvalidateAPIKeyResponse
-	(*v12.SetRoleConditionsResponse)(nil),                       // 86: access.v1.SetRoleConditionsResponse
-	(*v12.StopPrincipalResponse)(nil),                           // 87: access.v1.StopPrincipalResponse
-	(*v12.StartPrincipalResponse)(nil),                          // 88: access.v1.StartPrincipalResponse
-	(*v13.CreateActorKeyResponse)(nil),                          // 89: organisation.v1.CreateActorKeyResponse
-	(*v12.CreateScopedRoleResponse)(nil),                        // 90: access.v1.CreateScopedRoleResponse
-	(*v12.CreateScopedGroupResponse)(nil),                       // 91: access.v1.CreateScopedGroupResponse
-	(*v14.Event)(nil),                                           // 92: history.v1.Event
-	(v13.Consistency)(0),                                        // 93: organisation.v1.Consistency
-	(*v11.Link)(nil),                                            // 94: permissions.v1.Link
+	(*TooLargeToUndo)(nil),                                      // 6: changes.v1.TooLargeToUndo
+	(*Difference)(nil),                                          // 7: changes.v1.Difference
+	(*Result)(nil),                                              // 8: changes.v1.Result
+	(*RemovePrincipalRequest)(nil),                              // 9: changes.v1.RemovePrincipalRequest
+	(*RemovePrincipalResponse)(nil),                             // 10: changes.v1.RemovePrincipalResponse
+	(*RemovePrincipalFromResourceRequest)(nil),                  // 11: changes.v1.RemovePrincipalFromResourceRequest
+	(*RemovePrincipalFromResourceResponse)(nil),                 // 12: changes.v1.RemovePrincipalFromResourceResponse
+	(*RemoveResourceRequest)(nil),                               // 13: changes.v1.RemoveResourceRequest
+	(*RemoveResourceResponse)(nil),                              // 14: changes.v1.RemoveResourceResponse
+	(*MoveResourceRequest)(nil),                                 // 15: changes.v1.MoveResourceRequest
+	(*MoveResourceResponse)(nil),                                // 16: changes.v1.MoveResourceResponse
+	(*CloseResourceRequest)(nil),                                // 17: changes.v1.CloseResourceRequest
+	(*CloseResourceResponse)(nil),                               // 18: changes.v1.CloseResourceResponse
+	(*OpenResourceRequest)(nil),                                 // 19: changes.v1.OpenResourceRequest
+	(*OpenResourceResponse)(nil),                                // 20: changes.v1.OpenResourceResponse
+	(*UndoRequest)(nil),                                         // 21: changes.v1.UndoRequest
+	(*UndoResponse)(nil),                                        // 22: changes.v1.UndoResponse
+	(*Conflict)(nil),                                            // 23: changes.v1.Conflict
+	(*UndeleteRequest)(nil),                                     // 24: changes.v1.UndeleteRequest
+	(*UndeleteResponse)(nil),                                    // 25: changes.v1.UndeleteResponse
+	(*ExportRequest)(nil),                                       // 26: changes.v1.ExportRequest
+	(*ExportResponse)(nil),                                      // 27: changes.v1.ExportResponse
+	(*Restrictions)(nil),                                        // 28: changes.v1.Restrictions
+	(*ImportRequest)(nil),                                       // 29: changes.v1.ImportRequest
+	(*ImportResponse)(nil),                                      // 30: changes.v1.ImportResponse
+	(*Line)(nil),                                                // 31: changes.v1.Line
+	(*Definitions)(nil),                                         // 32: changes.v1.Definitions
+	(*NamedResource)(nil),                                       // 33: changes.v1.NamedResource
+	(*ScopedRoleDefinition)(nil),                                // 34: changes.v1.ScopedRoleDefinition
+	(*ScopedGroupDefinition)(nil),                               // 35: changes.v1.ScopedGroupDefinition
+	(*ConditionalRole)(nil),                                     // 36: changes.v1.ConditionalRole
+	(*Row)(nil),                                                 // 37: changes.v1.Row
+	(*LinkResourceRequest)(nil),                                 // 38: changes.v1.LinkResourceRequest
+	(*LinkResourceResponse)(nil),                                // 39: changes.v1.LinkResourceResponse
+	(*UnlinkResourceRequest)(nil),                               // 40: changes.v1.UnlinkResourceRequest
+	(*UnlinkResourceResponse)(nil),                              // 41: changes.v1.UnlinkResourceResponse
+	(*SetDisplayNameRequest)(nil),                               // 42: changes.v1.SetDisplayNameRequest
+	(*SetDisplayNameResponse)(nil),                              // 43: changes.v1.SetDisplayNameResponse
+	(*GetCursorRequest)(nil),                                    // 44: changes.v1.GetCursorRequest
+	(*GetCursorResponse)(nil),                                   // 45: changes.v1.GetCursorResponse
+	(*SetCursorRequest)(nil),                                    // 46: changes.v1.SetCursorRequest
+	(*SetCursorResponse)(nil),                                   // 47: changes.v1.SetCursorResponse
+	(*ApplySequenceRequest)(nil),                                // 48: changes.v1.ApplySequenceRequest
+	(*ApplySequenceResponse)(nil),                               // 49: changes.v1.ApplySequenceResponse
+	(*v1.PaginationRequest)(nil),                                // 50: pagination.v1.PaginationRequest
+	(*v11.CreatePermissionRequest)(nil),                         // 51: permissions.v1.CreatePermissionRequest
+	(*v11.UpdatePermissionRequest)(nil),                         // 52: permissions.v1.UpdatePermissionRequest
+	(*v11.DeletePermissionRequest)(nil),                         // 53: permissions.v1.DeletePermissionRequest
+	(*v11.CreateRoleRequest)(nil),                               // 54: permissions.v1.CreateRoleRequest
+	(*v11.UpdateRoleRequest)(nil),                               // 55: permissions.v1.UpdateRoleRequest
+	(*v11.DeleteRoleRequest)(nil),                               // 56: permissions.v1.DeleteRoleRequest
+	(*v11.GrantUserPermissionsAndRolesOnResourceRequest)(nil),   // 57: permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	(*v11.RevokeUserPermissionsAndRolesOnResourceRequest)(nil),  // 58: permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	(*v12.CreateGroupRequest)(nil),                              // 59: access.v1.CreateGroupRequest
+	(*v12.DeleteGroupRequest)(nil),                              // 60: access.v1.DeleteGroupRequest
+	(*v12.AddGroupMembersRequest)(nil),                          // 61: access.v1.AddGroupMembersRequest
+	(*v12.RemoveGroupMembersRequest)(nil),                       // 62: access.v1.RemoveGroupMembersRequest
+	(*v13.CreateAPIKeyRequest)(nil),                             // 63: organisation.v1.CreateAPIKeyRequest
+	(*v13.InvalidateAPIKeyRequest)(nil),                         // 64: organisation.v1.InvalidateAPIKeyRequest
+	(*v12.SetRoleConditionsRequest)(nil),                        // 65: access.v1.SetRoleConditionsRequest
+	(*v12.StopPrincipalRequest)(nil),                            // 66: access.v1.StopPrincipalRequest
+	(*v12.StartPrincipalRequest)(nil),                           // 67: access.v1.StartPrincipalRequest
+	(*v13.CreateActorKeyRequest)(nil),                           // 68: organisation.v1.CreateActorKeyRequest
+	(*v12.CreateScopedRoleRequest)(nil),                         // 69: access.v1.CreateScopedRoleRequest
+	(*v12.CreateScopedGroupRequest)(nil),                        // 70: access.v1.CreateScopedGroupRequest
+	(*v1.PaginationResponse)(nil),                               // 71: pagination.v1.PaginationResponse
+	(*timestamppb.Timestamp)(nil),                               // 72: google.protobuf.Timestamp
+	(*v11.CreatePermissionResponse)(nil),                        // 73: permissions.v1.CreatePermissionResponse
+	(*v11.UpdatePermissionResponse)(nil),                        // 74: permissions.v1.UpdatePermissionResponse
+	(*v11.DeletePermissionResponse)(nil),                        // 75: permissions.v1.DeletePermissionResponse
+	(*v11.CreateRoleResponse)(nil),                              // 76: permissions.v1.CreateRoleResponse
+	(*v11.UpdateRoleResponse)(nil),                              // 77: permissions.v1.UpdateRoleResponse
+	(*v11.DeleteRoleResponse)(nil),                              // 78: permissions.v1.DeleteRoleResponse
+	(*v11.GrantUserPermissionsAndRolesOnResourceResponse)(nil),  // 79: permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	(*v11.RevokeUserPermissionsAndRolesOnResourceResponse)(nil), // 80: permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	(*v12.CreateGroupResponse)(nil),                             // 81: access.v1.CreateGroupResponse
+	(*v12.DeleteGroupResponse)(nil),                             // 82: access.v1.DeleteGroupResponse
+	(*v12.AddGroupMembersResponse)(nil),                         // 83: access.v1.AddGroupMembersResponse
+	(*v12.RemoveGroupMembersResponse)(nil),                      // 84: access.v1.RemoveGroupMembersResponse
+	(*v13.CreateAPIKeyResponse)(nil),                            // 85: organisation.v1.CreateAPIKeyResponse
+	(*v13.InvalidateAPIKeyResponse)(nil),                        // 86: organisation.v1.InvalidateAPIKeyResponse
+	(*v12.SetRoleConditionsResponse)(nil),                       // 87: access.v1.SetRoleConditionsResponse
+	(*v12.StopPrincipalResponse)(nil),                           // 88: access.v1.StopPrincipalResponse
+	(*v12.StartPrincipalResponse)(nil),                          // 89: access.v1.StartPrincipalResponse
+	(*v13.CreateActorKeyResponse)(nil),                          // 90: organisation.v1.CreateActorKeyResponse
+	(*v12.CreateScopedRoleResponse)(nil),                        // 91: access.v1.CreateScopedRoleResponse
+	(*v12.CreateScopedGroupResponse)(nil),                       // 92: access.v1.CreateScopedGroupResponse
+	(*v14.Event)(nil),                                           // 93: history.v1.Event
+	(v13.Consistency)(0),                                        // 94: organisation.v1.Consistency
+	(*v11.Link)(nil),                                            // 95: permissions.v1.Link
 }
 var file_proto_changes_v1_changes_service_proto_depIdxs = []int32{
 	3,   // 0: changes.v1.ApplyRequest.changes:type_name -> changes.v1.Change
-	49,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	50,  // 1: changes.v1.ApplyRequest.pagination:type_name -> pagination.v1.PaginationRequest
 	2,   // 2: changes.v1.Condition.grant_exists:type_name -> changes.v1.GrantCondition
 	2,   // 3: changes.v1.Condition.grant_missing:type_name -> changes.v1.GrantCondition
-	50,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
-	51,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
-	52,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
-	53,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
-	54,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
-	55,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
-	56,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
-	57,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
-	58,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
-	59,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
-	60,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
-	61,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
-	62,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
-	63,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
-	8,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
-	12,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
-	14,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
-	23,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
+	51,  // 4: changes.v1.Change.create_permission:type_name -> permissions.v1.CreatePermissionRequest
+	52,  // 5: changes.v1.Change.update_permission:type_name -> permissions.v1.UpdatePermissionRequest
+	53,  // 6: changes.v1.Change.delete_permission:type_name -> permissions.v1.DeletePermissionRequest
+	54,  // 7: changes.v1.Change.create_role:type_name -> permissions.v1.CreateRoleRequest
+	55,  // 8: changes.v1.Change.update_role:type_name -> permissions.v1.UpdateRoleRequest
+	56,  // 9: changes.v1.Change.delete_role:type_name -> permissions.v1.DeleteRoleRequest
+	57,  // 10: changes.v1.Change.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceRequest
+	58,  // 11: changes.v1.Change.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceRequest
+	59,  // 12: changes.v1.Change.create_group:type_name -> access.v1.CreateGroupRequest
+	60,  // 13: changes.v1.Change.delete_group:type_name -> access.v1.DeleteGroupRequest
+	61,  // 14: changes.v1.Change.add_members:type_name -> access.v1.AddGroupMembersRequest
+	62,  // 15: changes.v1.Change.remove_members:type_name -> access.v1.RemoveGroupMembersRequest
+	63,  // 16: changes.v1.Change.create_key:type_name -> organisation.v1.CreateAPIKeyRequest
+	64,  // 17: changes.v1.Change.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyRequest
+	9,   // 18: changes.v1.Change.remove_principal:type_name -> changes.v1.RemovePrincipalRequest
+	13,  // 19: changes.v1.Change.remove_resource:type_name -> changes.v1.RemoveResourceRequest
+	15,  // 20: changes.v1.Change.move_resource:type_name -> changes.v1.MoveResourceRequest
+	24,  // 21: changes.v1.Change.undelete:type_name -> changes.v1.UndeleteRequest
 	1,   // 22: changes.v1.Change.require:type_name -> changes.v1.Condition
-	16,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
-	18,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
-	64,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
-	65,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
-	66,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
-	67,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
-	68,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
-	69,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
-	10,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
-	37,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
-	39,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
-	41,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
-	45,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
-	7,   // 36: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
+	17,  // 23: changes.v1.Change.close_resource:type_name -> changes.v1.CloseResourceRequest
+	19,  // 24: changes.v1.Change.open_resource:type_name -> changes.v1.OpenResourceRequest
+	65,  // 25: changes.v1.Change.set_role_conditions:type_name -> access.v1.SetRoleConditionsRequest
+	66,  // 26: changes.v1.Change.stop_principal:type_name -> access.v1.StopPrincipalRequest
+	67,  // 27: changes.v1.Change.start_principal:type_name -> access.v1.StartPrincipalRequest
+	68,  // 28: changes.v1.Change.create_actor_key:type_name -> organisation.v1.CreateActorKeyRequest
+	69,  // 29: changes.v1.Change.create_scoped_role:type_name -> access.v1.CreateScopedRoleRequest
+	70,  // 30: changes.v1.Change.create_scoped_group:type_name -> access.v1.CreateScopedGroupRequest
+	11,  // 31: changes.v1.Change.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceRequest
+	38,  // 32: changes.v1.Change.link_resource:type_name -> changes.v1.LinkResourceRequest
+	40,  // 33: changes.v1.Change.unlink_resource:type_name -> changes.v1.UnlinkResourceRequest
+	42,  // 34: changes.v1.Change.set_display_name:type_name -> changes.v1.SetDisplayNameRequest
+	46,  // 35: changes.v1.Change.set_cursor:type_name -> changes.v1.SetCursorRequest
+	8,   // 36: changes.v1.ApplyResponse.results:type_name -> changes.v1.Result
 	5,   // 37: changes.v1.ApplyResponse.effect:type_name -> changes.v1.Effect
-	6,   // 38: changes.v1.Effect.differences:type_name -> changes.v1.Difference
-	70,  // 39: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
-	6,   // 40: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
-	6,   // 41: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
-	71,  // 42: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
-	71,  // 43: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
-	71,  // 44: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
-	72,  // 45: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
-	73,  // 46: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
-	74,  // 47: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
-	75,  // 48: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
-	76,  // 49: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
-	77,  // 50: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
-	78,  // 51: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
-	79,  // 52: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
-	80,  // 53: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
-	81,  // 54: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
-	82,  // 55: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
-	83,  // 56: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
-	84,  // 57: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
-	85,  // 58: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
-	9,   // 59: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
-	13,  // 60: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
-	15,  // 61: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
-	24,  // 62: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
-	17,  // 63: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
-	19,  // 64: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
-	86,  // 65: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
-	87,  // 66: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
-	88,  // 67: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
-	89,  // 68: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
-	90,  // 69: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
-	91,  // 70: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
-	11,  // 71: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
-	38,  // 72: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
-	40,  // 73: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
-	42,  // 74: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
-	46,  // 75: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
-	71,  // 76: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
-	49,  // 77: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	92,  // 78: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
-	22,  // 79: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
-	5,   // 80: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
-	49,  // 81: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	93,  // 82: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
-	36,  // 83: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
-	70,  // 84: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	31,  // 85: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
-	27,  // 86: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
-	36,  // 87: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
-	50,  // 88: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
-	53,  // 89: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
-	58,  // 90: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
-	35,  // 91: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
-	33,  // 92: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
-	34,  // 93: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
-	94,  // 94: changes.v1.Definitions.links:type_name -> permissions.v1.Link
-	32,  // 95: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
-	53,  // 96: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
-	58,  // 97: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
-	53,  // 98: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
-	71,  // 99: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
-	93,  // 100: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
-	0,   // 101: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
-	4,   // 102: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
-	0,   // 103: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
-	8,   // 104: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
-	10,  // 105: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
-	12,  // 106: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
-	14,  // 107: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
-	16,  // 108: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
-	18,  // 109: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
-	20,  // 110: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
-	23,  // 111: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
-	25,  // 112: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
-	28,  // 113: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
-	37,  // 114: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
-	39,  // 115: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
-	41,  // 116: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
-	43,  // 117: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
-	45,  // 118: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
-	47,  // 119: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
-	4,   // 120: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
-	9,   // 121: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
-	11,  // 122: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
-	13,  // 123: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
-	15,  // 124: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
-	17,  // 125: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
-	19,  // 126: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
-	21,  // 127: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
-	24,  // 128: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
-	26,  // 129: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
-	29,  // 130: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
-	38,  // 131: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
-	40,  // 132: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
-	42,  // 133: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
-	44,  // 134: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
-	46,  // 135: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
-	48,  // 136: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
-	120, // [120:137] is the sub-list for method output_type
-	103, // [103:120] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	7,   // 38: changes.v1.Effect.differences:type_name -> changes.v1.Difference
+	71,  // 39: changes.v1.Effect.pagination:type_name -> pagination.v1.PaginationResponse
+	7,   // 40: changes.v1.Effect.moved_differences:type_name -> changes.v1.Difference
+	7,   // 41: changes.v1.Effect.expiry_differences:type_name -> changes.v1.Difference
+	6,   // 42: changes.v1.Effect.too_large_to_undo:type_name -> changes.v1.TooLargeToUndo
+	72,  // 43: changes.v1.Difference.until:type_name -> google.protobuf.Timestamp
+	72,  // 44: changes.v1.Difference.previous_until:type_name -> google.protobuf.Timestamp
+	72,  // 45: changes.v1.Difference.gained_until:type_name -> google.protobuf.Timestamp
+	73,  // 46: changes.v1.Result.create_permission:type_name -> permissions.v1.CreatePermissionResponse
+	74,  // 47: changes.v1.Result.update_permission:type_name -> permissions.v1.UpdatePermissionResponse
+	75,  // 48: changes.v1.Result.delete_permission:type_name -> permissions.v1.DeletePermissionResponse
+	76,  // 49: changes.v1.Result.create_role:type_name -> permissions.v1.CreateRoleResponse
+	77,  // 50: changes.v1.Result.update_role:type_name -> permissions.v1.UpdateRoleResponse
+	78,  // 51: changes.v1.Result.delete_role:type_name -> permissions.v1.DeleteRoleResponse
+	79,  // 52: changes.v1.Result.grant:type_name -> permissions.v1.GrantUserPermissionsAndRolesOnResourceResponse
+	80,  // 53: changes.v1.Result.revoke:type_name -> permissions.v1.RevokeUserPermissionsAndRolesOnResourceResponse
+	81,  // 54: changes.v1.Result.create_group:type_name -> access.v1.CreateGroupResponse
+	82,  // 55: changes.v1.Result.delete_group:type_name -> access.v1.DeleteGroupResponse
+	83,  // 56: changes.v1.Result.add_members:type_name -> access.v1.AddGroupMembersResponse
+	84,  // 57: changes.v1.Result.remove_members:type_name -> access.v1.RemoveGroupMembersResponse
+	85,  // 58: changes.v1.Result.create_key:type_name -> organisation.v1.CreateAPIKeyResponse
+	86,  // 59: changes.v1.Result.invalidate_key:type_name -> organisation.v1.InvalidateAPIKeyResponse
+	10,  // 60: changes.v1.Result.remove_principal:type_name -> changes.v1.RemovePrincipalResponse
+	14,  // 61: changes.v1.Result.remove_resource:type_name -> changes.v1.RemoveResourceResponse
+	16,  // 62: changes.v1.Result.move_resource:type_name -> changes.v1.MoveResourceResponse
+	25,  // 63: changes.v1.Result.undelete:type_name -> changes.v1.UndeleteResponse
+	18,  // 64: changes.v1.Result.close_resource:type_name -> changes.v1.CloseResourceResponse
+	20,  // 65: changes.v1.Result.open_resource:type_name -> changes.v1.OpenResourceResponse
+	87,  // 66: changes.v1.Result.set_role_conditions:type_name -> access.v1.SetRoleConditionsResponse
+	88,  // 67: changes.v1.Result.stop_principal:type_name -> access.v1.StopPrincipalResponse
+	89,  // 68: changes.v1.Result.start_principal:type_name -> access.v1.StartPrincipalResponse
+	90,  // 69: changes.v1.Result.create_actor_key:type_name -> organisation.v1.CreateActorKeyResponse
+	91,  // 70: changes.v1.Result.create_scoped_role:type_name -> access.v1.CreateScopedRoleResponse
+	92,  // 71: changes.v1.Result.create_scoped_group:type_name -> access.v1.CreateScopedGroupResponse
+	12,  // 72: changes.v1.Result.remove_principal_from_resource:type_name -> changes.v1.RemovePrincipalFromResourceResponse
+	39,  // 73: changes.v1.Result.link_resource:type_name -> changes.v1.LinkResourceResponse
+	41,  // 74: changes.v1.Result.unlink_resource:type_name -> changes.v1.UnlinkResourceResponse
+	43,  // 75: changes.v1.Result.set_display_name:type_name -> changes.v1.SetDisplayNameResponse
+	47,  // 76: changes.v1.Result.set_cursor:type_name -> changes.v1.SetCursorResponse
+	72,  // 77: changes.v1.UndoRequest.since:type_name -> google.protobuf.Timestamp
+	50,  // 78: changes.v1.UndoRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	93,  // 79: changes.v1.UndoResponse.undone:type_name -> history.v1.Event
+	23,  // 80: changes.v1.UndoResponse.conflicts:type_name -> changes.v1.Conflict
+	5,   // 81: changes.v1.UndoResponse.effect:type_name -> changes.v1.Effect
+	50,  // 82: changes.v1.ExportRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	94,  // 83: changes.v1.ExportRequest.consistency:type_name -> organisation.v1.Consistency
+	37,  // 84: changes.v1.ExportResponse.rows:type_name -> changes.v1.Row
+	71,  // 85: changes.v1.ExportResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	32,  // 86: changes.v1.ExportResponse.definitions:type_name -> changes.v1.Definitions
+	28,  // 87: changes.v1.ExportResponse.restrictions:type_name -> changes.v1.Restrictions
+	37,  // 88: changes.v1.ImportRequest.rows:type_name -> changes.v1.Row
+	51,  // 89: changes.v1.Definitions.permissions:type_name -> permissions.v1.CreatePermissionRequest
+	54,  // 90: changes.v1.Definitions.roles:type_name -> permissions.v1.CreateRoleRequest
+	59,  // 91: changes.v1.Definitions.groups:type_name -> access.v1.CreateGroupRequest
+	36,  // 92: changes.v1.Definitions.conditional_roles:type_name -> changes.v1.ConditionalRole
+	34,  // 93: changes.v1.Definitions.scoped_roles:type_name -> changes.v1.ScopedRoleDefinition
+	35,  // 94: changes.v1.Definitions.scoped_groups:type_name -> changes.v1.ScopedGroupDefinition
+	95,  // 95: changes.v1.Definitions.links:type_name -> permissions.v1.Link
+	33,  // 96: changes.v1.Definitions.display_names:type_name -> changes.v1.NamedResource
+	54,  // 97: changes.v1.ScopedRoleDefinition.role:type_name -> permissions.v1.CreateRoleRequest
+	59,  // 98: changes.v1.ScopedGroupDefinition.group:type_name -> access.v1.CreateGroupRequest
+	54,  // 99: changes.v1.ConditionalRole.role:type_name -> permissions.v1.CreateRoleRequest
+	72,  // 100: changes.v1.Row.until:type_name -> google.protobuf.Timestamp
+	94,  // 101: changes.v1.GetCursorRequest.consistency:type_name -> organisation.v1.Consistency
+	0,   // 102: changes.v1.ApplySequenceRequest.transactions:type_name -> changes.v1.ApplyRequest
+	4,   // 103: changes.v1.ApplySequenceResponse.responses:type_name -> changes.v1.ApplyResponse
+	0,   // 104: changes.v1.ChangesService.Apply:input_type -> changes.v1.ApplyRequest
+	9,   // 105: changes.v1.ChangesService.RemovePrincipal:input_type -> changes.v1.RemovePrincipalRequest
+	11,  // 106: changes.v1.ChangesService.RemovePrincipalFromResource:input_type -> changes.v1.RemovePrincipalFromResourceRequest
+	13,  // 107: changes.v1.ChangesService.RemoveResource:input_type -> changes.v1.RemoveResourceRequest
+	15,  // 108: changes.v1.ChangesService.MoveResource:input_type -> changes.v1.MoveResourceRequest
+	17,  // 109: changes.v1.ChangesService.CloseResource:input_type -> changes.v1.CloseResourceRequest
+	19,  // 110: changes.v1.ChangesService.OpenResource:input_type -> changes.v1.OpenResourceRequest
+	21,  // 111: changes.v1.ChangesService.Undo:input_type -> changes.v1.UndoRequest
+	24,  // 112: changes.v1.ChangesService.Undelete:input_type -> changes.v1.UndeleteRequest
+	26,  // 113: changes.v1.ChangesService.Export:input_type -> changes.v1.ExportRequest
+	29,  // 114: changes.v1.ChangesService.Import:input_type -> changes.v1.ImportRequest
+	38,  // 115: changes.v1.ChangesService.LinkResource:input_type -> changes.v1.LinkResourceRequest
+	40,  // 116: changes.v1.ChangesService.UnlinkResource:input_type -> changes.v1.UnlinkResourceRequest
+	42,  // 117: changes.v1.ChangesService.SetDisplayName:input_type -> changes.v1.SetDisplayNameRequest
+	44,  // 118: changes.v1.ChangesService.GetCursor:input_type -> changes.v1.GetCursorRequest
+	46,  // 119: changes.v1.ChangesService.SetCursor:input_type -> changes.v1.SetCursorRequest
+	48,  // 120: changes.v1.ChangesService.ApplySequence:input_type -> changes.v1.ApplySequenceRequest
+	4,   // 121: changes.v1.ChangesService.Apply:output_type -> changes.v1.ApplyResponse
+	10,  // 122: changes.v1.ChangesService.RemovePrincipal:output_type -> changes.v1.RemovePrincipalResponse
+	12,  // 123: changes.v1.ChangesService.RemovePrincipalFromResource:output_type -> changes.v1.RemovePrincipalFromResourceResponse
+	14,  // 124: changes.v1.ChangesService.RemoveResource:output_type -> changes.v1.RemoveResourceResponse
+	16,  // 125: changes.v1.ChangesService.MoveResource:output_type -> changes.v1.MoveResourceResponse
+	18,  // 126: changes.v1.ChangesService.CloseResource:output_type -> changes.v1.CloseResourceResponse
+	20,  // 127: changes.v1.ChangesService.OpenResource:output_type -> changes.v1.OpenResourceResponse
+	22,  // 128: changes.v1.ChangesService.Undo:output_type -> changes.v1.UndoResponse
+	25,  // 129: changes.v1.ChangesService.Undelete:output_type -> changes.v1.UndeleteResponse
+	27,  // 130: changes.v1.ChangesService.Export:output_type -> changes.v1.ExportResponse
+	30,  // 131: changes.v1.ChangesService.Import:output_type -> changes.v1.ImportResponse
+	39,  // 132: changes.v1.ChangesService.LinkResource:output_type -> changes.v1.LinkResourceResponse
+	41,  // 133: changes.v1.ChangesService.UnlinkResource:output_type -> changes.v1.UnlinkResourceResponse
+	43,  // 134: changes.v1.ChangesService.SetDisplayName:output_type -> changes.v1.SetDisplayNameResponse
+	45,  // 135: changes.v1.ChangesService.GetCursor:output_type -> changes.v1.GetCursorResponse
+	47,  // 136: changes.v1.ChangesService.SetCursor:output_type -> changes.v1.SetCursorResponse
+	49,  // 137: changes.v1.ChangesService.ApplySequence:output_type -> changes.v1.ApplySequenceResponse
+	121, // [121:138] is the sub-list for method output_type
+	104, // [104:121] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_proto_changes_v1_changes_service_proto_init() }
@@ -5954,7 +6052,8 @@ func file_proto_changes_v1_changes_service_proto_init() {
 	file_proto_changes_v1_changes_service_proto_msgTypes[4].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[5].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[6].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{
+	file_proto_changes_v1_changes_service_proto_msgTypes[7].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[8].OneofWrappers = []any{
 		(*Result_CreatePermission)(nil),
 		(*Result_UpdatePermission)(nil),
 		(*Result_DeletePermission)(nil),
@@ -5987,29 +6086,29 @@ func file_proto_changes_v1_changes_service_proto_init() {
 		(*Result_SetDisplayName)(nil),
 		(*Result_SetCursor)(nil),
 	}
-	file_proto_changes_v1_changes_service_proto_msgTypes[9].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[11].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[13].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[15].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[17].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[19].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[10].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[12].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[14].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[16].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[18].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[20].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[25].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[21].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[26].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[29].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[27].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[30].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[36].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[31].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[37].OneofWrappers = []any{}
 	file_proto_changes_v1_changes_service_proto_msgTypes[38].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[40].OneofWrappers = []any{}
-	file_proto_changes_v1_changes_service_proto_msgTypes[42].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[39].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[41].OneofWrappers = []any{}
+	file_proto_changes_v1_changes_service_proto_msgTypes[43].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_changes_v1_changes_service_proto_rawDesc), len(file_proto_changes_v1_changes_service_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -190,6 +190,8 @@ export interface Effect {
   expiring_later?: string;
   /** Whether the preview ran out of time, and so is incomplete. */
   timed_out?: boolean;
+  /** Set if the history cannot keep enough to undo the changes. */
+  too_large_to_undo?: { history_max_bytes?: string | null; incomplete: boolean; groups: string[] } | null;
   /** Whether it omits grants on linked resources that the caller cannot read. */
   redacted?: boolean | null;
 }

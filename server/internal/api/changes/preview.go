@@ -33,9 +33,12 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 		defer cancel()
 	}
 	c.ReleaseTurn() // with a turn of its own, this would wait for another
+	told := &changesv1.Effect{More: t.more, Pagination: &paginationv1.PaginationResponse{}}
+	if _, isApply := c.Request.(*changesv1.ApplyRequest); isApply && page.GetCursor() == "" {
+		told.TooLargeToUndo = s.tooLargeToUndo(ctx, c, t)
+	}
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
-	told := &changesv1.Effect{More: t.more, Pagination: &paginationv1.PaginationResponse{}}
 	p := newEffectPage(c, mayList, told, limit, behind)
 	t.addImpacts(w, c, p)
 	if p.hasNext {
@@ -48,6 +51,28 @@ func (s *Service) effect(ctx context.Context, c *rpc.Call, t *transaction, page 
 		told.More = true
 	}
 	return told, nil
+}
+
+// tooLargeToUndo returns nil if the history can keep the changes. It has its own budget, to leave the list of who loses access
+// a whole one. The size covers records that a tenant's key may not read, so such a key gets only the verdict.
+func (s *Service) tooLargeToUndo(ctx context.Context, c *rpc.Call, t *transaction) *changesv1.TooLargeToUndo {
+	w := s.reader.Work(ctx, c)
+	defer w.Done()
+	var unfinished []fsm.Body
+	for i := 0; t.more && i < len(t.parts); i++ {
+		unfinished = append(unfinished, t.parts[i].command.Body)
+	}
+	bytes, groups := t.dryRun.UndoSize(unfinished, w.Budget)
+	told, limit := &changesv1.TooLargeToUndo{Groups: groups}, c.State.HistoryLimits().Bytes
+	if bytes > limit || w.Err() != nil {
+		told.HistoryMaxBytes, told.Incomplete = &limit, bytes <= limit
+		if c.MaySee("principal.list") && c.MaySee("principal.assignment.list", "principal") {
+			told.HistoryBytes = &bytes
+		}
+	} else if len(groups) == 0 {
+		return nil
+	}
+	return told
 }
 
 // addImpacts adds what the changes so far would come to: project by project, and there by principal. Those of moved resources come first,

@@ -5,7 +5,7 @@ import type { Difference, Effect } from '../messages';
 import { messageOf } from '../problems';
 import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
-import { count, inText } from '../words';
+import { bytes, count, inText } from '../words';
 import { Redacted } from './links';
 import { Among, If, Listed, Name, NamedResource, PermissionName, Principal, Resource, Unlinking, Until } from './names';
 
@@ -47,6 +47,12 @@ function wordsOf(effect: Effect): string {
     parts.join(', ') ||
     (more ? 'nobody gains or loses access in the part that was previewed' : 'nobody gains or loses access')
   );
+}
+
+function tooLarge({ history_max_bytes: limit, incomplete, groups }: NonNullable<Effect['too_large_to_undo']>): string {
+  if (groups.length)
+    return `This is too large to undo: the history cannot keep all members and grants of ${groups.map(inText).join(', ')}.`;
+  return `This ${incomplete ? 'may be' : 'is'} too large to undo: the cluster keeps ${bytes(limit ?? 0)} of history.`;
 }
 
 /** sentence capitalizes the first word, unless it is the name of a group. */
@@ -93,6 +99,7 @@ export function Tried({ about, read }: { about: string; read: Try }) {
         )}
       </p>
       {pages.data && effect?.redacted && <Redacted>Other principals may gain or lose access.</Redacted>}
+      {pages.data && effect?.too_large_to_undo && <p class="warning">{tooLarge(effect.too_large_to_undo)}</p>}
       <Differences pages={pages} />
     </section>
   );
