@@ -50,6 +50,7 @@ type batch struct {
 	checkpoint  bool
 	changes     []Change // of the current command
 	causes      []Cause  // of these changes
+	hidden      hidden   // what else it did
 	unchanged   []Since  // since when nothing may have changed that matters to them
 	kept        int      // the bytes of deleted groups in them
 	entry       []byte   // the last entry of the history; its memory is used again
@@ -96,28 +97,30 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 	if u := c.Envelope.Undo; u != nil && u.Hold != 0 && r.Err == nil {
 		b.holdHistory(u.Hold)
 	}
-	b.record(c, r.Changes)
+	if r.Err == nil || len(r.Changes) > 0 {
+		b.record(c, r.Changes)
+	}
 	b.remember(&c.Envelope, &r)
 	return r
 }
 
 // execute authorizes the command and carries it out.
 func (b *batch) execute(c *Command) Result {
-	b.changes, b.causes, b.unchanged, b.kept, b.failsInLog = nil, nil, nil, 0, false
+	b.changes, b.causes, b.hidden, b.unchanged, b.kept, b.failsInLog = nil, nil, hidden{}, nil, 0, false
 	b.escalations = escalations{}
 	if err := b.authorize(c); err != nil {
 		return failed(err)
 	}
-	if c.Envelope.Undo != nil { // tested here, since requireNoRace allocates
-		if err := b.requireNoRace(c); err != nil {
-			return failed(err)
-		}
+	var r Result
+	if c.Envelope.Undo != nil {
+		r = b.undo(c)
+	} else {
+		r = c.Body.apply(b)
 	}
-	r := c.Body.apply(b)
 	if r.Err == nil {
 		r.Changes = b.changes
 	} else {
-		b.causes = nil
+		b.causes, b.hidden = nil, hidden{}
 	}
 	return r
 }

@@ -23,6 +23,9 @@ func (c *CloseResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
+	if p.IsClosed(uri) != c.Opened {
+		b.noOp(p.ID, Record{Type: TypeResource, On: uri})
+	}
 	if c.Opened {
 		if err := b.mayOpen(o, p, uri); err != nil {
 			return failed(err)

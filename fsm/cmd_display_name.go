@@ -87,6 +87,9 @@ func (c *SetDisplayName) apply(b *batch) Result {
 	if err := b.checkQuotas(o, Usage{Bytes: p.growthBy(named)}); err != nil {
 		return failed(err)
 	}
+	if p.DisplayName(uri) == c.Name {
+		b.noOp(p.ID, Record{Type: TypeDisplayName, On: uri})
+	}
 	b.setDisplayName(c.Scope, p, named)
 	return Result{}
 }

@@ -22,11 +22,14 @@ func isLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || un
 // changeExpiries gives permissions and roles of a grant another expiry, and reports it.
 func (b *batch) changeExpiries(o *organisationDraft, d *projectDraft, principal, pattern string, numbers []number, escalates bool) {
 	for expiry, moved := range d.groupByExpiry(principal, pattern, numbers) {
-		b.changed(Change{
+		c := Change{
 			Action: Updated, Type: TypeGrant, Scope: Scope{o.ID, d.ID},
 			Grant:   Grant{principal, pattern, d.permissions.existing(moved), d.roles.existing(moved)},
 			Content: Content{Until: b.until}, Before: Content{Until: expiry}, Escalation: escalates && b.escalates(d, moved),
-		})
+		}
+		if b.hide(d, c, moved); c.Grant.HoldsAnything() || !b.state.HasExactHistory() {
+			b.changed(c)
+		}
 	}
 	for _, n := range numbers {
 		d.setExpiry(grantExpiry(principal, pattern, n), b.until)

@@ -47,6 +47,10 @@ func (b *batch) putGrant(o *organisationDraft, p *projectDraft, principal, patte
 	if err := firstOf(err, b.checkQuotas(o, growth)); err != nil {
 		return err
 	}
+	if len(added) < len(numbers) {
+		held := packed.Without(numbers, added)
+		b.grantNoOps(p, principal, pattern, p.changingExpiry(principal, pattern, held, func(expiry int64) bool { return !isLater(b.until, expiry) }))
+	}
 	b.give(o, p, principal, pattern, all, added, numbers)
 	return nil
 }
@@ -126,6 +130,7 @@ func (c *Revoke) apply(b *batch) Result {
 func (b *batch) revoke(o *organisationDraft, p *projectDraft, principal, pattern string, numbers []number) {
 	value, ok := p.builder.Get(principal, pattern)
 	if !ok || p.isDeletedGroup(principal) {
+		b.grantNoOps(p, principal, pattern, numbers)
 		return
 	}
 	held := p.withoutDeletedForGood(packed.Set(value))
@@ -133,10 +138,14 @@ func (b *batch) revoke(o *organisationDraft, p *projectDraft, principal, pattern
 	left := packed.Without(held, numbers)
 	taken := packed.Without(held, left)
 	if b.until == 0 {
+		if len(taken) < len(numbers) {
+			b.grantNoOps(p, principal, pattern, packed.Without(numbers, taken))
+		}
 		b.leave(o, p, principal, pattern, taken, left)
 		return
 	}
 	sooner := p.changingExpiry(principal, pattern, taken, func(expiry int64) bool { return isLater(expiry, b.until) })
+	b.grantNoOps(p, principal, pattern, packed.Without(numbers, sooner))
 	b.countingOwner(o, p, principal, pattern, func() { b.changeExpiries(o, p, principal, pattern, sooner, false) })
 }
 

@@ -68,7 +68,7 @@ func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 		}
 	}
 	if done := b.prepared; done != nil {
-		o.projectDrafts[p.ID], b.changes = done.draft, done.result.Changes
+		o.projectDrafts[p.ID], b.changes, b.hidden = done.draft, done.result.Changes, done.hidden
 		return done.result, nil
 	}
 	return c.putRows(b, o, p, numbers)

@@ -142,6 +142,8 @@ func (c *PutGroup) put(b *batch, optIn bool) Result {
 	}
 	if change.Content != change.Before {
 		b.changed(change)
+	} else {
+		b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})
 	}
 	return Result{}
 }
@@ -174,6 +176,7 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	group, ok := p.Group(c.Name)
 	if !ok { // there may still be grants to it, for those whom callers say are in it
 		if grants, _ := take(keysOf(p.builder.Held(c.Name)), 1); len(grants) == 0 || p.isDeletedGroup(c.Name) {
+			b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})
 			return Result{}
 		}
 		group = &Group{Name: c.Name}

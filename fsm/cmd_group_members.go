@@ -31,6 +31,8 @@ func (c *AddMembers) apply(b *batch) Result {
 		_, exists := p.groups.memberships.Get(member, c.Group)
 		if exists = exists && !p.isDeletedGroup(member); exists && isLater(b.until, p.expiries.of(membershipExpiry(member, c.Group))) {
 			longer = append(longer, member)
+		} else if exists {
+			b.noOp(p.ID, Record{Type: TypeMembership, Who: member, On: c.Group})
 		}
 		return exists
 	})
@@ -80,13 +82,13 @@ func (c *RemoveMembers) apply(b *batch) Result {
 	}
 	next := p.groups.memberships.Build()
 	for _, member := range members {
-		if _, exists := next.Get(member, c.Group); !exists {
-			continue
-		}
-		if b.until == 0 {
+		switch _, exists := next.Get(member, c.Group); {
+		case exists && b.until == 0:
 			b.removeMember(c.Scope, p, next, member, c.Group)
-		} else if isLater(p.expiries.of(membershipExpiry(member, c.Group)), b.until) {
+		case exists && isLater(p.expiries.of(membershipExpiry(member, c.Group)), b.until):
 			b.changeMembershipExpiry(c.Scope, p, member, c.Group, false)
+		default:
+			b.noOp(p.ID, Record{Type: TypeMembership, Who: member, On: c.Group})
 		}
 	}
 	p.editGroups().memberships = next.Index()

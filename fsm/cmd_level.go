@@ -34,7 +34,8 @@ import "fmt"
 // Level 21: SetCursor.
 // Level 22: grants of deleted roles and permissions do not block a move out of their group's scope.
 // Level 23: display names of up to MaxDisplayNameBytes, with the invisible characters of any script.
-const MaxLevel = 23
+// Level 24: the history has no-ops and the grants of deleted roles and permissions; ChangeDeletedGrant; Envelope.Redundant.
+const MaxLevel = 24
 
 // levelOfOperations is the level from which on several commands can belong together, and changes can have conditions.
 const levelOfOperations = 12

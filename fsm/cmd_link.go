@@ -58,6 +58,8 @@ func (c *LinkResource) apply(b *batch) Result {
 			return failed(err)
 		}
 		added = []Link{link}
+	} else {
+		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
 	}
 	links := p.links.Change(removed, added)
 	if err := b.checkQuotas(o, Usage{Bytes: links.Bytes(p.estimate) - p.links.Bytes(p.estimate)}); err != nil {
@@ -76,6 +78,8 @@ func (c *UnlinkResource) apply(b *batch) Result {
 	}
 	if err == nil && p.HasLink(link) {
 		b.unlink(c.Scope, p, []Link{link})
+	} else if err == nil {
+		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
 	}
 	return Result{Err: err}
 }

@@ -96,6 +96,8 @@ func (c *DeletePermission) apply(b *batch) Result {
 		p.sensitive = packed.Without(p.sensitive, []number{permission.number})
 		b.deleted(p, permission.ID, permission.number, nil)
 		b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: permission.ID, Content: permission.content(), Escalation: permission.Sensitive})
+	} else {
+		b.noOp(p.ID, Record{Type: TypePermission, ID: c.ID})
 	}
 	return Result{}
 }
@@ -195,6 +197,7 @@ func (c *DeleteRole) apply(b *batch) Result {
 	if role, ok := p.roles.byID(c.ID); ok {
 		return Result{Err: b.deleteRole(c.Scope, p, role)}
 	}
+	b.noOp(p.ID, Record{Type: TypeRole, ID: c.ID})
 	return Result{}
 }
 

@@ -38,6 +38,7 @@ func (c *Stop) apply(b *batch) Result {
 		return failed(groupNotStopped.with(c.Principal))
 	}
 	if p.IsStopped(c.Principal) == !c.Started {
+		b.noOp(p.ID, Record{Type: TypePrincipal, Who: c.Principal})
 		return Result{}
 	}
 	id, isKey := keyOfPrincipal(c.Principal)

@@ -60,7 +60,7 @@ func (c *Transaction) apply(b *batch) Result { return b.atomically(levelOfTransa
 
 func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 	existed := false
-	var bytes, sizedChanges, sizedCauses int // each change is sized once, however many parts follow
+	var bytes, sizedChanges, sizedHidden, sizedCauses int // each change is sized once, however many parts follow
 	var removals removalGuard
 	for i, part := range c.Parts {
 		r := failed(removals.admit(part.Body))
@@ -77,11 +77,12 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 		}
 		existed = existed || r.existedBefore(part.Body)
 		result.Parts = append(result.Parts, r)
-		if i < len(c.Parts)-1 && len(b.changes) < maxEntryChanges {
+		if i < len(c.Parts)-1 && len(b.changes)+len(b.hidden.changes) < maxEntryChanges {
 			continue
 		}
 		bytes += b.entryBytes(b.changes[sizedChanges:], b.causes[sizedCauses:])
-		sizedChanges, sizedCauses = len(b.changes), len(b.causes)
+		bytes += b.entryBytes(b.hidden.changes[sizedHidden:], nil)
+		sizedChanges, sizedHidden, sizedCauses = len(b.changes), len(b.hidden.changes), len(b.causes)
 		if err := fitsEntry(bytes); err != nil {
 			return result, err
 		}

@@ -142,3 +142,54 @@ func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, dele
 	}
 	return firstOf(err, b.checkQuotas(o, Usage{Bytes: p.roleGrowth(role)}))
 }
+
+// ChangeDeletedGrant is PutGrant or Revoke for a deleted permission or role that the project keeps. Only undo sends it.
+type ChangeDeletedGrant struct {
+	Scope
+	Principal string `msgpack:"principal"`
+	URI       string `msgpack:"uri"`
+	ID        ID     `msgpack:"id"`
+	Revoked   bool   `msgpack:"revoked,omitempty"`
+}
+
+func (c *ChangeDeletedGrant) apply(b *batch) Result {
+	o, p, err := b.editableProject(c.Scope)
+	if err := firstOf(err, b.requireLevel(levelOfExactUndo)); err != nil {
+		return failed(err)
+	}
+	pattern, err := validatePattern(c.URI)
+	right := "principal.assignment.create"
+	if c.Revoked {
+		right = "principal.assignment.delete"
+	}
+	if err := firstOf(validateGrantee(&p.Project, c.Principal, b.state.Level), err, b.requireOn(right, o, p, pattern)); err != nil {
+		return failed(err)
+	}
+	if _, kept := b.state.Deletion(&p.Project, c.ID); !kept {
+		return failed(deletionNotKept.with(c.ID))
+	}
+	d := p.deletions.withID(c.ID)[0]
+	numbers := []number{d.Number}
+	if c.Revoked {
+		b.revoke(o, p, c.Principal, pattern, numbers)
+	} else if err := b.mayGrantDeleted(o, p, d, pattern); err != nil {
+		return failed(err)
+	} else if err := b.putGrant(o, p, c.Principal, pattern, numbers, nil); err != nil {
+		return failed(err)
+	}
+	b.grantNoOps(p, c.Principal, pattern, numbers) // so that a search for the record finds the entry
+	return Result{}
+}
+
+// mayGrantDeleted fails unless the caller could grant a deleted permission or role on a pattern if it came back.
+func (b *batch) mayGrantDeleted(o *organisationDraft, p *projectDraft, d *deletion, pattern string) *Error {
+	switch scope := d.scope(); {
+	case !d.Number.IsRole():
+		return b.require("permission.get", ManagementURI(o.ID, "permission"))
+	case scope == "":
+		return b.require("role.get", ManagementURI(o.ID, "role", d.ID.String()))
+	case !isWithinScope(scope, pattern):
+		return grantOutsideScope.with(d.ID, scope, excerpt(pattern))
+	}
+	return b.requireOn("role.get", o, p, d.scope())
+}

@@ -38,6 +38,8 @@ type Envelope struct {
 	Person *Person `msgpack:"person,omitempty"`
 	// Undo says which entries of the history the command undoes, if it does. From level 17 on.
 	Undo *Undo `msgpack:"undo,omitempty"`
+	// Redundant keeps the command out of the history if it changes nothing: no undo could conflict with it. From level 24 on.
+	Redundant bool `msgpack:"redundant,omitempty"`
 }
 
 // A Requirement is a management permission on several URIs: Prefix with each of Suffixes.

@@ -66,6 +66,7 @@ const (
 	KindUnlinkResource
 	KindSetDisplayName
 	KindSetCursor
+	KindChangeDeletedGrant
 )
 
 // A commandTrait is a rule that apply follows for some kinds of commands.
@@ -138,6 +139,7 @@ var commandTypes = [...]struct {
 	KindUnlinkResource:      {new(UnlinkResource), inTransaction},
 	KindSetDisplayName:      {new(SetDisplayName), inTransaction},
 	KindSetCursor:           {new(SetCursor), inTransaction},
+	KindChangeDeletedGrant:  {new(ChangeDeletedGrant), inTransaction | withExpiry},
 }
 
 var kindsByType = func() map[reflect.Type]Kind {

@@ -55,7 +55,8 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 		}
 	}
 	if many, ok := c.Body.(*ChangeGrants); ok && t.commands == 1 && !repeated {
-		t.grants = &preparedGrants{before: t.Before, command: many, draft: t.batch.drafts[many.Organisation].projectDrafts[many.Project], result: r}
+		draft := t.batch.drafts[many.Organisation].projectDrafts[many.Project]
+		t.grants = &preparedGrants{before: t.Before, command: many, draft: draft, result: r, hidden: t.batch.hidden}
 	}
 	return &r, nil
 }

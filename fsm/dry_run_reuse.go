@@ -12,6 +12,7 @@ type preparedGrants struct {
 	command *ChangeGrants
 	draft   *projectDraft
 	result  Result
+	hidden  hidden
 	encoded []byte // the changes, as the last fields of a history entry
 }
 

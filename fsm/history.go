@@ -80,10 +80,11 @@ func (b *batch) beginHistory(after uint64) {
 	b.state.history = b.state.history.Begin(history.Position{Epoch: b.state.Epoch, Revision: after})
 }
 
-// record adds the last command to the history, if it changed anything or has a cause.
+// record adds the last command to the history, if it changed anything or can matter to an undo.
 func (b *batch) record(c *Command, changes []Change) {
-	kind := kindOf(c.Body)
-	if b.state.Level < levelOfHistory || len(changes)+len(b.causes) == 0 || kind.is(notInHistory) {
+	kind, isExact := kindOf(c.Body), b.state.HasExactHistory()
+	matters := len(b.causes)+len(b.hidden.noOps) > 0 && !(c.Envelope.Redundant && isExact) || c.Envelope.Undo != nil && isExact
+	if b.state.Level < levelOfHistory || len(changes)+len(b.hidden.changes) == 0 && !matters || kind.is(notInHistory) {
 		return
 	}
 	if kind == KindEndAccessInProjects {
@@ -92,15 +93,18 @@ func (b *batch) record(c *Command, changes []Change) {
 	e := &Entry{
 		Time: c.Envelope.Time, Call: kind, Key: c.Envelope.Key, Peer: c.Envelope.Peer,
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
-		Changes: changes, Causes: b.causes,
+		Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}
+	b.hidden.addTo(e)
 	if len(changes) > 0 {
 		e.Organisation = changes[len(changes)-1].Organisation
 	} else {
 		e.Organisation = organisationOf(c.Body)
 	}
 	if u := c.Envelope.Undo; u != nil {
-		e.Undoes, e.UndoesPartly = u.Revisions, u.Partial
+		if e.Undoes, e.UndoesPartly = u.Revisions, u.Partial; u.Project != nil && isExact {
+			e.UndoesIn = *u.Project
+		}
 	}
 	if b.caller != nil {
 		if e.KeyName = b.caller.Name; b.person != nil {
@@ -115,6 +119,7 @@ func (b *batch) record(c *Command, changes []Change) {
 		e.Changes, encoded = nil, b.prepared.encoded
 	}
 	b.nameProjects(e.Changes)
+	b.nameProjects(e.hidden)
 	b.entry = append(e.appendTo(b.entry[:0], b.state.Level), encoded...)
 	b.state.history = b.state.history.Append(b.revision, e.Time, b.entry)
 	// A few at a time: a node whose clock is wrong cannot end the history at once.

@@ -33,14 +33,14 @@ const (
 
 // caused records the cause of the current command's changes, from the one at index first on.
 func (b *batch) caused(first int, c Cause) {
-	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 {
+	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 || b.hidden.isUncaused || c.Kind == ResourceRemoved && b.state.HasExactHistory() {
 		b.addCause(c)
 	}
 }
 
 func (b *batch) addCause(c Cause) {
 	if b.state.Level >= levelOfCauses {
-		b.causes = append(b.causes, c)
+		b.causes, b.hidden.isUncaused = append(b.causes, c), false
 	}
 }
 

@@ -186,11 +186,13 @@ func (b *batch) changed(c Change) { b.changes = append(b.changes, c) }
 func (b *batch) grantChanged(action Action, o *organisationDraft, d *projectDraft, principal, pattern string, numbers []number) {
 	for expiry, numbers := range d.groupByExpiry(principal, pattern, numbers) {
 		what := Grant{principal, pattern, d.permissions.existing(numbers), d.roles.existing(numbers)}
+		c := Change{Action: action, Type: TypeGrant, Scope: Scope{o.ID, d.ID}, Grant: what, Content: Content{Until: expiry}}
+		if d.deletions != nil {
+			b.hide(d, c, numbers)
+		}
 		if what.HoldsAnything() { // what was deleted is gone already
-			b.changed(Change{
-				Action: action, Type: TypeGrant, Scope: Scope{o.ID, d.ID}, Grant: what, Content: Content{Until: expiry},
-				Escalation: action == Granted && b.escalates(d, numbers),
-			})
+			c.Escalation = action == Granted && b.escalates(d, numbers)
+			b.changed(c)
 		}
 	}
 }
@@ -205,6 +207,8 @@ func (b *batch) permissionChanged(scope Scope, old, permission *Permission) {
 	}
 	if c.Content != c.Before {
 		b.changed(c)
+	} else {
+		b.noOp(scope.Project, Record{Type: TypePermission, ID: c.ID})
 	}
 }
 
@@ -222,5 +226,7 @@ func (b *batch) roleChanged(scope Scope, d *projectDraft, old, role *Role) {
 	c.Excluded = d.roles.existing(packed.Without(old.includes, role.includes))
 	if c.Content != c.Before || len(c.Added)+len(c.Removed)+len(c.Included)+len(c.Excluded) > 0 {
 		b.changed(c)
+	} else {
+		b.noOp(d.ID, Record{Type: TypeRole, ID: c.ID})
 	}
 }

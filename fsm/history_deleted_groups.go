@@ -11,7 +11,7 @@ const maxKeptBytes = maxEntryBytes / 2
 
 // had yields what a group has, each as what the history would say if that was revoked: its members, the groups that it is in, and its
 // grants. What all of them have in common is left out.
-func (d *projectDraft) had(group string) iter.Seq[*Change] {
+func (b *batch) had(d *projectDraft, group string) iter.Seq[*Change] {
 	return func(yield func(*Change) bool) {
 		for member := range d.Members(group, "") {
 			if !yield(&Change{Type: TypeMembership, Grant: Grant{Principal: member}, Content: Content{Until: d.expiries.of(membershipExpiry(member, group))}}) {
@@ -26,7 +26,7 @@ func (d *projectDraft) had(group string) iter.Seq[*Change] {
 		for pattern, value := range d.builder.Held(group) {
 			for expiry, numbers := range d.groupByExpiry(group, pattern, packed.Set(value).Numbers()) {
 				what := Grant{URI: pattern, Permissions: d.permissions.existing(numbers), Roles: d.roles.existing(numbers)}
-				if what.HoldsAnything() && !yield(&Change{Type: TypeGrant, Grant: what, Content: Content{Until: expiry}}) {
+				if b.addDeleted(d, &what, numbers); what.HoldsAnything() && !yield(&Change{Type: TypeGrant, Grant: what, Content: Content{Until: expiry}}) {
 					return
 				}
 			}
@@ -40,7 +40,7 @@ func (b *batch) keep(d *projectDraft, group string) []byte {
 		return nil
 	}
 	var w fieldWriter
-	for c := range d.had(group) {
+	for c := range b.had(d, group) {
 		w.nested(entryChange, func() { c.write(&w, true) })
 		if b.kept+len(w) > maxKeptBytes {
 			return nil

@@ -25,11 +25,17 @@ type Entry struct {
 	KeyOrganisation ID
 	Operation       string // what the caller calls all entries that belong together
 	Person          string // the principal of who was signed in, for whom Key and KeyName stand then
-	// Changes are empty only if a principal was removed who had nothing.
+	// Changes are empty if the entry matters only to undo. It is no event then.
 	Changes []Change
 	Causes  []Cause // in the order of their changes
 	// Undoes are the revisions of the entries that this one undoes, and UndoesPartly those of them that it does not undo completely.
 	Undoes, UndoesPartly []uint64
+	UndoesIn             ID // the project, from level 24 on
+	// IsExact says that Edits has the grants of deleted roles and permissions that its moves, removals and deleted groups took along.
+	IsExact bool
+
+	hidden              []Change
+	hiddenPlaces, noOps []byte
 }
 
 // Entries are stored in the wire format of protocol buffers: it is short, and a field that is not
@@ -50,6 +56,11 @@ const (
 	entryCause
 	entryUndoes // one revision, like the next
 	entryUndoesPartly
+	entryExact
+	entryNoOps  // 8 bytes each
+	entryHidden // a table
+	entryHiddenPlaces
+	entryUndoesIn
 )
 
 // The numbers of the fields of a change.
@@ -156,6 +167,13 @@ func (e *Entry) appendTo(b []byte, level uint32) []byte {
 	}
 	for _, revision := range e.UndoesPartly {
 		w.number(entryUndoesPartly, int64(revision))
+	}
+	w.id(entryUndoesIn, e.UndoesIn)
+	w.flag(entryExact, e.IsExact)
+	w.text(entryNoOps, string(e.noOps))
+	if len(e.hidden) > 0 {
+		w.nested(entryHidden, func() { w.writeTable(e.hidden) })
+		w.text(entryHiddenPlaces, string(e.hiddenPlaces))
 	}
 	if level >= levelOfManyGrants && len(e.Changes) > 1 {
 		w.nested(entryTable, func() { w.writeTable(e.Changes) })
@@ -331,6 +349,18 @@ func parseFields(record history.Record, withChanges bool) (*Entry, error) {
 			e.Undoes = append(e.Undoes, uint64(value))
 		case entryUndoesPartly:
 			e.UndoesPartly = append(e.UndoesPartly, uint64(value))
+		case entryUndoesIn:
+			e.UndoesIn = r.id(text)
+		case entryExact:
+			e.IsExact = protowire.DecodeBool(uint64(value))
+		case entryNoOps:
+			e.noOps = text
+		case entryHiddenPlaces:
+			e.hiddenPlaces = text
+		case entryHidden:
+			if withChanges {
+				e.hidden, r.err = parseTable(text, e.Organisation)
+			}
 		case entryChange:
 			c, err := parseChange(text, e.Organisation)
 			if err != nil {

@@ -36,6 +36,10 @@ const (
 	keyOperation
 	keyCaller
 	keyOnBehalfOf
+	keyNoOp
+	// These are keyOn and keyBelow for the grants of a deleted group.
+	keyKeptOn
+	keyKeptBelow
 	// keyUnindexed is all that a part has if its keys would take too much memory. Every search finds it.
 	keyUnindexed
 	// These are the same in all organisations.
@@ -129,6 +133,10 @@ func (x *entryIndexer) Index(record history.Record, to *history.Parts) {
 			hasCauses = true
 		case entryUndoes:
 			x.keys = append(x.keys, x.salt.numberKey(keyUndoes, uint64(value)))
+		case entryNoOps:
+			for hash := range (&Entry{noOps: text}).NoOps() {
+				x.keys = append(x.keys, x.salt.numberKey(keyNoOp, hash))
+			}
 		case entryChange:
 			x.addChange(text)
 		case entryTable:
@@ -227,6 +235,8 @@ func (x *entryIndexer) addChange(data []byte) {
 			x.add(keyPrincipal, text)
 		case changeURI:
 			x.addPath(keyOn, keyBelow, text, 0)
+		case changeKept:
+			x.addKept(text)
 		case changePermission, changeRemoved, changeRole, changeExcluded:
 			used, usedName := splitNamed(text)
 			if x.add(keyUses, used); n == changeRole || n == changeExcluded {
@@ -266,6 +276,18 @@ func (x *entryIndexer) addChange(data []byte) {
 		x.shared = append(x.shared, keySalt(0).key(keyCluster, nil))
 	}
 	x.keys = append(x.keys, x.salt.typeKey(typeIndex, scoped))
+}
+
+func (x *entryIndexer) addKept(kept []byte) {
+	changes := fieldReader{rest: kept}
+	for n, _, change := changes.next(); n == entryChange; n, _, change = changes.next() {
+		r := fieldReader{rest: change}
+		for n, _, text := r.next(); n != 0; n, _, text = r.next() {
+			if n == changeURI {
+				x.addPath(keyKeptOn, keyKeptBelow, text, 0)
+			}
+		}
+	}
 }
 
 // nameIn returns the name of an encoded Content, which is its first field.

@@ -108,6 +108,12 @@ func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
 	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
 }
 
+// Within is Near without the changes above the resource, and with the deletions of groups that had grants there.
+func (q *HistoryQuery) Within(pattern string) *HistoryQuery {
+	q.addKey(q.salt.key(keyKeptOn, indexedPath([]byte(pattern))))
+	return q.On(pattern).addBelow(keyBelow, pattern).addBelow(keyKeptBelow, pattern)
+}
+
 func (q *HistoryQuery) addAbove(kind keyKind, pattern string) *HistoryQuery {
 	for path := indexedPath([]byte(pattern)); ; path = path[:max(bytes.LastIndexByte(path, '/'), 0)] {
 		if q.addKey(q.salt.key(kind, path)); len(path) == 0 {
@@ -158,6 +164,11 @@ func (q *HistoryQuery) CausesNear(pattern string) *HistoryQuery {
 // CausesOf adds the removals of a principal, and the renames from and to its name.
 func (q *HistoryQuery) CausesOf(principal string) *HistoryQuery {
 	return q.add(keyCausePrincipal, principal).add(keyCauseInferred, "")
+}
+
+// NoOps adds the entries that set the record with a hash to the value that it had.
+func (q *HistoryQuery) NoOps(hash uint64) *HistoryQuery {
+	return q.addKey(q.salt.numberKey(keyNoOp, hash))
 }
 
 // Revision adds the entry at a revision.

@@ -37,7 +37,8 @@ func TestEntries(t *testing.T) {
 	e, changes := *all[0], all[0].Changes
 	e.Changes = nil
 	want := Entry{
-		m.store.State().Epoch, m.index - 5, 1, m.scope.Organisation, KindGrant, rootID, "root", "192.0.2.7:50123", "ticket 5", "zoë", ID{}, "", "", nil, nil, nil, nil,
+		Epoch: m.store.State().Epoch, Revision: m.index - 5, Time: 1, Organisation: m.scope.Organisation, Call: KindGrant, Key: rootID, KeyName: "root",
+		Peer: "192.0.2.7:50123", Reason: "ticket 5", OnBehalfOf: "zoë",
 	}
 	if got := describe(changes[0]); fmt.Sprint(e) != fmt.Sprint(want) || got != "granted grant 1 2 0 u /a doc.read" {
 		t.Errorf("%+v %s, want %+v", e, got, want)

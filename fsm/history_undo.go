@@ -15,36 +15,55 @@ type Undo struct {
 	Hold uint64 `msgpack:"hold,omitempty"`
 	// Checked is the revision up to which the leader has looked for conflicts.
 	Checked uint64 `msgpack:"checked"`
+	// Project is where it undoes them. It is set from level 24 on, at which an undo that changes nothing is recorded, too.
+	Project *ID `msgpack:"project,omitempty"`
 }
 
 // CanRecordUndo reports whether the cluster's level is high enough for envelopes to have Undo.
 func (s *State) CanRecordUndo() bool { return s.Level >= levelOfCauses }
 
-// requireNoRace fails if an entry has come into the log, since the leader looked for conflicts, that could be one. The error is not
+// undo applies an undo, unless an entry has come into the log, since the leader looked for conflicts, that could be one. That error is not
 // remembered, so the leader looks again. Unlike footprintOf, it ignores other grants of the same principals: in a busy project, a large
 // undo would never get through.
-func (b *batch) requireNoRace(c *Command) *Error {
+func (b *batch) undo(c *Command) Result {
 	if err := b.requireLevel(levelOfCauses); err != nil {
-		return err
+		return failed(err)
 	}
 	entries, complete := b.state.HistoryAfter(b.state.Epoch, c.Envelope.Undo.Checked)
 	if !complete {
-		return changedMeanwhile.with()
+		return failed(changedMeanwhile.with())
 	}
-	changed, steps := map[target]bool{}, 0
+	changed, noOps, steps := map[target]bool{}, map[uint64]bool{}, 0
 	for stored := range entries {
 		if stored.Organisation() != organisationOf(c.Body) {
 			continue
 		}
 		if steps += entrySteps + stored.Bytes()/entryStepBytes; steps > lateSteps {
-			return changedMeanwhile.with()
+			return failed(changedMeanwhile.with())
 		}
-		stored.Read().addTargets(changed)
+		e := stored.Read()
+		e.addTargets(changed)
+		for hash := range e.NoOps() {
+			noOps[hash] = true
+		}
 	}
 	if len(changed) > 0 && concerns(c.Body, changed) {
-		return changedMeanwhile.with()
+		return failed(changedMeanwhile.with())
 	}
-	return nil
+	if len(noOps) == 0 {
+		return c.Body.apply(b)
+	}
+	return b.atomically(levelOfExactUndo, func(b *batch) (Result, *Error) { // only the changes tell the records of a command
+		r := c.Body.apply(b)
+		for i := range b.changes {
+			for record := range b.changes[i].Records() {
+				if noOps[record.Hash(b.changes[i].Project)] {
+					return r, changedMeanwhile.with()
+				}
+			}
+		}
+		return r, r.Err
+	})
 }
 
 // organisationOf returns whose data a command changes.
@@ -105,6 +124,8 @@ func concerns(body Body, targets map[target]bool) bool {
 	case *PutGrant:
 		return target{c.Principal, c.URI}.isIn(targets)
 	case *Revoke:
+		return target{c.Principal, c.URI}.isIn(targets)
+	case *ChangeDeletedGrant:
 		return target{c.Principal, c.URI}.isIn(targets)
 	case *AddMembers:
 		return anyMember(c.Group, c.Members)

@@ -93,7 +93,7 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 		add(Change{Type: TypeDisplayName, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}})
 	}
 	for group := range metered(&p.Project, 1, p.GroupsIn(uri, "")) {
-		for c := range where(metered(&p.Project, 1, p.had(group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
+		for c := range where(metered(&p.Project, 1, b.had(p, group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
 			c.Grant.Principal, c.Name = cmp.Or(c.Grant.Principal, group.Name), cmp.Or(c.Name, group.Name)
 			add(*c)
 		}

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"crypto/sha256"
 	"fmt"
 	"math/rand/v2"
@@ -21,7 +20,6 @@ import (
 	"github.com/remit-io/remit/scripts/testsize"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/rpc"
-	"github.com/remit-io/remit/server/internal/undo"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -184,36 +182,22 @@ func TestIndexedEventsAgreeWithScan_Long(t *testing.T) {
 	}
 }
 
-// An undo has the same steps and conflicts whether it reads the related entries or all.
+// An undo has the same effect and conflicts whether it reads the related entries or all.
 func TestIndexedUndoAgreesWithScan_Long(t *testing.T) {
 	for seed := range searchSeeds() {
 		w := newScopedTenants(t)
 		w.writeRandom(rand.New(rand.NewPCG(seed, 2)), 150)
-		state, conflicts := w.store.State(), 0
-		organisation, _ := state.Organisation(w.scope.Organisation)
-		for stored := range state.HistoryBefore(fsm.Epoch{}, 0, 0) {
-			event := events.Message(stored.Read())
-			var steps []undo.Step
-			for _, change := range slices.Backward(events.Steps(event, stored, fsm.MaxCallRights)) {
-				steps = append(steps, undo.Step{Revision: event.Revision, Change: change})
+		client, conflicts := changesv1.NewChangesServiceClient(w.conn), 0
+		for _, revision := range w.revisionsAfter(0) {
+			var previews [2]*changesv1.UndoResponse
+			for i := range previews {
+				w.server.changesService().UndoScansAll = i == 0
+				previews[i] = do(w.apiClient, client.Undo, &changesv1.UndoRequest{ProjectName: project, Revisions: []uint64{revision}, DryRun: true})
 			}
-			request := &undo.Request{
-				State: state, Organisation: organisation, Project: w.view().Project, Oldest: event.Revision,
-				Selects: func(e *fsm.Entry) bool { return e.Revision == event.Revision }, MaySee: func(string) bool { return true },
-				IsEarlierPart: func(*fsm.Entry) bool { return false },
+			if !proto.Equal(previews[0], previews[1]) {
+				t.Fatalf("seed %d, undo of %d: got %v, want %v", seed, revision, previews[1], previews[0])
 			}
-			want := request.Rebase(steps)
-			request.Selection = func() *fsm.HistoryQuery { return fsm.NewHistoryQuery(organisation.ID).Revision(event.Revision) }
-			got := request.Rebase(steps)
-			if !slices.EqualFunc(got.Steps, want.Steps, func(a, b undo.Step) bool { return proto.Equal(a.Change, b.Change) }) || !slices.Equal(got.Moves, want.Moves) ||
-				!slices.EqualFunc(got.Conflicts, want.Conflicts, func(a, b *changesv1.Conflict) bool { return proto.Equal(a, b) }) {
-				t.Fatalf("seed %d, undo of %q: got %v, want %v", seed, sentence(event), got, want)
-			}
-			conflicts += len(want.Conflicts)
-			request.Budget = fsm.NewBudget(0, func() (int, error) { return 0, context.Canceled })
-			if got := request.Rebase(steps); len(got.Steps)+len(got.Conflicts) > 0 {
-				t.Fatalf("seed %d, undo of %q: planning went on without a budget: %v", seed, sentence(event), got)
-			}
+			conflicts += len(previews[0].Conflicts)
 		}
 		if conflicts < 10 {
 			t.Errorf("only %d conflicts", conflicts)

@@ -18,14 +18,14 @@ func TestUndoLinksAndNames(t *testing.T) {
 		{"moved again", moved + "; relink /c /b /d", "CHANGED_SINCE", "/c>/d"},
 		{"made private", moved + "; unlink /c /b", "CHANGED_SINCE", ""},
 		{"moved back", moved + "; relink /c /b /a", "", "/c>/a"},
-		{"moved back and forth", moved + "; relink /c /b /a; relink /c /a /b", "CHANGED_SINCE", "/c>/b"},
+		{"moved back and forth", moved + "; relink /c /b /a; relink /c /a /b", "CHANGED_SINCE CHANGED_SINCE", "/c>/b"},
 		{"shared since", moved + "; link /c /s", "", "/c>/a, /c>/s"},
 		{"the next move is undone", moved + "; relink /c /b /d; undo 3", "", "/c>/a"},
 		{"the next moves are undone together", moved + "; relink /c /b /d; relink /c /d /e; undo 3 4", "", "/c>/a"},
 		{"undone with the next move", moved + "; relink /c /b /d; undo 2 3; relink /c /a /b", "", "/c>/b"},
 		{"undone and redone", moved + "; undo 2; undo 3", "", "/c>/a"},
 		{"undone and repeated", moved + "; undo 2; *relink /c /a /b", "", "/c>/a"},
-		{"two moves, and a third", moved + "; *relink /c /b /d; relink /c /d /e", "CHANGED_SINCE CHANGED_SINCE", "/c>/e"},
+		{"two moves, and a third", moved + "; *relink /c /b /d; relink /c /d /e", "CHANGED_SINCE", "/c>/e"},
 		{"the old parent is removed", moved + "; grant u /a; remove /a", "REMOVED_SINCE", "/c>/b"},
 		{"the old parent has another path", moved + "; grant u /a; move /a /z", "MOVED_SINCE", "u /z, /c>/b"},
 		{"a cycle", moved + "; *grant u /x; link /a /c", "CHANGED_SINCE", "/a>/c, /c>/b"},
@@ -86,7 +86,7 @@ func TestUndoMovesInParts_Long(t *testing.T) {
 	for _, name := range []string{"c", strings.Repeat("c", 100), strings.Repeat("c", 200)} {
 		s := newStory(t, fsm.MaxLevel)
 		var links, moves []*changesv1.Change
-		for i := range changes.PartChanges / 2 {
+		for i := range changes.PartChanges/2 + 1 {
 			child := fmt.Sprint("/", name, i)
 			links = append(links, changeWith(&changesv1.LinkResourceRequest{ResourceUri: child, ParentUri: "/a"}))
 			moves = append(moves, changeWith(&changesv1.LinkResourceRequest{ResourceUri: child, ParentUri: "/b", PreviousParentUri: new("/a")}))

@@ -23,7 +23,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"a stop", "provision u; stop corp/u; *stop corp/v; *start corp/u; rename u v", "", "stopped corp/v"},
 		{"a grant", swapped, "", "corp/v /x"},
 		{"undone already", swapped + "; undo 3 4", "", "corp/v /x"},
-		{"half undone already", "provision u; add corp/u; *add corp/v; *delete-group; rename u v; undo 4", "", "member corp/v"},
+		{"half undone already", "provision u; add corp/u; *add corp/v; *delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
 		{"undone and redone", swapped + "; undo 3 4; undo 6", "", "corp/v /x"},
 		{"undone, and revoked since", swapped + "; undo 3 4; revoke corp/v /x", "", ""},
 		{"one is revoked already", "provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; revoke corp/v /x; rename u v", "", "corp/v /x"},
@@ -38,25 +38,25 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"extended at the source", "grant b /x; grant a /x 1d; *grant a /z; *grant a /x; *revoke a /x; move /x /z", "", "a /z~, b /z"},
 		{"shortened at the source", "grant a /z 2d; grant a /x; *revoke a /x 1d; move /x /z", "", "a /z"},
 		{"granted and shortened at the source", "grant a /z 2d; *grant a /x; *revoke a /x 1d; move /x /z", "", "a /z~"},
-		{"merged and shortened", "grant a /z; *grant a /x; move /x /z; revoke a /z 1d", "", "a /z~"},
+		{"merged and shortened", "grant a /z; *grant a /x; move /x /z; revoke a /z 1d", "CHANGED_SINCE", "a /z~"},
 		{"swapped, merged and shortened", swapped + "; revoke corp/v /x 1d", "CHANGED_SINCE", "corp/v /x~"},
 		{"three grants", "grant b /x; grant a /x 1d; grant a /y; *grant a /z; *revoke a /x; *revoke a /y; move /x /y; move /y /z", "", "a /z, b /z"},
 		{"two new grants, revoked after the move", "*grant a /x; *grant a /z; move /x /z; *revoke a /z", "", ""},
 		{"a closed resource", "grant b /x; close /x; *close /z; *open /x; move /x /z", "", "b /z, closed /z"},
 
 		{"restored as one", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
-		{"restored as one, the other way", "provision u; add corp/v; *add corp/u; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one, the other way", "provision u; add corp/v; *add corp/u; delete-group; rename u v; undo 4", "", "member corp/v"},
 		{"restored as one after two renames", "provision u; add corp/u; *add corp/v; delete-group; rename u w; rename w v; undo 4", "CHANGED_SINCE", "member corp/v"},
 		{"restored as one after a move", "grant b /x; grant a /x/d; *grant a /z/d; remove a; move /x /z; undo 4", "CHANGED_SINCE", "a /z/d, b /z"},
 		{"restored as one, and both are new", "provision u; *add corp/u; *add corp/v; delete-group; rename u v; undo 4", "", ""},
 		{"restored as one, and one of the new ones expires", "provision u; *add corp/u - 1d; *add corp/v; delete-group; rename u v; undo 4", "", ""},
 		{"restored as one, and the other new one expires", "provision u; *add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 4", "", ""},
-		{"restored as one with an older one that lasts longer", "provision u; add corp/v; *add corp/u - 1d; delete-group; rename u v; undo 4", "CHANGED_SINCE", "member corp/v"},
-		{"restored as one, and one was extended since", "provision u; *add corp/u - 2d; add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 5", "CHANGED_SINCE CHANGED_SINCE", "member corp/v"},
-		{"restored as one, and one was extended to the other's expiry", "grant b /x; *grant a /x/d 2d; grant a /x/d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
-		{"restored as one, and one is older", "grant b /x; grant a /x/d 1d; *grant a /x/d 2d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
-		{"restored as one, and one is older with the other's expiry", "grant b /x; grant a /x/d 1d; *grant a /x/d; *grant a /z/d" + restored, "CHANGED_SINCE CHANGED_SINCE", "a /z/d, b /z"},
-		{"restored as one, and one was granted again", "grant b /x; grant a /x/d; *revoke a /x/d; grant a /x/d 1d; *grant a /z/d; remove a; move /x /z; undo 6", "CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one with an older one that lasts longer", "provision u; add corp/v; *add corp/u - 1d; delete-group; rename u v; undo 4", "", "member corp/v"},
+		{"restored as one, and one was extended since", "provision u; *add corp/u - 2d; add corp/u; *add corp/v - 1d; delete-group; rename u v; undo 5", "CHANGED_SINCE", "member corp/v"},
+		{"restored as one, and one was extended to the other's expiry", "grant b /x; *grant a /x/d 2d; grant a /x/d; *grant a /z/d" + restored, "CHANGED_SINCE", "a /z/d, b /z"},
+		{"restored as one, and one is older", "grant b /x; grant a /x/d 1d; *grant a /x/d 2d; *grant a /z/d" + restored, "", "a /z/d~, b /z"},
+		{"restored as one, and one is older with the other's expiry", "grant b /x; grant a /x/d 1d; *grant a /x/d; *grant a /z/d" + restored, "", "a /z/d~, b /z"},
+		{"restored as one, and one was granted again", "grant b /x; grant a /x/d; *revoke a /x/d; grant a /x/d 1d; *grant a /z/d; remove a; move /x /z; undo 6", "", "a /z/d, b /z"},
 		{"restored as one, and one is undone with that", "grant b /x; *grant a /x/d; *grant a /z/d; remove a; move /x /z; undo 3 4", "", "b /z"},
 		{"restored as one, and deleted again", "provision u; add corp/u; *add corp/v; delete-group; rename u v; undo 4; undo 6", "", ""},
 		{"restored beside another", "provision u; add a; *add corp/u; delete-group; rename u v; undo 4", "", "member a"},
@@ -73,7 +73,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 		{"the same with an expiring grant", "grant b /x; *grant a /x; revoke a /x; grant a /z 1d; move /x /z; undo 3 4; undo 6; undo 7", "", "b /z"},
 		{"not carried, onto a grant that is redone", gone + "; grant a /z; move /x /z; undo 5; undo 7", "", "a /z, b /z"},
 		{"changed again, onto another grant", "grant b /x; grant a /x; *revoke a /x; grant a /x 1d; *revoke a /x; grant a /z; move /x /z", "", "a /z, b /z"},
-		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "CHANGED_SINCE", "closed /z"},
+		{"merged, opened and closed again", "close /z; *close /x; move /x /z; open /z; close /z", "", "closed /z"},
 		{"not carried, and redone onto a shorter grant", "grant b /x; grant a /z 1d; *grant a /x; undo 3; move /x /z; undo 4", "", "a /z~, b /z"},
 		{"redone after two moves", "grant b /x; grant a /y 1d; grant a /z 2d; *grant a /x; undo 4; move /x /y; move /y /z; undo 5", "", "a /z~, b /z"},
 		{"redone, and then merged", "grant b /x; *grant a /x; undo 2; move /x /y; undo 3; grant a /z; move /y /z; *revoke a /z 1d; undo 8", "", "a /z, b /z"},
@@ -85,7 +85,7 @@ func TestUndoOfMergedItems_Long(t *testing.T) {
 	}
 }
 
-// A full call has no room for an extra change that restores a merged item.
+// A merged item takes no more room in a call than any other.
 func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
 	s := newStory(t, fsm.MaxLevel)
 	s.tell("provision u; grant corp/u /x; *grant corp/v /x; *revoke corp/u /x; rename u v")
@@ -99,32 +99,13 @@ func TestUndoOfMergedItemsInAFullCall_Long(t *testing.T) {
 	}
 }
 
-// One role of a step is merged and the other is not, so its inverse is two changes, and a full call overflows.
-func TestUndoOfASplitStepInAFullCall_Long(t *testing.T) {
-	s := newStory(t, fsm.MaxLevel)
-	var many []*changesv1.Change
-	for i := range changes.MaxChanges - 2 {
-		many = append(many, grantOf(fmt.Sprint("user-", i), "/y", "reader"))
-	}
-	s.apply(many...)
-	first := s.store.State().Revision
-	s.tell("provision u; create-role r read; grant corp/u /r; grant-role corp/u r; *grant corp/v /r; *remove-from corp/u /r; rename u v")
-	revisions := append([]uint64{first}, s.marked...)
-	_, err := s.undo(false, revisions...)
-	wantReason(t, err, "REQUEST_TOO_LARGE", fmt.Sprint(changes.MaxChanges))
-	s.undoAll(&changesv1.UndoRequest{Revisions: revisions})
-	if roles := s.view().Project.Grant("corp/v", "/r").Roles; len(roles) != 2 || s.stored() != "corp/v /r, role r" {
-		t.Errorf("it leaves %d roles, and %.200q", len(roles), s.stored())
-	}
-}
-
-func TestUndoReportsAMergedExtension(t *testing.T) {
+func TestUndoOfAMergedExtension(t *testing.T) {
 	t.Parallel()
 	const before = "grant a /x 2099-01-01; grant b /x; grant a /y 2099-01-01; grant a /z 2099-01-01; "
 	const after = "; move /y /z; move /x /z"
 	for _, c := range []undoCase{
-		{"revoking first", before + "*revoke a /x + grant a /y" + after, "CHANGED_SINCE", "a /z, b /z"},
-		{"extending first", before + "*grant a /y + revoke a /x" + after, "CHANGED_SINCE", "a /z, b /z"},
+		{"revoking first", before + "*revoke a /x + grant a /y" + after, "", "a /z~, b /z"},
+		{"extending first", before + "*grant a /y + revoke a /x" + after, "", "a /z~, b /z"},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
 	}
@@ -163,7 +144,7 @@ func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
 	for _, c := range []undoCase{
 		{
 			"granted again after the merge", "*grant a /z 2d; *grant a /x; move /x /z; *revoke a /z; *grant a /z" + shorten,
-			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~",
+			"CHANGED_SINCE", "a /z~",
 		},
 		{
 			"merged after a partly undone removal",
@@ -171,16 +152,16 @@ func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
 		},
 		{
 			"revoked, since the longer one cannot come back",
-			"grant a /z; *revoke a /z; grant a /z; revoke a /z; *grant a /x 2d; move /x /z" + shorten, "CHANGED_SINCE", "",
+			"grant a /z; *revoke a /z; grant a /z; revoke a /z; *grant a /x 2d; move /x /z" + shorten, "CHANGED_SINCE", "a /z~",
 		},
 		{
 			"as the merge left it",
 			"grant a /z 2099-01-01; *grant a /x; revoke a /x 2099-01-01; move /x /z; undo 3; revoke a /z 2099-01-01", "", "a /z~",
 		},
-		{"revoked, like the longer one", "grant b /x; grant a /x 3d; *grant a /x; revoke a /x; *grant a /z; move /x /z" + shorten, "", "b /z"},
+		{"revoked, like the longer one", "grant b /x; grant a /x 3d; *grant a /x; revoke a /x; *grant a /z; move /x /z" + shorten, "CHANGED_SINCE", "a /z~, b /z"},
 		{
 			"revoked between two merges", "grant a /z; *revoke a /z; *grant a /x 2d; move /x /z; *revoke a /z; *grant a /y 2d; move /y /z" + shorten,
-			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~",
+			"CHANGED_SINCE", "a /z~",
 		},
 		{"merged twice", "grant a /z; *revoke a /z; *grant a /x; *grant a /y; move /x /z; move /y /z" + shorten, "CHANGED_SINCE", "a /z~"},
 		{
@@ -190,7 +171,7 @@ func TestUndoKeepsTheShorteningOfAMergedGrant(t *testing.T) {
 		{
 			"revoked before an earlier merge",
 			"grant b /y; grant a /y; *grant a /z; *revoke a /z; *revoke a /y; move /y /z; *grant a /x; move /x /z" + shorten,
-			"CHANGED_SINCE CHANGED_SINCE CHANGED_SINCE", "a /z~, b /z",
+			"CHANGED_SINCE", "a /z~, b /z",
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })

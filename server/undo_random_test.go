@@ -147,15 +147,6 @@ func asEveryone(req proto.Message) {
 	}
 }
 
-func isRemoval(c *changesv1.Change) bool {
-	return c.GetRemovePrincipal() != nil || c.GetRemoveResource() != nil || c.GetMoveResource() != nil || c.GetDeleteGroup() != nil ||
-		c.GetRemovePrincipalFromResource() != nil
-}
-
-func isDeletion(c *changesv1.Change) bool {
-	return c.GetDeletePermission() != nil || c.GetDeleteRole() != nil
-}
-
 // TestRandomUndo_Long: whatever was changed, some of it together, is as before once it is undone.
 func TestRandomUndo_Long(t *testing.T) {
 	t.Parallel()
@@ -187,7 +178,6 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 	api := newNode(t).run().client(serviceName)
 	client := changesv1.NewChangesServiceClient(api.conn)
 	var said []string
-	deleting := false // a removal takes what was deleted, too, and the history does not say so
 	draw := func() *changesv1.Change {
 		if hasLinks && r.IntN(3) > 0 {
 			return randomLink(r, api.view().Project)
@@ -202,9 +192,7 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 		for range times {
 			changes := make([]*changesv1.Change, 1+r.IntN(3))
 			for i := range changes {
-				for changes[i] = draw(); deleting && isRemoval(changes[i]) || !deleting && isDeletion(changes[i]); {
-					changes[i] = draw()
-				}
+				changes[i] = draw()
 			}
 			if isVaried && ofConditions.IntN(5) == 0 {
 				changes = append(changes, randomConditions(ofConditions))
@@ -216,14 +204,13 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 	}
 	change(100)
 	for range 15 {
-		deleting = !deleting
 		start, from := api.rightsNow(), api.store.State().Revision
 		change(1 + r.IntN(6))
 		revisions := api.revisionsAfter(from)
 		if len(revisions) == 0 {
 			continue
 		}
-		revisions = append(revisions, api.emptyRemovalsAfter(from)...)
+		revisions = append(revisions, api.noOpsAfter(from)...)
 		then := api.rightsNow()
 		if _, err := client.Undo(api.ctx, &changesv1.UndoRequest{ProjectName: project, Revisions: revisions}); err != nil {
 			t.Fatalf("%v\n%v\nfrom\n%s\nto\n%s", err, said, start, then)
@@ -237,15 +224,15 @@ func playRandomUndo(t *testing.T, seed uint64, hasLinks, isVaried bool) (undone 
 	return undone
 }
 
-// emptyRemovalsAfter returns the revisions of the removals that found nothing to remove, and so are no events.
-func (api *apiClient) emptyRemovalsAfter(revision uint64) (all []uint64) {
+// noOpsAfter returns the revisions of the changes that found nothing to do, and so are no events.
+func (api *apiClient) noOpsAfter(revision uint64) (all []uint64) {
 	state := api.store.State()
 	for stored := range state.HistoryBefore(state.Epoch, state.Revision+1, 0) {
 		e := stored.Read()
 		if e.Revision <= revision {
 			break
 		}
-		if len(e.Changes) == 0 && len(e.Causes) > 0 {
+		if len(e.Changes) == 0 {
 			all = append(all, e.Revision)
 		}
 	}

@@ -55,10 +55,10 @@ func (s *story) undoInParts(req *changesv1.UndoRequest) (reasons []string) {
 // An undo writes as much as it undoes. That must not push what is still to be undone out of the history.
 func TestUndoOfAnImportThatFillsTheHistory_Long(t *testing.T) {
 	t.Parallel()
-	for level, want := range map[uint32][]string{fsm.MaxLevel: nil, 16: {"HISTORY_INCOMPLETE"}} {
+	for _, level := range []uint32{fsm.MaxLevel, 16} {
 		s := newStoryWithHistory(t, level, 2*smallHistory)
 		reasons := s.undoInParts(&changesv1.UndoRequest{Revisions: []uint64{s.importUUIDs(2 * smallHistory * 9 / 10)}})
-		if isWhole := s.stored() == ""; !slices.Equal(reasons, want) || isWhole != (want == nil) {
+		if isWhole := s.stored() == ""; reasons != nil || !isWhole {
 			t.Errorf("level %d: conflicts %v, whole %v", level, reasons, isWhole)
 		}
 		if bytes := s.store.State().HistoryBytes(); bytes > 4*smallHistory {

@@ -125,7 +125,7 @@ var rooms = []room{
 		modules: []string{grpc, protobuf},
 	},
 	{folder: "server/internal/listfilter", rooms: []string{"fsm", "index", "proto", "server/internal/problem"}, modules: []string{protobuf}},
-	{folder: "server/internal/undo", rooms: []string{"fsm", "proto"}, modules: []string{protobuf, "github.com/tidwall/btree"}},
+	{folder: "server/internal/undo", rooms: []string{"fsm", "index", "proto", "server/events", "server/internal/problem"}, modules: []string{protobuf}},
 	{folder: "server/internal/recordtest", testRooms: []string{"fsm", "index", "proto", "server", "server/seed"}, testModules: []string{grpc, protobuf}},
 	{folder: "server/seed", rooms: []string{"fsm"}},
 	{folder: "server/events", rooms: []string{"fsm", "index", "proto", "server/internal/convert"}, modules: []string{protobuf}},
@@ -286,11 +286,11 @@ func below(path string) func(prefix string) bool {
 var (
 	ofPipeline = []string{
 		"fsm", "index", "proto", "server/comparison", "server/events", "server/internal/codec", "server/internal/convert", "server/internal/local",
-		"server/internal/problem", "server/internal/rights", "server/internal/tokens", "server/internal/turns", "server/internal/wait", "server/kept",
-		"server/lookalike", "server/ratelimit", "server/relay", "server/seed", "server/signin", "server/usage",
+		"server/internal/problem", "server/internal/rights", "server/internal/tokens", "server/internal/turns", "server/internal/undo", "server/internal/wait",
+		"server/kept", "server/lookalike", "server/ratelimit", "server/relay", "server/seed", "server/signin", "server/usage",
 	}
 	ofHandlers = slices.Concat(ofPipeline, []string{
-		"server/internal/leader", "server/internal/listfilter", "server/internal/rpc", "server/internal/undo", "server/moment", "server/rows",
+		"server/internal/leader", "server/internal/listfilter", "server/internal/rpc", "server/moment", "server/rows",
 	})
 )
 

@@ -60,6 +60,7 @@ var calls = map[fsm.Kind]string{
 	fsm.KindLinkResource:        "LinkResource",
 	fsm.KindUnlinkResource:      "UnlinkResource",
 	fsm.KindSetDisplayName:      "SetDisplayName",
+	fsm.KindChangeDeletedGrant:  "Apply",
 	fsm.KindSetCursor:           "SetCursor",
 	fsm.KindSetConditions:       "SetRoleConditions",
 	fsm.KindStop:                "StopPrincipal",

@@ -11,6 +11,8 @@ import (
 
 // Steps returns the changes of an event, the earliest first, in pieces that can be undone one after the other. Before the deletion of
 // a group stands what it had, as if that had been revoked, and a grant of much is several of up to most permissions and roles.
+//
+// Deprecated: use fsm.Entry.Edits.
 func Steps(event *historyv1.Event, stored fsm.StoredEntry, most int) (steps []*historyv1.Change) {
 	add := func(m *historyv1.Change) {
 		if m.Type != historyv1.RecordType_GRANT {

@@ -61,6 +61,18 @@ func (v *Viewer) Event(e *fsm.Entry, f *Filter) *historyv1.Event {
 	return event
 }
 
+// Shows returns a function that reports whether Event would show a change of an entry. byCaller says that the viewer asks by who made it.
+func (v *Viewer) Shows(e *fsm.Entry, byCaller bool) func(*fsm.Change) bool {
+	seesCaller, audited := v.Operator || cmp.Or(e.KeyOrganisation, e.Organisation) == v.Organisation.ID, map[fsm.Scope]bool{}
+	return func(c *fsm.Change) bool {
+		if _, known := audited[c.Scope]; !known {
+			audited[c.Scope] = v.audits(c)
+		}
+		all := audited[c.Scope] || v.auditsWithin(e, c)
+		return all && seesCaller || (all || v.mayRead(c)) && !byCaller
+	}
+}
+
 // change also says whether what was deleted can come back.
 func (v *Viewer) change(e *fsm.Entry, c *fsm.Change) *historyv1.Change {
 	m := changeMessage(c)

@@ -108,7 +108,9 @@ var (
 		"a row must have either a resource with permissions and roles, or a principal and a group, or only a resource with a parent or display name")
 	UndoNotNamed = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "specify what to undo: history revisions, or a key and a start time")
 	UndoTooLarge = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",
-		"there are more than %s changes to undo: undo the latest first, using a later time or fewer revisions", "limit")
+		"there are more than %s changes to undo: set in_parts, or select fewer", "limit")
+	UndoNeedsMemory = reason.New(codes.InvalidArgument, "REQUEST_TOO_LARGE",
+		"the undo concerns more than %s records, which is all that the leader has memory for: select fewer changes, or add memory", "limit")
 	DeletedIDWrong = reason.New(codes.InvalidArgument, "INVALID_ID", "invalid ID %q: the history shows the IDs of deleted permissions and roles", "id")
 	ChangeEmpty    = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "the change is empty: set one of its fields, such as grant or revoke")
 	ConditionEmpty = reason.New(codes.InvalidArgument, "INCOMPLETE_REQUEST", "a precondition is empty: set one of its fields, such as grant_exists")

@@ -30,6 +30,7 @@ type Work struct {
 	Granted int // steps so far
 	counted int // of the steps used, those that are in Reader.Steps
 	hasTurn bool
+	isLong  bool // only its context ends it
 }
 
 // Reader is what handlers read with: the states, and turns for reads that are expensive.
@@ -47,12 +48,27 @@ func (r *Reader) Work(ctx context.Context, c *Call) *Work {
 	return w
 }
 
+// LongWork is Work without a limit on its steps, for what a caller has to be able to finish at any size.
+func (r *Reader) LongWork(ctx context.Context, c *Call) *Work {
+	w := r.Work(ctx, c)
+	w.isLong = true
+	return w
+}
+
+// Pause gives the turn back. The work takes another one when it needs more steps.
+func (w *Work) Pause() {
+	if w.hasTurn {
+		w.hasTurn = false
+		w.reader.Turns.Give()
+	}
+}
+
 // more waits for a turn, and for the next when that is used up.
 func (w *Work) more() (steps int, err error) {
-	if w.Granted >= MaxSteps {
+	if w.Granted >= MaxSteps && !w.isLong {
 		return 0, problem.ReadTooExpensive.With()
 	}
-	if w.Granted == freeSteps {
+	if w.Granted == freeSteps && !w.isLong {
 		w.ctx, w.cancel = withReadTimeout(w.ctx)
 	}
 	err = w.reader.Turns.Take(w.ctx, w.Call.Caller.Organisation.ID, w.hasTurn)
@@ -93,10 +109,7 @@ func (w *Work) Done() {
 	w.cancel()
 	w.reader.Steps.Add(int64(w.Used() - w.counted))
 	w.counted = w.Used()
-	if w.hasTurn {
-		w.hasTurn = false
-		w.reader.Turns.Give()
-	}
+	w.Pause()
 }
 
 // translating returns how a call waits for the turn in which a large message is read or

@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/tokens"
+	"github.com/remit-io/remit/server/internal/undo"
 	"github.com/remit-io/remit/server/seed"
 	"github.com/remit-io/remit/server/usage"
 )
@@ -65,6 +66,7 @@ func (cs *Writer) Write(ctx context.Context, c *Call, body fsm.Body) (result *fs
 	if err != nil {
 		return nil, "", err
 	}
+	command.Envelope.Redundant = undo.IsRedundant(trial, c.Caller.Organisation, &command.Envelope)
 	if store, ok := cs.States.Store.(preparingStore); ok {
 		release := store.Prepare(trial)
 		defer release()

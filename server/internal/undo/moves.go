@@ -1,11 +1,8 @@
 package undo
 
 import (
-	"cmp"
-	"iter"
-	"maps"
+	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
@@ -15,270 +12,261 @@ import (
 // A Move takes a resource from one path to another.
 type Move struct{ From, To string }
 
-// A move is one that the undo takes back, or makes again. Its inverse only carries what it carried. So anything that was granted, revoked,
-// closed or opened at either end since would be left behind, or come back, or fall on the wrong resource.
+// A move is one command of a later move of a resource, or of a rename of a principal. The records follow it.
 type move struct {
-	Move            // as the entry made it
-	revision uint64 // of the entry that is to be undone
-	order    int64  // among the moves of that entry
-	isExact  bool   // below level 17, the paths are inferred
-	blocked  uint64 // the revision of such a change, if there is one
+	*entry
+	Move
+	cause      int      // its index in the entry
+	carried    []*trail // those at its source that it has changed, and if it is the last command, all others
+	isFollowed bool
 }
 
-// An undoer is an entry that is to be undone, and whether it has reversed an earlier entry or made its changes again.
-type undoer struct {
-	revision uint64
-	reverses bool
+// isAt reports whether a record is at one end of the move. Links never move.
+func (m *move) isAt(r fsm.Record, end string) bool {
+	return r.Type != fsm.TypeLink && (m.isRename() && r.Who == end || !m.isRename() && isWithin(r.On, end))
 }
 
-// movesIn returns the moves of an entry, as the undoer made them.
-func (r *Request) movesIn(stored fsm.StoredEntry, e *fsm.Entry, by undoer) (moves []*move) {
-	if e.Call == fsm.KindMoveResource && len(e.Causes) == 0 { // from below level 17
-		e, _ = r.read(stored)
+func (m *move) isRename() bool { return m.Causes[m.cause].Kind == fsm.PrincipalRenamed }
+
+// otherEnd returns where a record goes that is at the source, and where one comes from that is at the target. The move may be nil.
+func (m *move) otherEnd(r fsm.Record) (_ fsm.Record, ok bool) {
+	if m == nil {
+		return r, false
 	}
-	for i, cause := range e.Causes {
-		if cause.Kind != fsm.ResourceMoved || !r.concerns(&cause) {
+	from, to := m.From, m.To
+	if !m.isAt(r, from) {
+		from, to = to, from
+	}
+	if ok = m.isAt(r, from); ok && m.isRename() {
+		r.Who = to
+	} else if ok {
+		r.On = to + r.On[len(from):]
+	}
+	return r, ok
+}
+
+// header returns the header of an entry. One from below level 17 has no causes, so they are completed by a grant that it gave and took.
+// The paths may be above the true ones, so such a move takes along only what it has changed.
+func header(stored fsm.StoredEntry) *fsm.Entry {
+	h := stored.Header()
+	if len(h.Causes) > 0 || h.Call != fsm.KindMoveResource && h.Call != fsm.KindPush && h.Call != fsm.KindRemovePrincipal {
+		return h
+	}
+	e := stored.Whole().Read()
+	h.Causes = e.Causes
+	for i := 1; i < len(e.Changes) && len(h.Causes) > 0 && h.Causes[0].From == ""; i++ {
+		if c, given, taken := &h.Causes[0], &e.Changes[i-1], &e.Changes[i]; given.Action == fsm.Granted && taken.Action == fsm.Revoked {
+			if c.From, c.To, c.More = taken.Grant.Principal, given.Grant.Principal, true; c.Kind == fsm.ResourceMoved {
+				c.From, c.To = withoutCommonEnd(taken.Grant.URI, given.Grant.URI)
+			}
+		}
+	}
+	return h
+}
+
+func withoutCommonEnd(a, b string) (string, string) {
+	if i, j := strings.LastIndexByte(a, '/'), strings.LastIndexByte(b, '/'); i > 0 && j > 0 && a[i:] == b[j:] {
+		return withoutCommonEnd(a[:i], b[:j])
+	}
+	return a, b
+}
+
+// followed returns the moves and renames of an entry, if it stands.
+func (p *Plan) followed(e *entry) (moves []*move) {
+	for i, c := range e.Causes {
+		if (c.Kind == fsm.PrincipalRenamed || c.Kind == fsm.ResourceMoved) && p.concerns(c) && e.undoneAt == 0 && !e.isSelected && e.Revision <= p.Revision {
+			moves = append(moves, &move{entry: e, Move: Move{c.From, c.To}, cause: i})
+		}
+	}
+	return moves
+}
+
+// index notes a trail with the moves at whose ends it is.
+func (p *Plan) index(t *trail) {
+	if p.Budget.Spend(recordSteps) && len(p.under) > 0 {
+		for _, source := range append(slices.Collect(pathsUp(t.On)), t.Who) {
+			if all, isEnd := p.under[source]; isEnd {
+				p.under[source] = append(all, t)
+			}
+		}
+	}
+}
+
+// follow adds a move to the timeline, once. Its last command also takes along the records that do not exist.
+func (p *Plan) follow(m *move) {
+	if m.isFollowed {
+		return
+	}
+	m.isFollowed, p.timeline = true, append(p.timeline, func() { p.relocate(m) })
+	if m.Causes[m.cause].More {
+		return
+	}
+	for _, end := range []string{m.To, m.From} {
+		for _, t := range p.under[end] {
+			if other, ok := m.otherEnd(t.Record); p.Budget.Spend(1) && ok && t.since <= m.Revision {
+				if p.track(other, t.since); end == m.From {
+					m.carried = append(m.carried, t)
+				}
+			}
+		}
+	}
+}
+
+// relocate joins the trails at the source of a move with those at its target. What it found there is what the next change found, or else
+// what is stored.
+func (p *Plan) relocate(m *move) {
+	done, valueOf := map[*trail]bool{}, func(t *trail) value {
+		if t.copied != nil {
+			return t.copied.before
+		} else if t.pending != nil {
+			return t.pending.before
+		}
+		return p.stored(t)
+	}
+	for _, source := range m.carried {
+		r, _ := m.otherEnd(source.Record)
+		target := p.track(r, source.since)
+		source.copied = nil
+		carried := valueOf(source)
+		if done[source] || source.head == nil && !carried.exists() {
 			continue
 		}
-		named := withNames(e, cause)
-		m := &move{Move: Move{named.From, named.To}, revision: by.revision, order: int64(e.Revision)<<16 + int64(i), isExact: cause.From != ""}
-		if by.reverses {
-			m.From, m.To, m.order = m.To, m.From, -m.order
+		p.pushRemovals(source, m.Revision+1)
+		p.pushRemovals(target, m.Revision)
+		// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
+		isLost := !m.IsExact && r.Type == fsm.TypeGrant && !carried.exists() && source.head.after.until > m.Time && !source.last.isPassive
+		target.isUnknown, source.isUnknown, done[source] = target.isUnknown || source.isUnknown || isLost, false, true
+		target.head = joined(m.entry, marked(source.head, carried), marked(target.head, valueOf(target)))
+		target.copied, source.head = nil, nil
+	}
+}
+
+// A selectedMove has all selected entries that moved one path to another. Its inverse carries back only what they carried. So a later
+// change at either end would be left behind, or fall on the wrong resource, and the move stays.
+type selectedMove struct {
+	Move
+	entries   []*entry // the oldest first
+	isPending bool     // its undo has something to write
+	blockedBy uint64
+}
+
+// zones have the selected moves by the paths of their ends, and by those above them.
+type zones map[zone][]*selectedMove
+
+type zone struct {
+	path    string
+	isAbove bool
+}
+
+func (p *Plan) addZones(e *entry) {
+	e.moves = p.movesBehind(e.Entry)
+	for _, ends := range e.moves {
+		all := p.zones[zone{path: ends.From}]
+		if n := len(all) - 1; n >= 0 && all[n].Move == ends && e.Operation != "" && all[n].entries[0].Operation == e.Operation {
+			all[n].entries = append(all[n].entries, e)
+			continue
 		}
-		if m.From != "" {
+		m := &selectedMove{Move: ends, entries: []*entry{e}}
+		for _, end := range []string{ends.From, ends.To} {
+			for path := range pathsUp(end) {
+				p.zones[zone{path, path != end}] = append(p.zones[zone{path, path != end}], m)
+			}
+		}
+	}
+}
+
+// movesBehind returns the moves of an entry. Those of an undo are the inverses of the moves that it has reverted.
+func (p *Plan) movesBehind(h *fsm.Entry) []Move {
+	moves, known := p.behind[h.Revision]
+	if known {
+		return moves
+	}
+	for _, c := range h.Causes {
+		if c.Kind == fsm.ResourceMoved && p.concerns(c) {
+			moves = append(moves, Move{c.From, c.To})
+		}
+	}
+	for _, revision := range slices.Backward(h.Undoes) {
+		if reverted := p.headerAt(revision); reverted != nil && revision < h.Revision {
+			for _, m := range slices.Backward(p.movesBehind(reverted)) {
+				if p.Budget.Spend(len(moves)) && !slices.Contains(moves, Move{m.To, m.From}) {
+					moves = append(moves, Move{m.To, m.From})
+				}
+			}
+		}
+	}
+	p.behind[h.Revision] = moves
+	return moves
+}
+
+// around returns the moves at whose ends a record is, and for a closed resource, those that entered or left it.
+func (z zones) around(r fsm.Record) (moves []*selectedMove) {
+	if len(z) == 0 {
+		return nil
+	}
+	for _, path := range slices.AppendSeq(slices.Collect(pathsUp(r.On)), pathsUp(r.Who)) {
+		moves = append(moves, z[zone{path: path}]...)
+	}
+	for _, m := range z[zone{r.On, true}] {
+		if r.Type == fsm.TypeResource && isWithin(m.From, r.On) != isWithin(m.To, r.On) {
 			moves = append(moves, m)
 		}
 	}
 	return moves
 }
 
-// movesBehind returns the moves of the entries at some revisions, as their undoers made them, and those of what these have undone.
-func (r *Request) movesBehind(undoneBy map[uint64][]undoer) (moves []*move) {
-	if len(undoneBy) == 0 {
-		return nil
+// checkMoves notes what the walk through a record's versions means for the selected moves.
+func (p *Plan) checkMoves(t *trail, w *walk) {
+	for _, m := range p.zones.around(t.Record) {
+		for _, v := range w.standing {
+			if p.Budget.Spend(1) && v.removal == "" && v.Revision > m.entries[0].Revision && (v.before != v.after || len(w.taken) > 0) {
+				m.blockedBy = max(m.blockedBy, v.Revision)
+			}
+		}
 	}
-	newest := slices.Max(slices.Collect(maps.Keys(undoneBy)))
-	for stored := range r.State.HistoryBefore(r.State.Epoch, newest+1, 0) {
-		epoch, revision := stored.Place()
-		if len(undoneBy) == 0 || epoch != r.State.Epoch || !r.Budget.Spend(entrySteps) {
-			break
-		}
-		undoers, ok := undoneBy[revision]
-		if !ok {
-			continue
-		}
-		delete(undoneBy, revision)
-		header, seen := stored.Header(), map[undoer]bool{}
-		for _, by := range undoers {
-			if seen[by] || !r.Budget.Spend(headerSteps+len(header.Causes)+len(header.Undoes)) {
+	for _, v := range w.taken {
+		for _, m := range p.zones.around(v.trail.Record) {
+			if !p.Budget.Spend(1) || len(v.moves) == 0 || !slices.Contains(m.entries, v.entry) {
 				continue
 			}
-			seen[by], moves = true, append(moves, r.movesIn(stored, header, by)...)
-			for _, earlier := range header.Undoes {
-				undoneBy[earlier] = append(undoneBy[earlier], undoer{by.revision, !by.reverses})
+			if m.isPending = m.isPending || t.unit != nil && t.unit.have != t.unit.want; t.unit != nil && t.unit.stays {
+				m.blockedBy = max(m.blockedBy, t.unit.later, 1)
+			} else if v == w.taken[0] && v.trail == t && !t.last.isPassive && p.live(v.after) != p.stored(t) {
+				m.blockedBy = max(m.blockedBy, t.last.Revision) // which was undone together with a change from before the move
 			}
-		}
-	}
-	return moves
-}
-
-// inverseMoves returns the moves that the inverses of some steps amount to.
-func (t *timeline) inverseMoves(steps []Step) (inverse []Move) {
-	revisions := map[uint64]bool{}
-	for _, s := range steps {
-		revisions[s.Revision] = !t.undone[s.Revision]
-	}
-	latestFirst := func(a, b *move) int {
-		return cmp.Or(cmp.Compare(b.revision, a.revision), cmp.Compare(b.order, a.order))
-	}
-	for _, m := range slices.SortedFunc(slices.Values(t.moves), latestFirst) {
-		if revisions[m.revision] && m.isExact && m.blocked == 0 {
-			inverse = append(inverse, Move{m.To, m.From})
-		}
-	}
-	return slices.Compact(inverse) // a large move has several entries
-}
-
-// dropBlockedMoves returns the steps without those of blocked moves, and a conflict for each of these moves. The entry of a blocked move
-// stays, and so it is a later change for the earlier steps.
-func (r *Request) dropBlockedMoves(later *timeline, steps []Step) ([]Step, []*changesv1.Conflict) {
-	if len(later.moves) == 0 {
-		return steps, nil
-	}
-	byPath, byRevision, crossing := map[string][]*move{}, map[uint64][]*move{}, map[string][]*move{}
-	for _, m := range later.moves {
-		byPath[m.From], byPath[m.To] = append(byPath[m.From], m), append(byPath[m.To], m)
-		byRevision[m.revision] = append(byRevision[m.revision], m)
-		for _, ends := range []Move{m.Move, {m.To, m.From}} {
-			for above := range pathsUp(ends.From) {
-				if r.Budget.Spend(1) && !isWithin(ends.To, above) {
-					crossing[above] = append(crossing[above], m)
-				}
-			}
-		}
-	}
-	for i := range slices.Backward(later.entries) {
-		e := &later.entries[i]
-		e.own = e.own && !slices.ContainsFunc(byRevision[e.revision], func(m *move) bool { return m.blocked != 0 })
-		if later.undone[e.revision] {
-			continue
-		}
-		if e.own && !e.redoes {
-			r.blockByRestored(later, e)
-			continue
-		}
-		if entry, ok := r.read(e.stored); ok {
-			r.block(entry, later.revertedBy(r, entry), byPath, crossing)
-		} else {
-			return nil, nil
-		}
-	}
-	r.disownUndos(later)
-	var conflicts []*changesv1.Conflict
-	reported := map[*move]bool{}
-	return slices.DeleteFunc(slices.Clone(steps), func(s Step) bool {
-		for _, m := range byRevision[s.Revision] {
-			if !r.Budget.Spend(1) || m.blocked == 0 || !isWithin(s.Change.ResourceUri, m.From) && !isWithin(s.Change.ResourceUri, m.To) {
-				continue
-			}
-			if !reported[m] && !later.undone[m.revision] { // one that is undone already is not to be moved back once more
-				reported[m], conflicts = true, append(conflicts, r.moveConflict(m))
-			}
-			return true
-		}
-		return false
-	}), conflicts
-}
-
-// disownUndos makes the undos of blocked moves later changes like these, so that they cancel out.
-func (r *Request) disownUndos(later *timeline) {
-	disowned := map[uint64]bool{}
-	for i := range later.entries {
-		switch e := &later.entries[i]; {
-		case !e.own && later.own[e.revision] && later.undone[e.revision],
-			e.own && e.undoesAny(disowned) && !r.Selects(e.stored.Header()):
-			e.own, disowned[e.revision] = false, true
 		}
 	}
 }
 
-// block marks the moves at whose paths a later entry has changed something, and those into or out of a resource that it closed or opened.
-func (r *Request) block(e *fsm.Entry, reverted reversals, byPath, crossing map[string][]*move) {
-	if e.Call == fsm.KindEndAccess || slices.ContainsFunc(e.Causes, func(c fsm.Cause) bool { return c.Kind == fsm.PrincipalRenamed }) {
-		return // the steps follow these
+// blockMoves takes the entries of the moves that conflict out of the selection. So do those at or near whose ends a later entry has
+// moved or removed a resource.
+func (p *Plan) blockMoves() {
+	for o, removals := range p.removals {
+		for _, m := range append(p.zones.around(fsm.Record{On: o.on}), p.zones[zone{o.on, true}]...) {
+			if last := removals[len(removals)-1].Revision; p.Budget.Spend(1) && o.who == "" && last > m.entries[0].Revision {
+				m.blockedBy = max(m.blockedBy, last)
+			}
+		}
 	}
-	var reverts uint64 // the revision that the current change reverts, if that is known
-	block := func(moves []*move) {
+	for key, moves := range p.zones {
 		for _, m := range moves {
-			// An undo of changes that came after the move leaves things as the move did.
-			cancels := len(e.Undoes) > 0 && max(e.Undoes[0], reverts) > m.revision
-			if r.Budget.Spend(1) && m.blocked == 0 && m.revision < e.Revision && !cancels {
-				m.blocked = e.Revision
+			if key != (zone{path: m.From}) || m.blockedBy == 0 || !m.isPending {
+				continue
 			}
-		}
-	}
-	for c := range r.changesOf(e.Changes) {
-		switch reverts = reverted.take(c); c.Type {
-		case fsm.TypeResource:
-			block(crossing[c.Grant.URI])
-		case fsm.TypeLink:
-			for path := range pathsUp(c.Parent) {
-				block(byPath[path])
+			conflict := &changesv1.Conflict{Revision: m.entries[0].Revision, Reason: movedSince, LaterRevision: m.blockedBy, Message: "a move"}
+			if p.maySee(m.From) && p.maySee(m.To) {
+				conflict.Message = fmt.Sprintf("the move between %q and %q", m.From, m.To)
 			}
-		case fsm.TypeGrant, fsm.TypeDisplayName:
-		default:
-			continue
-		}
-		for path := range pathsUp(c.Grant.URI) {
-			block(byPath[path])
-		}
-	}
-	reverts = 0
-	// A move or removal above the emptied source changes nothing there, but the grants have no place to go back to.
-	for _, cause := range e.Causes {
-		if cause.Kind != fsm.ResourceMoved && cause.Kind != fsm.ResourceRemoved || !r.concerns(&cause) {
-			continue
-		}
-		for _, end := range []string{cause.From, cause.To} {
-			for path, moves := range byPath {
-				if r.Budget.Spend(1) && end != "" && (isWithin(path, end) || isWithin(end, path)) {
-					block(moves)
+			conflict.Message += fmt.Sprintf(" cannot be undone because grants, links, display names or closed resources there were changed "+
+				"at revision %d: move the resource back instead", m.blockedBy)
+			for i, e := range m.entries { // one conflict stands for all, and 1 for an entry that has its own
+				if i > 0 || m.blockedBy == 1 {
+					conflict = &changesv1.Conflict{}
+				}
+				if other := p.blocked[e.Revision]; other == nil || other.Message < conflict.Message {
+					p.blocked[e.Revision] = conflict
 				}
 			}
 		}
 	}
-}
-
-// blockByRestored marks the moves that an earlier undo of the same entries has followed, to restore an item that they did not carry.
-// Their inverses would leave it behind.
-func (r *Request) blockByRestored(later *timeline, e *timelineEntry) {
-	if len(e.undoes) == 0 || !r.Budget.Spend(len(later.moves)) {
-		return
-	}
-	byTarget, revisions := map[string][]*move{}, slices.Clone(e.undoes)
-	for _, m := range later.moves {
-		if m.blocked == 0 && e.undoes[0] < m.revision && m.revision < e.revision && !later.undone[m.revision] {
-			byTarget[m.To], revisions = append(byTarget[m.To], m), append(revisions, m.revision)
-		}
-	}
-	if header := e.stored.Header(); len(byTarget) == 0 || r.Selects(header) || r.IsEarlierPart(header) {
-		return
-	}
-	restored := r.restoredBelow(later.changesAt(r, e.revision), byTarget)
-	slices.Sort(revisions)
-	for _, revision := range slices.Compact(revisions) {
-		if len(restored) == 0 {
-			return
-		}
-		for _, c := range later.itemChanges(r, revision) {
-			delete(restored, c.item) // it was restored in place, or carried
-		}
-	}
-	for it := range restored {
-		for path := range pathsUp(it.on) {
-			for _, m := range byTarget[path] {
-				m.blocked = e.revision
-			}
-			delete(byTarget, path)
-		}
-	}
-}
-
-// restoredBelow returns the items that some changes bring into existence at the targets of moves.
-func (r *Request) restoredBelow(changes []fsm.Change, byTarget map[string][]*move) map[item]bool {
-	restored := map[item]bool{}
-	for c := range r.changesOf(changes) {
-		isAtTarget := false
-		for path := range pathsUp(c.Grant.URI) {
-			isAtTarget = isAtTarget || byTarget[path] != nil
-		}
-		before, after := transition(c)
-		for it := range itemsOf(c) {
-			if !after.exists {
-				delete(restored, it)
-			} else if isAtTarget && !before.exists {
-				restored[it] = true
-			}
-		}
-	}
-	return restored
-}
-
-// pathsUp yields a path and those above it, without the root.
-func pathsUp(path string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		for len(path) > 1 && yield(path) {
-			path = path[:strings.LastIndexByte(path, '/')]
-		}
-	}
-}
-
-func (r *Request) moveConflict(m *move) *changesv1.Conflict {
-	what := "a move"
-	if r.MaySee(m.From) && r.MaySee(m.To) {
-		what = "the move between " + strconv.Quote(m.From) + " and " + strconv.Quote(m.To)
-	}
-	return conflict(m.revision, MovedSince, m.blocked,
-		"%s cannot be undone because grants, links, display names or closed resources there were changed at revision %d: move the resource back instead",
-		what, m.blocked)
 }

@@ -1,211 +1,285 @@
 package undo
 
 import (
-	"fmt"
+	"cmp"
+	"maps"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/remit-io/remit/fsm"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
 )
 
-// resolveAll resolves the steps, and returns the first conflict of each.
-func (ts *trackers) resolveAll(r *Request, steps []Step, after map[item]bool) []result {
-	results := make([]result, len(steps))
-	var pending []itemConflict // until the end of their entry, because the order of its changes must not matter
-	for i, step := range steps {
-		pending = append(pending, ts.resolve(r, i, step, after)...)
-		if i+1 < len(steps) && steps[i+1].Revision == step.Revision {
+// A unit gives one record its earlier value. It is written atomically.
+type unit struct {
+	*trail              // where the record is by now; it has no type if the unit only marks entries as undone
+	have, want value    // now, and before the selected changes
+	seen       *version // the head of the trail when the plan was made
+	named      *trail   // where the newest selected change found it, which the caller may see
+	entries    []*entry // that it reverts, the newest first
+	with       []*unit  // that are written together with it
+	phase      phase
+	isDead     bool // it is a grant whose role or permission is deleted when it is written
+	isReplaced bool // it is a group, and its name has had another one since
+
+	stays  bool // because of a conflict, with this reason and later revision
+	reason string
+	later  uint64
+	newest uint64 // the newest revision that it or a later unit reverts
+}
+
+// A phase orders the units, so that an interrupted undo leaves less access.
+type phase byte
+
+const (
+	restricting phase = iota + 1
+	revoking
+	invalidating
+	defining
+	revokingRestored // below level 24, a grant can be revoked only once its role is back
+	linking
+	granting
+	joining
+	naming
+	lifting
+	marking
+)
+
+// maxUnitEntries is how many entries one unit marks as undone. Other units mark the rest.
+const maxUnitEntries = 1000
+
+func (u *unit) gives() bool { return u.want.until > u.have.until }
+
+func (u *unit) all() []*unit { return append([]*unit{u}, u.with...) }
+
+// keep leaves a unit's record as it is. Without a message, another conflict says why.
+func (p *Plan) keep(first *unit, reason string, later uint64, format string, values ...any) {
+	if format != "" {
+		what := describe(first.named.Record, cmp.Or(first.want.definition().name, first.have.definition().name))
+		p.conflict(first.entries[0], reason, later, "%s "+format, append([]any{what}, values...)...)
+	}
+	for _, u := range first.all() {
+		for _, e := range u.entries {
+			e.isPartial = true
+		}
+		u.stays, u.reason, u.later = true, reason, later
+		p.addLimit(u)
+	}
+}
+
+// keepFor leaves a unit's record as it is because of later versions. A removal says most.
+func (p *Plan) keepFor(u *unit, later ...*version) {
+	switch v := later[max(slices.IndexFunc(later, func(v *version) bool { return v.removal != "" }), 0)]; v.removal {
+	case removedSince:
+		p.keep(u, v.removal, v.Revision, "cannot be undone: its principal, group, resource, role or permission was removed at revision %d: "+
+			"select that revision too, or change it manually", v.Revision)
+	case movedSince:
+		p.keep(u, v.removal, v.Revision, "cannot be restored, because a move changed one of these paths at revision %d: link the current paths instead", v.Revision)
+	default:
+		p.keep(u, changedSince, v.Revision, "was changed again at revision %d", v.Revision)
+	}
+}
+
+// resolve turns the trails into units and conflicts.
+func (p *Plan) resolve() {
+	byOthers := map[*trail][]*version{} // of links
+	for _, t := range p.all {
+		if p.pushRemovals(t, p.Revision+1); t.head == nil || !p.Budget.Spend(recordSteps) {
 			continue
 		}
-		for _, c := range pending {
-			if res := &results[c.step]; len(res.conflicts) == 0 && !ts.isGivenBack(c.tracker) {
-				res.conflicts = append(res.conflicts, c.conflict)
+		w := &walk{Plan: p}
+		if back := w.rewind(t.head); len(w.taken) > 0 {
+			t.unit = p.fold(t, w, p.live(back.after))
+		}
+		if p.checkMoves(t, w); t.Type == fsm.TypeLink && len(w.standing) > 0 {
+			byOthers[t] = slices.DeleteFunc(w.standing, func(v *version) bool { return v.removal != "" })
+		}
+	}
+	p.blockMoves()
+	p.joinLinks(byOthers)
+	if len(p.created) > 0 {
+		users := slices.DeleteFunc(slices.Clone(p.all), func(t *trail) bool { return t.head == nil })
+		slices.SortStableFunc(users, func(a, b *trail) int { return cmp.Compare(a.changedAt(), b.changedAt()) })
+		for _, t := range users {
+			p.keepUsedBy(t)
+		}
+	}
+	p.units = nil
+	for _, t := range p.all {
+		if u := t.unit; u != nil && !u.stays && u.phase == 0 && p.schedule(u) {
+			p.units = append(p.units, u)
+		}
+	}
+	slices.SortStableFunc(p.units, func(a, b *unit) int {
+		return cmp.Or(cmp.Compare(a.phase, b.phase), a.rank()-b.rank(), newestFirst(a.entries[0], b.entries[0]))
+	})
+	p.markIdle()
+}
+
+// fold returns the unit that takes a record back to a value, or nil if a later change or an expiry has done that.
+func (p *Plan) fold(t *trail, w *walk, want value) *unit {
+	u := &unit{trail: t, have: p.stored(t), want: want, seen: t.head, named: w.taken[0].trail}
+	isNewGroup := func(v *version) bool {
+		return t.Type == fsm.TypeGroup && want.exists() && !v.before.exists() && v.after.exists()
+	}
+	taken, blockers, another := w.taken, w.blockers, slices.IndexFunc(w.blockers, isNewGroup)
+	for _, v := range taken {
+		v.isTaken, u.isReplaced = true, u.isReplaced || another >= 0 || isNewGroup(v) && !v.isUndo()
+	}
+	// If the selected changes since the last decision of others lead to the same value, that decision has reverted the earlier ones.
+	latest := walk{Plan: p, stops: true}
+	if len(blockers) > 0 && u.have != want && another < 0 && p.live(latest.rewind(t.head).after) == want && len(latest.taken) > 0 {
+		taken, blockers = latest.taken, nil
+	}
+	u.entries = slices.Compact(slices.SortedFunc(slices.Values(mapped(taken, func(v *version) *entry { return v.entry })), newestFirst))
+	switch isBack := u.have == want && !u.isReplaced; {
+	case t.isUnknown:
+		p.keep(u, historyIncomplete, 0, "was moved while its role or permission was deleted, which was not recorded then: revoke it manually")
+	case slices.ContainsFunc(taken, func(v *version) bool { return v.isFinal }):
+		p.keep(u, changedSince, 0, "")
+	case another >= 0:
+		p.keep(u, changedSince, blockers[another].Revision, "was created again at revision %d", blockers[another].Revision)
+	case isBack && (len(blockers) > 0 || t.head.carried == nil && (len(taken) == 1 || taken[0].isUndo())):
+		return nil
+	case len(blockers) > 0:
+		p.keepFor(u, blockers...)
+	case t.On != u.named.On && !p.maySee(t.On):
+		p.keep(u, notVisible, 0, "was moved to a resource that you are not allowed to see")
+	}
+	return u
+}
+
+// definitionOf returns the unit of a role, permission or group that is named without its type, unless there is none or it stays.
+func (p *Plan) definitionOf(used fsm.Record) *unit {
+	for _, used.Type = range []fsm.RecordType{fsm.TypeRole, fsm.TypePermission, fsm.TypeGroup} {
+		if t, _ := p.find(used); t != nil && t.unit != nil && !t.unit.stays {
+			return t.unit
+		}
+	}
+	return nil
+}
+
+// keepUsedBy keeps the roles, permissions and groups that the undo would delete, but that a record has come to use.
+func (p *Plan) keepUsedBy(t *trail) {
+	before, after, later := p.live(origin(t.head)), p.stored(t), t.changedAt()
+	if t.unit != nil && !t.unit.stays {
+		after = t.unit.want
+	}
+	var named []fsm.Record
+	if after.until > before.until {
+		named = uses(t.Record, &fsm.Change{})
+	}
+	for _, text := range (after.definition().permissions + " " + after.definition().roles).without(before.definition().permissions + before.definition().roles) {
+		id, _ := fsm.ParseID(text)
+		named = append(named, fsm.Record{ID: id})
+	}
+	for _, used := range slices.DeleteFunc(named, func(used fsm.Record) bool { return p.created[used] == 0 }) {
+		switch u := p.definitionOf(used); {
+		case u == nil || u.want.exists() && !u.isReplaced:
+		case u.Type != fsm.TypeGroup:
+			p.keep(u, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
+			p.keepUsedBy(u.trail)
+		case t.Type == fsm.TypeMembership || u.isReplaced: // the name of a group keeps its grants, which the members of another must not get
+			p.keep(u, changedSince, later, "has been in use since revision %d: remove its members and grants first", later)
+		}
+	}
+}
+
+const parentsChanged = "cannot be restored, because the resource's parents were changed since: link it explicitly instead"
+
+// joinLinks makes one unit of all changes to the parents of a resource that gets one back, so that a move is undone as a whole.
+func (p *Plan) joinLinks(byOthers map[*trail][]*version) {
+	byChild := map[string][]*trail{}
+	for _, t := range p.all {
+		if t.Type == fsm.TypeLink {
+			byChild[t.On] = append(byChild[t.On], t)
+		}
+	}
+	for _, t := range p.all {
+		u := t.unit
+		if t.Type != fsm.TypeLink || u == nil || !u.gives() || byChild[t.On] == nil {
+			continue
+		}
+		var stuck *unit
+		var linked, unlinked uint64 // the revisions at which others have changed its parents
+		for _, sibling := range byChild[t.On] {
+			since := slices.DeleteFunc(byOthers[sibling], func(v *version) bool { return v.Revision < u.entries[len(u.entries)-1].Revision })
+			if n := len(since); n > 0 && since[0].after != since[n-1].before && since[0].after.exists() {
+				linked = since[0].Revision
+			} else if n > 0 && since[0].after != since[n-1].before {
+				unlinked = since[0].Revision
+			}
+			if other := sibling.unit; other != nil && other.stays {
+				stuck = other
+			} else if other != nil && other != u && other.have != other.want {
+				u.with, other.phase = append(u.with, other), linking
 			}
 		}
-		pending = pending[:0]
-	}
-	return results
-}
-
-type itemConflict struct {
-	step     int
-	tracker  *tracker
-	conflict *changesv1.Conflict
-}
-
-// resolve decides which items of a step are still to be undone, and returns its conflicts. It notes in after whether they exist then.
-func (ts *trackers) resolve(r *Request, i int, step Step, after map[item]bool) (conflicts []itemConflict) {
-	for _, t := range ts.ofStep[i] {
-		if _, isChanged := after[t.item]; !isChanged && ts.isUndone(t) {
-			continue // it is undone, and the inverse of no later step brings it back
-		}
-		ts.shortenings.pop(t)
-		applies, conflict := t.resolve(r, step)
-		if (t.removed != 0 || t.isOnlyShortened()) && t.isRemovable() && ts.cancelsOut(t) {
-			applies = false // after a removal, or the replacement of its group, the item could be revoked but not restored
-		}
-		if applies && t.isOnlyShortened() {
-			applies = ts.shortenings.takeBack(r, t)
-		}
-		if conflict != nil && !ts.isMoot(r, t, after) {
-			conflicts = append(conflicts, itemConflict{i, t, conflict})
-		}
-		if t.applies = applies; applies {
-			after[t.item], ts.lastApplied[t.item] = t.before.exists, t
+		delete(byChild, t.On)
+		if stuck != nil && (u.stays || stuck.entries[0] == u.entries[0]) {
+			p.keep(u, stuck.reason, stuck.later, "")
+		} else if isMove := slices.ContainsFunc(u.with, func(other *unit) bool { return !other.gives() }); stuck != nil || unlinked != 0 || linked != 0 && !isMove {
+			p.keep(u, changedSince, max(linked, unlinked), parentsChanged)
 		}
 	}
-	return conflicts
 }
 
-// isMoot reports whether a conflict does not matter, because the item ends up as the undo should leave it anyway.
-func (ts *trackers) isMoot(r *Request, t *tracker, after map[item]bool) bool {
-	exists, isChanged := after[t.item]
-	switch {
-	case t.undone: // what came after its undo does not concern it
-	case isChanged && !exists && t.after.outlasts(t.before) && !t.isName: // the inverse of a later step takes it
-	case ts.isGivenBack(t), ts.cancelsOut(t), t.after.outlasts(t.before) && t.isAsSuspended():
-	case !isChanged && ts.isStoredAsWanted(r, t):
-	default:
-		return ts.occupantSuffices(r, t)
-	}
-	return true
+// phases has, by type, the phase of a unit that takes its record away and that of one that gives it.
+var phases = map[fsm.RecordType][2]phase{
+	fsm.TypeResource: {lifting, restricting}, fsm.TypePrincipal: {lifting, restricting}, fsm.TypeKey: {invalidating, invalidating},
+	fsm.TypeRole: {defining, defining}, fsm.TypePermission: {defining, defining}, fsm.TypeGroup: {defining, defining},
+	fsm.TypeGrant: {revoking, granting}, fsm.TypeMembership: {revoking, joining}, fsm.TypeLink: {revoking, linking}, fsm.TypeDisplayName: {naming, naming},
 }
 
-// isGivenBack reports whether the inverse of another step restores the value from before this one. That inverse is a grant, so it
-// cannot shorten the item.
-func (ts *trackers) isGivenBack(t *tracker) bool {
-	last := ts.lastApplied[t.item]
-	return last != nil && last.before == t.before && last.before.outlasts(last.after) && !t.current().outlasts(t.before) && !t.isName
+// schedule gives a unit its phase. It returns false if there is nothing to write.
+func (p *Plan) schedule(u *unit) bool {
+	for i, e := range u.entries {
+		e.isIdle = e.isIdle || u.have == u.want && !e.wasUndone && p.mayCancel(e, u.path()) || i >= maxUnitEntries
+	}
+	if u.entries, u.phase = u.entries[:min(len(u.entries), maxUnitEntries)], phases[u.Type][0]; u.gives() {
+		u.phase = phases[u.Type][1]
+	}
+	if u.phase == defining && u.ID != (fsm.ID{}) && u.gives() && p.lastInexact >= u.last.Revision && !slices.ContainsFunc(u.last.Causes, func(c fsm.Cause) bool {
+		return c.Kind == fsm.ResourceRemoved && isWithin(p.Project.ScopeOf(u.last.before.definition().name), c.From)
+	}) {
+		p.conflict(p.entries[p.lastInexact], historyIncomplete, 0, "it may have removed or moved grants of the deleted %s, which was not "+
+			"recorded then: check who has it", describe(u.Record, u.want.definition().name))
+	}
+	if u.Type != fsm.TypeGrant || u.have == u.want {
+		return u.have != u.want
+	}
+	_, isKept := p.State.Deletion(p.Project, u.ID)
+	exists := p.exists(u.ID)
+	existsLater := exists
+	if _, isSelected := p.definitions[u.ID]; isSelected && p.definitionOf(fsm.Record{ID: u.ID}) != nil {
+		existsLater = p.definitionOf(fsm.Record{ID: u.ID}).want.exists()
+	}
+	if u.isDead = u.gives() && !existsLater || !u.gives() && !exists; u.isDead && !u.gives() && !p.State.HasExactHistory() {
+		u.phase, u.isDead = revokingRestored, false
+		return existsLater
+	}
+	return exists || isKept
 }
 
-// cancelsOut reports whether an earlier step of the same entry changed the item, and the item is as the entry found it.
-func (ts *trackers) cancelsOut(t *tracker) bool {
-	first := ts.byItem[t.item][len(ts.of(t.item, t.revision))]
-	return first != t && !t.isOrigin && t.current() == first.before
+// rank orders definitions: what others name comes first, and is deleted last.
+func (u *unit) rank() int {
+	rank := slices.Index([]fsm.RecordType{fsm.TypePermission, fsm.TypeGroup, fsm.TypeRole}, u.Type)
+	if rank >= 0 && !u.want.exists() {
+		return 5 - rank
+	}
+	return rank
 }
 
-// isStoredAsWanted reports whether a grant or membership that the caller may see has its earlier value, or that of its occupant.
-func (ts *trackers) isStoredAsWanted(r *Request, t *tracker) bool {
-	if t.principal == "" || t.on == "" || !fsm.IsGroup(t.on) && !r.MaySee(t.on) {
-		return false
-	}
-	now := r.stored(t.item)
-	return now.exists && (now == t.before || t.occupant != nil && t.occupant.seen != 0 && now.outlasts(t.before) && now == ts.occupantOf(r, t))
-}
-
-// isUndone reports whether an earlier undo has reverted a step.
-func (ts *trackers) isUndone(t *tracker) bool {
-	same := ts.byItem[t.item]
-	i, _ := slices.BinarySearchFunc(same, t, func(a, b *tracker) int { return a.number - b.number })
-	if i == 0 || t.undone && !t.partly || !same[i-1].undone || same[i-1].self.gives == t.self.gives {
-		return t.undone && !t.partly
-	}
-	undos := same[i-1].self.undone // of the item's previous, opposite step
-	if t.undone {
-		// A partial undo that reverted that step cannot have skipped this one, and repeating it would take what that gave back.
-		return slices.Contains(undos, t.self.undone[len(t.self.undone)-1])
-	}
-	// A shortening goes with the grant.
-	return !t.self.gives && t.after.exists && !t.isName && !t.isOrigin && undos[len(undos)-1] > t.revision
-}
-
-// remainder returns what remains of a resolved step.
-func (ts *trackers) remainder(r *Request, i int, step Step) (steps []Step) {
-	if !slices.ContainsFunc(ts.ofStep[i], func(t *tracker) bool { return !t.applies || t.hasMoved(step.Change) }) {
-		return []Step{step}
-	}
-	scopes := map[fsm.ID]string{}
-	for _, role := range step.Change.Roles {
-		scopes[idOf(role.Id)] = r.Project.ScopeOf(role.Name)
-	}
-	type part struct {
-		place      item // where the items are now: nearly always in one place
-		outOfScope bool // the inverse will fail, which must not hold back the other roles and permissions
-	}
-	var parts []part
-	rebased := map[part][]fsm.ID{}
-	for _, t := range ts.ofStep[i] {
-		if !t.applies {
-			continue
+// markIdle adds units for the selected entries that have nothing to write, such as no-ops. They would conflict with the undo of earlier
+// ones otherwise. If that is all, and none of them is an event, there is nothing to undo.
+func (p *Plan) markIdle() {
+	hasWork := len(p.units) > 0
+	for _, e := range slices.SortedFunc(maps.Values(p.entries), newestFirst) {
+		isNoOp := e.isSelected && !e.isTaken && !e.wasUndone && !e.isPartial && !e.isUndo() && e.Call != fsm.KindEndAccess && (e.isEvent || e.isEmpty)
+		if e.isIdle || isNoOp && p.mayCancel(e, p.pathOf(e)) {
+			p.units = append(p.units, &unit{trail: &trail{}, entries: []*entry{e}, phase: marking})
+			hasWork = hasWork || e.isEvent && p.State.HasExactHistory()
 		}
-		scope := scopes[t.granted]
-		p := part{item{principal: t.principal, on: t.on}, scope != "" && !isWithin(t.on, scope)}
-		if rebased[p] == nil {
-			parts = append(parts, p)
-		}
-		rebased[p] = append(rebased[p], t.granted)
 	}
-	for _, p := range parts {
-		steps = append(steps, step.at(p.place, rebased[p]...))
+	if !hasWork {
+		p.units = nil
 	}
-	return steps
-}
-
-// at returns a copy of the step for another principal or path, with only some of its permissions and roles.
-func (s Step) at(place item, granted ...fsm.ID) Step {
-	c := proto.CloneOf(s.Change)
-	if !c.Everyone {
-		c.PrincipalId = place.principal
-	}
-	if c.ResourceUri != "" {
-		c.ResourceUri = place.on
-	}
-	isElsewhere := func(n *historyv1.NamedRecord) bool { return !slices.Contains(granted, idOf(n.Id)) }
-	c.Permissions, c.Roles = slices.DeleteFunc(c.Permissions, isElsewhere), slices.DeleteFunc(c.Roles, isElsewhere)
-	return Step{s.Revision, c}
-}
-
-// wanted returns the value from before the step, unless that would have expired by now.
-func (t *tracker) wanted(r *Request) value { return t.before.at(r.Now) }
-
-func (t *tracker) hasMoved(c *historyv1.Change) bool {
-	return c.ResourceUri != "" && t.on != c.ResourceUri || !c.Everyone && t.principal != c.PrincipalId
-}
-
-// resolve reports whether the inverse of the step is still to be applied to the item, or else if that is a conflict.
-func (t *tracker) resolve(r *Request, step Step) (applies bool, _ *changesv1.Conflict) {
-	if step.Change.Type == historyv1.RecordType_GROUP { // the state tells whether it can be deleted, or come back
-		return !t.undone, nil
-	}
-	wanted := t.wanted(r)
-	takes, top := t.after.outlasts(wanted) && !t.isName, len(t.later)-1
-	switch {
-	case wanted == t.after, takes && t.isSuspended(), top >= 0 && (t.later[top].value == wanted || takes && !t.later[top].at(r.Now).exists):
-		return false, nil
-	case t.removed != 0 && !takes && t.isRemovable():
-		return false, conflict(step.Revision, RemovedSince, t.removed,
-			"%s cannot be restored: the principal, group or resource was removed at revision %d: "+
-				"select that revision too, or restore it manually", describe(step.Change), t.removed)
-	case t.moved != 0 && !takes:
-		return false, conflict(step.Revision, MovedSince, t.moved,
-			"%s cannot be restored, because a move changed one of these paths at revision %d: link the current paths instead", describe(step.Change), t.moved)
-	case top >= 0 && (!takes || !t.isOnlyShortened()):
-		later := t.later[top].revision
-		return false, conflict(step.Revision, ChangedSince, later, "%s was changed again at revision %d", describe(step.Change), later)
-	case step.Change.ResourceUri != "" && t.on != step.Change.ResourceUri && !r.MaySee(t.on):
-		return false, conflict(step.Revision, NotVisible, 0, "%s was moved to a resource that you are not allowed to see", describe(step.Change))
-	}
-	return true, nil
-}
-
-// describe names what a step changed, as it was named then: the caller may see that.
-func describe(c *historyv1.Change) string {
-	switch {
-	case c.Type == historyv1.RecordType_MEMBERSHIP:
-		return fmt.Sprintf("the membership of %q in %q", c.PrincipalId, c.Record.GetName())
-	case c.Type == historyv1.RecordType_RESOURCE:
-		return fmt.Sprintf("the closed state of %q", c.ResourceUri)
-	case c.Type == historyv1.RecordType_PRINCIPAL:
-		return fmt.Sprintf("the stopped state of %q", c.PrincipalId)
-	case c.Type == historyv1.RecordType_LINK:
-		return fmt.Sprintf("the link from %q to %q", c.ResourceUri, c.Record.GetParentUri())
-	case c.Type == historyv1.RecordType_DISPLAY_NAME:
-		return fmt.Sprintf("the display name of %q", c.ResourceUri)
-	case c.Everyone:
-		return fmt.Sprintf("the grant to everyone on %q", c.ResourceUri)
-	}
-	return fmt.Sprintf("the grant to %q on %q", c.PrincipalId, c.ResourceUri)
 }

@@ -1,157 +1,119 @@
-// Package undo rebases the changes that are to be undone onto what happened later. It follows them through moves and renames, drops
-// those that later changes have reverted already, and reports those that later changes contradict. It only reads the history.
+// Package undo plans an undo. It folds the selected changes into one earlier value for each record, follows the records through later
+// moves and renames, and finds the later decisions that conflict. It only reads: its caller dry-runs and writes the steps.
 package undo
 
 import (
+	"cmp"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
+	"github.com/remit-io/remit/server/events"
 )
 
 // These are the reasons of conflicts.
 const (
-	ChangedSince      = "CHANGED_SINCE"
-	RemovedSince      = "REMOVED_SINCE"
-	MovedSince        = "MOVED_SINCE"
-	InUse             = "IN_USE"
-	NotVisible        = "NOT_VISIBLE"
-	NotUndoable       = "NOT_UNDOABLE"
-	HistoryIncomplete = "HISTORY_INCOMPLETE"
+	changedSince, removedSince, movedSince, inUse = "CHANGED_SINCE", "REMOVED_SINCE", "MOVED_SINCE", "IN_USE"
+	notVisible, notUndoable, historyIncomplete    = "NOT_VISIBLE", "NOT_UNDOABLE", "HISTORY_INCOMPLETE"
 )
 
-// What the history costs, in steps of the budget: each entry, one whose header is read, and each change that is read.
-const entrySteps, headerSteps, changeSteps = 1, 4, 3
+// What planning costs, in steps of the budget: an entry's header, a change that is read, and a record that is tracked.
+const headerSteps, changeSteps, recordSteps = 4, 3, 8
 
-// A Step is one change that is to be undone.
-type Step struct {
-	Revision uint64
-	Change   *historyv1.Change
-}
-
-// A Request describes an undo, of which one call may make only a part.
+// A Request describes an undo: of some revisions with their operations, or of what a key did since a time.
 type Request struct {
-	State        *fsm.State
-	Organisation *fsm.Organisation
-	Project      *fsm.Project
-	// Selects reports whether an entry belongs to the undo, in any part. It gets only the header.
-	Selects func(*fsm.Entry) bool
-	// IsEarlierPart reports whether an earlier call of this undo made an entry. It gets only the header.
-	IsEarlierPart func(*fsm.Entry) bool
-	// Selection returns a new query that finds these entries. If it is nil, all later entries are read.
-	Selection func() *fsm.HistoryQuery
-	// Oldest is the revision of the oldest such entry.
-	Oldest uint64
-	// Now is a time that has come, in Unix milliseconds.
-	Now int64
-	// MaySee reports whether the caller may learn of a path that a grant has moved to.
-	MaySee func(uri string) bool
-	Budget *fsm.Budget
+	Revisions []uint64 // in order
+	Key       string   // its name or id, or a person
+	Since     int64
+
+	State   *fsm.State
+	Project *fsm.Project
+	Viewer  *events.Viewer
+	Holds   func(permission, uri string) bool // whether the caller has an admin permission on a resource
+	Now     func() int64                      // a time that has come, in Unix milliseconds; called only if something expires
+	Budget  *fsm.Budget
+	Reserve func(records int) error // is told how many records the plan has so far
+	ScanAll bool                    // reads the history without its index, for tests
 }
 
-// A Plan is what an undo is to do now.
+// A Plan has what an undo writes, in order, and its conflicts. It is not safe for concurrent use.
 type Plan struct {
-	Steps     []Step   // the latest first
-	Relinks   []Relink // the inverses of the changes of links, which are not among the steps
-	Conflicts []*changesv1.Conflict
-	// Moves are what the inverses of the steps amount to, in order. They change what the resources inherit, which a preview has to show.
-	Moves []Move
+	Request
+	Conflicts     []*changesv1.Conflict
+	OtherProjects []string
+	Revision      uint64 // at which it was made
+
+	selected map[uint64]bool
+	oldest   uint64
+	// blocked are the selected entries whose moves cannot be undone. They stay, and so they are later changes for the others.
+	blocked map[uint64]*changesv1.Conflict
+	trails  map[uint64]*trail // by the hash of the record, or the next free number
+	all     []*trail          // in the order in which they were found
+	pass
+	limits
+	listed           map[string]bool
+	units            []*unit // the first done of them are written
+	done             int
+	checked, written uint64 // the revision up to which it knows the history, and that of its last part
 }
 
-// Rebase returns the plan for some steps, the latest first. It is incomplete if the budget has run out.
-func (r *Request) Rebase(steps []Step) (plan Plan) {
-	if len(steps) == 0 {
-		return plan
-	}
-	later := r.readTimeline(steps)
-	if r.Budget.Err() != nil {
-		return Plan{}
-	}
-	steps, plan.Conflicts = r.dropBlockedMoves(later, steps)
-	plan.Moves = later.inverseMoves(steps)
-	ofSteps, onlyGrants := map[uint64]bool{}, true // their entries, and those that undid or redid them
-	for _, step := range steps {
-		ofSteps[step.Revision], onlyGrants = true, onlyGrants && step.Change.Action == historyv1.Action_GRANTED
-	}
-	if onlyGrants && !slices.ContainsFunc(later.entries, func(e timelineEntry) bool { return !e.own || e.undoesAny(ofSteps) }) {
-		plan.Steps = steps // there is nothing to follow, and tracking would take a third of the time to undo an import
-		return plan
-	}
-	items, created := trackItems(steps, later), trackCreations(steps, later)
-	for _, e := range later.entries {
-		undoesSteps := e.undoesAny(ofSteps)
-		if ofSteps[e.revision] = ofSteps[e.revision] || undoesSteps; e.own && !undoesSteps && (len(e.undoes) == 0 || !items.hasSuspended) {
-			continue
-		}
-		entry, ok := r.read(e.stored)
-		if !ok {
-			return Plan{}
-		}
-		if e.own {
-			items.resume(r, entry)
-			continue
-		}
-		items.attribute(r, entry, later)
-		items.follow(r, entry, later.undone[entry.Revision])
-		items.mergeRestored(r, entry, later)
-		created.findUses(r, entry, items)
-	}
-	if r.Budget.Err() != nil {
-		return Plan{}
-	}
-	items.shortenings = items.findShortenings()
-	after := map[item]bool{}
-	results := items.resolveAll(r, steps, after)
-	items.spareOccupants(r, steps, after, results)
-	items.restoreMerged(r, steps, after, results)
-	for i, step := range steps {
-		results[i].steps = append(items.remainder(r, i, step), results[i].steps...)
-	}
-	r.keepDeleted(later, steps, results)
-	created.resolve(r, steps, after, results)
-	plan.Relinks = items.resolveLinks(r, steps, results)
-	for _, result := range results {
-		plan.Steps, plan.Conflicts = append(plan.Steps, result.steps...), append(plan.Conflicts, result.conflicts...)
-	}
-	return plan
+// An entry is one of the history, with what the plan knows of it.
+type entry struct {
+	*fsm.Entry // only the header
+	stored     fsm.StoredEntry
+	isSelected bool
+	// isEvent says that a selected entry has changes that the caller sees in the project, and isEmpty that it has none anywhere.
+	isEvent, isEmpty bool
+	// undoneAt is the revision of the undo that has reverted it completely, if that stands. wasUndone also counts those that do not.
+	undoneAt  uint64
+	wasUndone bool
+	moves     []Move // that a selected entry made
+	isTaken   bool   // it has a change that is in effect
+	isIdle    bool   // its undo has nothing to write, but has to be recorded
+	isPartial bool   // some of it stays
+	units     int    // that revert it, and are not written yet
 }
 
-// A result is what remains of one step.
-type result struct {
-	steps     []Step
-	conflicts []*changesv1.Conflict
-}
+func (e *entry) isUndo() bool { return len(e.Undoes) > 0 }
 
-func conflict(revision uint64, reason string, later uint64, format string, values ...any) *changesv1.Conflict {
-	return &changesv1.Conflict{Revision: revision, Reason: reason, LaterRevision: later, Message: fmt.Sprintf(format, values...)}
-}
+func newestFirst(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) }
 
-func (r *Request) read(stored fsm.StoredEntry) (*fsm.Entry, bool) {
-	e := stored.Read()
-	return e, r.Budget.Spend(headerSteps + changeSteps*len(e.Changes))
-}
-
-// changesOf yields the changes that are in the project, and with the deletion of a group, the revocation of all that it had.
-func (r *Request) changesOf(changes []fsm.Change) iter.Seq[*fsm.Change] {
-	return func(yield func(*fsm.Change) bool) {
-		for i := range changes {
-			c := &changes[i]
-			if c.Project != r.Project.ID {
-				continue
+// Plan plans the undo. Verify must follow.
+//
+// Each pass over the history can lead to more: to the later changes of its records, to the undos of those, and to where a move has taken
+// them. So an undo for one tenant reads nothing of the others.
+func (r *Request) Plan() (*Plan, error) {
+	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
+	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
+	incomplete := p.selectEntries(q.HistoryQuery)
+	for read, followed, blocked := -1, 0, 0; r.Budget.Err() == nil; {
+		related, bytes := p.search(q)
+		if bytes != read || len(p.under) > 0 && len(p.all) > followed || len(p.blocked) > blocked {
+			read, followed, blocked = bytes, len(p.all), len(p.blocked)
+			p.Conflicts, p.listed, p.limits = slices.Clone(incomplete), map[string]bool{}, limits{}
+			if err := p.read(related, q); err != nil {
+				return nil, err
 			}
-			if c.KeepsGroup() {
-				for had := range c.KeptChanges() {
-					if !r.Budget.Spend(changeSteps) || !yield(&had) {
-						return
-					}
-				}
-			}
-			if !yield(c) {
-				return
-			}
+		} else if p.resolve(); len(p.blocked) == blocked {
+			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}
+	return nil, r.Budget.Err()
+}
+
+// conflict notes that a part of an entry stays. The items of one grant share a conflict.
+func (p *Plan) conflict(e *entry, reason string, later uint64, format string, values ...any) {
+	c := &changesv1.Conflict{Revision: e.Revision, Reason: reason, LaterRevision: later, Message: fmt.Sprintf(format, values...)}
+	if key := fmt.Sprint(c.Revision, c.Message); !p.listed[key] {
+		p.listed[key], p.Conflicts = true, append(p.Conflicts, c)
+	}
+	e.isPartial = true
+}
+
+func (p *Plan) maySee(uri string) bool { return p.Holds("principal.assignment.get", cmp.Or(uri, "/")) }
+
+// mayCancel reports whether the caller may undo what changed nothing on a resource. That lets earlier changes be undone.
+func (p *Plan) mayCancel(e *entry, uri string) bool {
+	return e.Key == p.Viewer.ID() || p.Holds("principal.assignment.delete", cmp.Or(uri, "/"))
 }

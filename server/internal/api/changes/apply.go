@@ -48,7 +48,7 @@ func (s *Service) Apply(ctx context.Context, req *changesv1.ApplyRequest) (*chan
 	if hasExpiry(req) {
 		c.Now = s.clock.Now(ctx)
 	}
-	t, err := s.dryRunAll(ctx, c, req, nil)
+	t, err := s.dryRunAll(ctx, c, req)
 	if err != nil {
 		return nil, err
 	}
@@ -142,50 +142,53 @@ func (s *Service) weighApply(request any) rpc.Weight {
 	return all
 }
 
-// dryRunAll makes a dry run of the changes, one after the other. If one fails, all do, unless they undo earlier ones, and can go on without it.
-func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.ApplyRequest, u *undoing) (*transaction, error) {
+// dryRunAll makes a dry run of the changes, one after the other. If one fails, all do.
+func (s *Service) dryRunAll(ctx context.Context, c *rpc.Call, req *changesv1.ApplyRequest) (*transaction, error) {
+	if err := s.liftQuotas(ctx, c); err != nil {
+		return nil, err
+	}
+	t, err := s.beginDryRun(c, req, s.Most)
+	if err != nil || t.grants != nil {
+		return t, err
+	}
+	for i := range req.Changes {
+		p, err := s.part(c, t, req, i)
+		if err == nil {
+			_, err = p.run(ctx)
+		}
+		if !errors.Is(err, errDryRun) {
+			return nil, inChange(i+1, len(req.Changes), err)
+		}
+		t.parts = append(t.parts, p)
+		yieldAfter(i)
+	}
+	return t, s.requireUnchanged(ctx, c, t)
+}
+
+// liftQuotas lifts the default quotas that the organisation has outgrown. The next attempt sees a state without them.
+func (s *Service) liftQuotas(ctx context.Context, c *rpc.Call) error {
+	if _, ended, err := s.LiftOutgrownQuotas(ctx, c.Caller.Organisation.ID); err != nil {
+		return &rpc.AttemptError{NotApplied: true, Cause: err}
+	} else if ended {
+		return rpc.NotApplied("the organisation's default quotas were just lifted")
+	}
+	return nil
+}
+
+// beginDryRun returns an empty transaction that may take some time, or a complete one if the changes can be one command.
+func (s *Service) beginDryRun(c *rpc.Call, req *changesv1.ApplyRequest, most time.Duration) (*transaction, error) {
 	if len(req.Changes) > 1 {
 		if err := c.State.RequireTransactions(); err != nil {
 			return nil, err
 		}
 	}
-	// Default quotas that the organisation has outgrown do not hold for it. The next attempt sees a state without them.
-	if _, ended, err := s.LiftOutgrownQuotas(ctx, c.Caller.Organisation.ID); err != nil {
-		return nil, &rpc.AttemptError{NotApplied: true, Cause: err}
-	} else if ended {
-		return nil, rpc.NotApplied("the organisation's default quotas were just lifted")
-	}
-	if t, result := dryRunGrants(c, req); t != nil {
-		if t.took > s.Most {
-			return nil, problem.ChangesTooSlow.With(t.took.Round(time.Millisecond))
-		}
-		if u != nil {
-			u.leaveOut(t.grants, result)
-		}
+	if t := dryRunGrants(c, req); t != nil && t.took > most {
+		return nil, problem.ChangesTooSlow.With(t.took.Round(time.Millisecond))
+	} else if t != nil {
 		return t, nil
 	}
 	dryRun, err := c.State.Try()
-	if err != nil {
-		return nil, err
-	}
-	t := &transaction{state: c.State, dryRun: dryRun, most: s.Most}
-	for i := range req.Changes {
-		p, err := s.part(c, t, req, i)
-		if err == nil {
-			p.call.Undoes = u != nil
-			_, err = p.run(ctx)
-		}
-		switch {
-		case errors.Is(err, errDryRun):
-			if t.parts = append(t.parts, p); u != nil && !p.changed {
-				u.of[i] = 0 // it is undone already
-			}
-		case u == nil || !u.skip(i, err):
-			return nil, inChange(i+1, len(req.Changes), err)
-		}
-		yieldAfter(i)
-	}
-	return t, s.requireUnchanged(ctx, c, t)
+	return &transaction{state: c.State, dryRun: dryRun, most: most}, err
 }
 
 // yieldAfter lets checks go first during many small steps. Yielding after each would cost as much as some of them.
@@ -212,6 +215,9 @@ func (s *Service) commit(ctx context.Context, c *rpc.Call, t *transaction) (*cha
 func (t *transaction) respond(ctx context.Context, token string) (*changesv1.ApplyResponse, error) {
 	resp := &changesv1.ApplyResponse{Results: make([]*changesv1.Result, len(t.parts)), Token: token}
 	for i, p := range t.parts {
+		if p.call.Op == nil { // a step of an undo that no call can make
+			continue
+		}
 		response, err := p.run(ctx)
 		if err != nil {
 			return nil, err

@@ -52,23 +52,22 @@ type grantOrRevoke interface {
 
 // dryRunGrants makes a dry run of changes as one command. It returns nil if they cannot be one, and also if one of them fails: its own dry run says
 // which one, and why.
-func dryRunGrants(c *rpc.Call, req *changesv1.ApplyRequest) (*transaction, *fsm.Result) {
+func dryRunGrants(c *rpc.Call, req *changesv1.ApplyRequest) *transaction {
 	many := bulkGrantsOf(c, req)
 	if many == nil {
-		return nil, nil
+		return nil
 	}
 	dryRun, err := c.State.Try()
 	if err != nil {
-		return nil, nil
+		return nil
 	}
 	command := &fsm.Command{Envelope: fsm.Envelope{Peer: c.Origin.Peer, Time: time.Now().UnixMilli(), Requires: many.requires}, Body: many.ChangeGrants}
 	c.Caller.Sign(&command.Envelope)
 	started := time.Now()
-	result, err := dryRun.Add(command)
-	if err != nil {
-		return nil, nil
+	if _, err := dryRun.Add(command); err != nil {
+		return nil
 	}
-	return &transaction{state: c.State, dryRun: dryRun, grants: many, took: time.Since(started)}, result
+	return &transaction{state: c.State, dryRun: dryRun, grants: many, took: time.Since(started)}
 }
 
 // bulkGrantsOf returns the changes of a request as one command, or nil.

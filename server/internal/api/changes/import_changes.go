@@ -3,6 +3,9 @@ package changes
 import (
 	"cmp"
 	"slices"
+	"time"
+
+	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -92,4 +95,12 @@ func linkChangesOf(row *changesv1.Row) (changes []*changesv1.Change) {
 		changes = append(changes, &changesv1.Change{Change: &changesv1.Change_SetDisplayName{SetDisplayName: set}})
 	}
 	return changes
+}
+
+// expiryText returns an expiry as a change has it: nil if there is none.
+func expiryText(until *timestamppb.Timestamp) *string {
+	if until == nil {
+		return nil
+	}
+	return new(until.AsTime().Format(time.RFC3339Nano))
 }

@@ -72,7 +72,7 @@ func (s *Service) addStep(ctx context.Context, sequence *rpc.Sequence, project s
 	if err != nil {
 		return nil, err
 	}
-	t, err := s.dryRunAll(ctx, step, req, nil)
+	t, err := s.dryRunAll(ctx, step, req)
 	switch {
 	case err != nil:
 		return nil, err

@@ -9,6 +9,7 @@ import (
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/undo"
 	"github.com/remit-io/remit/server/ratelimit"
 	"github.com/remit-io/remit/server/usage"
 )
@@ -23,6 +24,10 @@ type Service struct {
 	usage    *usage.Recorder
 	Most     time.Duration                        // that changes may take together
 	ByField  map[protoreflect.Name]*rpc.Operation // of Change
+	undoJobs undoJobs
+	// Tests change these.
+	UndoPartSize undo.Size
+	UndoScansAll bool
 }
 
 var _ changesv1.ChangesServiceServer = (*Service)(nil)
@@ -31,6 +36,7 @@ var _ changesv1.ChangesServiceServer = (*Service)(nil)
 func New(p *rpc.Pipeline, self grpc.ClientConnInterface, ending func() error) *Service {
 	return &Service{
 		Writer: p.Writer, reader: p.Reader, clock: p.Clock, versions: p.Versions, usage: p.Peers.Usage, Most: maxTransactionTime,
+		undoJobs: undoJobs{planning: make(chan struct{}, 1)}, UndoPartSize: undo.Size{Grants: MaxChanges, Others: PartChanges},
 		importService: &importService{changesv1.NewChangesServiceClient(self), ending},
 	}
 }

@@ -40,7 +40,6 @@ type part struct {
 	*transaction
 	call    *rpc.Call
 	command *fsm.Command
-	changed bool        // whether it changes anything
 	result  *fsm.Result // once it is made, like token
 	token   string
 }
@@ -69,7 +68,7 @@ func (p *part) Write(c *rpc.Call, body fsm.Body) (*fsm.Result, string, error) {
 	if p.took += time.Since(started); p.took > p.most {
 		return nil, "", problem.ChangesTooSlow.With(p.took.Round(time.Millisecond))
 	}
-	p.more, p.changed = p.more || result.More, len(result.Changes) > 0
+	p.more = p.more || result.More
 	p.command = &fsm.Command{Envelope: fsm.Envelope{Requires: c.Requires, Until: c.Until}, Body: body}
 	if changesNames(body) && len(result.Changes) > 0 {
 		p.state = p.dryRun.Next()

@@ -44,8 +44,8 @@ func undeleteCommand(v convert.View, text string, deleted *deletedRecords) (fsm.
 	}
 }
 
-// deletedRecords are the permissions and roles that one entry of the history deleted. Undoing it restores thousands of them in one
-// transaction, which must not decode the entry for each.
+// deletedRecords are the permissions and roles that one entry of the history deleted. One transaction can restore thousands of
+// them, and must not decode the entry for each.
 type deletedRecords struct {
 	revision uint64
 	byID     map[fsm.ID]*fsm.Change

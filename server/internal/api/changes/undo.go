@@ -1,195 +1,265 @@
 package changes
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"maps"
+	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	historyv1 "github.com/remit-io/remit/proto/history/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
+	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/rpc"
+	"github.com/remit-io/remit/server/internal/tokens"
 	"github.com/remit-io/remit/server/internal/undo"
 )
 
-// Undo makes the inverse of earlier changes, the latest first. Each inverse is authorized as if the caller made it by itself.
+// PartChanges is how many records a part of an undo restores, if not all of them are grants. So each is quick, also on a busy node.
+const PartChanges = 2000
+
+// An undoCall is a validated request. Its cursor has no position in the undo, since a plan is always for what remains.
+type undoCall struct {
+	*changesv1.UndoRequest
+	key       string // as the planner takes it
+	list      rpc.Listing
+	previewed bool   // a dry run has returned its first part
+	listed    int    // how many conflicts the caller has got
+	listedOf  uint64 // the revision of the plan that has them
+}
+
+func parseUndo(c *rpc.Call, v convert.View, req *changesv1.UndoRequest) (*undoCall, error) {
+	if len(req.Revisions) > MaxChanges {
+		return nil, problem.TooManyNamed.With(len(req.Revisions), "revisions", MaxChanges)
+	}
+	if len(req.Revisions) == 0 == (req.Key == "") || (req.Key == "") != (req.Since == nil) {
+		return nil, problem.UndoNotNamed.With()
+	}
+	u := &undoCall{UndoRequest: proto.CloneOf(req), key: req.Key}
+	u.Revisions = slices.Compact(slices.Sorted(slices.Values(req.Revisions)))
+	// Without it, the caller would see no event of any key, and be told that there is nothing to undo.
+	if project := fsm.ManagementURI(c.Caller.Organisation.ID, "project", v.Project.Name); req.Key != "" && !c.Caller.Holds("audit.get", project) {
+		own := []string{c.Caller.ID().String(), c.Caller.Name(), c.Caller.Principal()}
+		if !v.Project.UsesScopes() || !slices.Contains(own, req.Key) || c.Viewer().SeesNothing() {
+			return nil, fsm.Denied("audit.get", project)
+		}
+		u.key = own[0] // with scopes, callers know their own changes. Another tenant's key can have the same name
+	}
+	asked, _ := proto.MarshalOptions{Deterministic: true}.Marshal(&changesv1.UndoRequest{Revisions: u.Revisions, Key: req.Key, Since: req.Since})
+	u.list = rpc.Listing{Call: "undo", Organisation: c.Caller.Organisation.ID, Project: v.Project.ID, About: string(asked)}
+	place, err := u.list.ParseCursor(c.State, req.Cursor)
+	_, _ = fmt.Sscan(place, &u.previewed, &u.listed, &u.listedOf) // that of an earlier release says nothing
+	return u, err
+}
+
+func (u *undoCall) cursor(state *fsm.State) string {
+	return u.list.Cursor(state, fmt.Sprintln(u.previewed, u.listed, u.listedOf))
+}
+
+// Undo gives the records that earlier changes have touched their values from before. Each step is authorized as if the caller made it alone.
 func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
 	c, v := rpc.InProject(ctx)
-	w := s.reader.Work(ctx, c)
+	u, err := parseUndo(c, v, req)
+	if err == nil {
+		err = s.liftQuotas(ctx, c)
+	}
+	if err != nil {
+		return nil, err
+	}
+	job, resp := s.undoJob(ctx, c, u), &changesv1.UndoResponse{Token: s.States.TokenOf(c.State)}
+	if !job.lock(ctx, req.InParts) {
+		if !req.InParts || ctx.Err() != nil {
+			return nil, &rpc.AttemptError{NotApplied: true, Cause: problem.CallTimedOut.With()}
+		}
+		resp.NextCursor, resp.NextRevision = u.cursor(c.State), c.State.Revision // the next call waits again
+		return resp, nil
+	}
+	defer job.unlock()
+	if err = job.err; err == nil {
+		err = s.undoPart(ctx, c, u, job.plan, resp)
+	}
+	open, isOpen := errors.AsType[*rpc.AttemptError](err)
+	mayBeUsed := job.err == nil && (err == nil && req.DryRun || isOpen && open.NotApplied) // by the undo itself, or by the next attempt
+	if resp.NextCursor == "" && !(mayBeUsed && job.isLarge) {
+		s.undoJobs.drop(job)
+	}
+	if errors.Is(err, undo.ErrStale) {
+		return nil, &rpc.AttemptError{NotApplied: true, Cause: err}
+	}
+	return resp, err
+}
+
+// undoRequest describes an undo for the planner. If failure returns an error afterwards, what the planner found does not count.
+func (s *Service) undoRequest(ctx context.Context, c *rpc.Call, u *undoCall, w *rpc.Work) (_ *undo.Request, failure func() error) {
+	project, _ := c.Caller.Organisation.ProjectByID(u.list.Project)
+	var unknown error
+	return &undo.Request{
+		Revisions: u.Revisions, Key: u.key, Since: max(u.Since.AsTime().UnixMilli(), 0), ScanAll: s.UndoScansAll,
+		State: c.State, Project: project, Viewer: c.Viewer(), Budget: w.Budget,
+		Holds: func(permission, uri string) bool {
+			return c.Caller.Holds(permission, rights.OnResource(c.Caller.Organisation.ID, project.Name, uri))
+		},
+		Now: sync.OnceValue(func() int64 {
+			reached, known := s.clock.Await(ctx)
+			if c.Now = time.UnixMilli(reached); !known {
+				unknown = rpc.NotApplied("too few voters reported their time, so it is unknown which access would have expired by now")
+			}
+			return reached
+		}),
+	}, func() error { return cmp.Or(unknown, w.Err()) }
+}
+
+// undoPart previews or writes the next part of a plan, and lists as many of its conflicts as fit.
+func (s *Service) undoPart(ctx context.Context, c *rpc.Call, u *undoCall, plan *undo.Plan, resp *changesv1.UndoResponse) error {
+	w := s.reader.LongWork(ctx, c)
 	defer w.Done()
-	found, err := toUndo(c, w, v, req)
-	if err != nil {
-		return nil, err
+	request, failure := s.undoRequest(ctx, c, u, w)
+	var t *transaction
+	part, err := &undo.Part{}, error(nil)
+	if !u.DryRun || !u.previewed {
+		part, err = plan.Part(request, s.partSize(request, u.InParts), func(steps []undo.Step) (impossible map[int]string, err error) {
+			if w.Pause(); len(steps) > MaxChanges {
+				return nil, problem.UndoTooLarge.With(MaxChanges)
+			}
+			t, impossible, err = s.dryRunSteps(ctx, c, u.ProjectName, steps, s.Most)
+			return impossible, err
+		})
 	}
-	w.Done()
-	plan, err := s.rebase(ctx, c, v, &found, req.Operation)
-	if err != nil {
-		return nil, err
+	if w.Done(); err != nil || failure() != nil {
+		return cmp.Or(failure(), err)
 	}
-	resp := &changesv1.UndoResponse{
-		NextCursor: found.next, NextRevision: found.nextRevision, OtherProjects: found.otherProjects, Token: s.States.TokenOf(c.State),
+	if n := len(plan.Conflicts); n > 0 && !u.SkipConflicts && !u.DryRun {
+		return problem.UndoConflicts.With(n, plan.Conflicts[0].Revision, plan.Conflicts[0].Message)
 	}
-	if req.DryRun && req.SkipEffect && req.Cursor != "" { // a dry run would need the earlier parts
-		resp.Conflicts = plan.Conflicts
-		return resp, nil
-	}
-	u, t, err := s.dryRunInverses(ctx, req.ProjectName, plan, nil)
-	if err == nil && len(u.stuck) > 0 {
-		u, t, err = s.dryRunInverses(ctx, req.ProjectName, plan, u.stuck)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if t != nil {
-		// An inverse that names all that a role has would undo what others change meanwhile.
-		if len(u.roles)+len(u.conditions)+len(u.records) > 0 && c.State.HasOperations() {
-			t.unchanged = &fsm.Require{Scope: v.Scope(), Unchanged: &fsm.Since{Epoch: c.State.Epoch, Revision: c.State.Revision}}
+	if len(part.Undo.Revisions) == 0 || t.grants == nil && len(t.parts) == 0 && !c.State.HasExactHistory() {
+		if c.Idle = !u.DryRun; c.Idle {
+			plan.Written(part, 0)
 		}
-		// Only a part reserves room for steps that are split.
-		if n := len(u.changes); n > MaxChanges || n == MaxChanges && t.unchanged != nil {
-			return nil, problem.UndoTooLarge.With(MaxChanges)
-		}
+	} else if err := s.finishPart(ctx, c, u, plan, part, t, resp); err != nil {
+		return err
 	}
-	if resp.Conflicts = u.conflicts; len(u.conflicts) > 0 && !req.SkipConflicts && !req.DryRun {
-		first := u.conflicts[0]
-		return nil, problem.UndoConflicts.With(len(u.conflicts), first.Revision, first.Message)
+	if u.listedOf != plan.Revision {
+		u.listed, u.listedOf = 0, 0
 	}
-	if t == nil || len(t.parts) == 0 && t.grants == nil {
-		c.Idle = !req.DryRun
-		return resp, nil
+	for bytes := 0; u.listed < len(plan.Conflicts) && (bytes < convert.MaxPageBytes/3 || !u.InParts); u.listed++ {
+		resp.Conflicts, bytes, u.listedOf = append(resp.Conflicts, plan.Conflicts[u.listed]), bytes+proto.Size(plan.Conflicts[u.listed]), plan.Revision
 	}
-	record, hasChanges := u.record(&found, c.State.Revision), len(t.dryRun.Changes()) > 0
+	if resp.OtherProjects, u.previewed = plan.OtherProjects, u.DryRun; part.NextRevision != 0 || u.listed < len(plan.Conflicts) {
+		resp.NextCursor, resp.NextRevision = u.cursor(c.State), cmp.Or(part.NextRevision, plan.Revision)
+	}
+	return nil
+}
+
+// finishPart writes a part after its dry run t, or previews it.
+func (s *Service) finishPart(
+	ctx context.Context, c *rpc.Call, u *undoCall, plan *undo.Plan, part *undo.Part, t *transaction, resp *changesv1.UndoResponse,
+) (err error) {
+	scope := fsm.Scope{Organisation: u.list.Organisation, Project: u.list.Project}
+	isDefinition := func(c fsm.Change) bool {
+		return c.Type == fsm.TypeRole || c.Type == fsm.TypePermission || c.Type == fsm.TypeGroup
+	}
 	switch {
-	case !req.DryRun:
-		if c.State.CanRecordUndo() {
-			c.Undo = record
+	case !u.DryRun:
+		// Apply looks for races by principal and resource, which does not cover definitions. A transaction also needs one part.
+		if c.State.HasOperations() && (len(t.parts) == 0 || slices.ContainsFunc(t.dryRun.Changes(), isDefinition)) {
+			t.unchanged = &fsm.Require{Scope: scope, Unchanged: &fsm.Since{Epoch: c.State.Epoch, Revision: c.State.Revision}}
+		}
+		if len(t.parts) == MaxChanges && t.unchanged != nil {
+			return problem.UndoTooLarge.With(MaxChanges)
+		} else if c.State.CanRecordUndo() {
+			c.Undo = &part.Undo
 		}
 		made, err := s.commit(ctx, c, t)
 		if err != nil {
-			return nil, err
+			return err
 		}
+		token, _ := tokens.Parse(made.Token)
 		resp.Token = made.Token
-	case !req.SkipEffect:
-		for _, m := range plan.Moves {
-			t.implied, t.more = append(t.implied, &fsm.MoveResource{Scope: v.Scope(), From: m.From, To: m.To}), found.next != ""
+		plan.Written(part, token.Revision)
+	case !u.SkipEffect:
+		for _, m := range part.Moves {
+			t.implied = append(t.implied, &fsm.MoveResource{Scope: scope, From: m.From, To: m.To})
 		}
-		if resp.Effect, err = s.effect(ctx, c, t, req.Pagination); err != nil {
-			return nil, err
+		t.more = part.NextRevision != 0
+		if resp.Effect, err = s.effect(ctx, c, t, u.Pagination); err != nil {
+			return err
 		}
-		resp.Effect.More = resp.Effect.More || resp.NextCursor != ""
 	}
-	if hasChanges { // otherwise, all of it was undone before
-		resp.Undone = slices.DeleteFunc(found.events, func(e *historyv1.Event) bool {
-			_, undone := slices.BinarySearch(record.Revisions, e.Revision)
-			return !undone
-		})
-	}
-	return resp, nil
-}
-
-// dryRunInverses turns a plan into changes, and makes a dry run if there are any. stuck are the groups that an earlier one failed to delete.
-func (s *Service) dryRunInverses(ctx context.Context, project string, plan undo.Plan, stuck map[string]bool) (*undoing, *transaction, error) {
-	c, v := rpc.InProject(ctx)
-	u := &undoing{
-		now: v, time: c.Now, roles: map[string]*permissionsv1.UpdateRoleRequest{}, conditions: map[string][]string{}, records: map[string]*historyv1.Record{},
-		back: map[string]bool{}, groups: map[*changesv1.Change]bool{}, taken: map[string]uint64{}, conflicts: slices.Clone(plan.Conflicts),
-		merged: map[int][]uint64{}, stuck: map[string]bool{},
-	}
-	maps.Copy(u.stuck, stuck)
-	for _, step := range plan.Steps {
-		u.add(step.Revision, step.Change)
-	}
-	for _, l := range plan.Relinks {
-		u.addRelink(l)
-	}
-	if len(u.changes) == 0 {
-		return u, nil, nil
-	}
-	t, err := s.dryRunAll(ctx, c, &changesv1.ApplyRequest{ProjectName: project, Changes: u.changes}, u)
-	return u, t, err
-}
-
-// rebase returns the steps as they are to be undone after all that has happened since, and the conflicts.
-func (s *Service) rebase(ctx context.Context, c *rpc.Call, v convert.View, found *toBeUndone, name string) (undo.Plan, error) {
-	if slices.ContainsFunc(found.steps, func(s undo.Step) bool { return s.Change.Record.GetUntil() != nil || s.Change.Before.GetUntil() != nil }) {
-		reached, known := s.clock.Await(ctx)
-		if !known {
-			return undo.Plan{}, rpc.NotApplied("too few voters reported their time, so it is unknown which access would have expired by now")
-		}
-		c.Now = time.UnixMilli(reached)
-	}
-	var sender fsm.Envelope
-	c.Caller.Sign(&sender)
-	w := s.reader.Work(ctx, c)
-	defer w.Done()
-	isEarlierPart := func(e *fsm.Entry) bool { return name != "" && e.Operation == name && e.Key == sender.Key }
-	request := &undo.Request{
-		State: c.State, Organisation: c.Caller.Organisation, Project: v.Project, Oldest: found.oldest, Now: c.Now.UnixMilli(), Budget: w.Budget,
-		Selects: func(e *fsm.Entry) bool {
-			// Below level 17, only their operation tells the earlier parts of this undo.
-			return found.has(e) || !c.State.CanRecordUndo() && isEarlierPart(e)
-		},
-		IsEarlierPart: isEarlierPart,
-		Selection: func() *fsm.HistoryQuery {
-			if !c.State.CanRecordUndo() {
-				return found.query(v).Everything()
+	filter, bytes := &events.Filter{Project: plan.Project.Name, Key: u.key}, 0
+	for _, stored := range part.Events {
+		if event := plan.Viewer.StoredEvent(stored, filter); event != nil {
+			if resp.Undone, bytes = append(resp.Undone, event), bytes+proto.Size(event); bytes > convert.MaxPageBytes/2 {
+				filter.MaxChanges = 1
 			}
-			return found.query(v)
-		},
-		MaySee: func(uri string) bool { return c.MayAskAbout(v.Project.Name, uri) },
+		}
 	}
-	plan := request.Rebase(found.steps)
-	plan.Conflicts = append(found.conflicts, plan.Conflicts...)
-	return plan, w.Err()
+	return nil
 }
 
-// record returns what the history is to say of the undo, after the dry run of its changes at a revision.
-func (u *undoing) record(found *toBeUndone, revision uint64) *fsm.Undo {
-	r := &fsm.Undo{Checked: revision}
-	partial := map[uint64]bool{found.nextRevision: true}
-	for _, conflict := range u.conflicts {
-		partial[conflict.Revision] = partial[conflict.Revision] || conflict.Reason != undo.HistoryIncomplete
+// changeFields has the fields of a Change by their requests.
+var changeFields = sync.OnceValue(func() map[protoreflect.FullName]protoreflect.FieldDescriptor {
+	all, fields := map[protoreflect.FullName]protoreflect.FieldDescriptor{}, new(changesv1.Change).ProtoReflect().Descriptor().Oneofs().ByName("change").Fields()
+	for i := range fields.Len() {
+		all[fields.Get(i).Message().FullName()] = fields.Get(i)
 	}
-	undone := slices.Clone(u.of)
-	for place, revisions := range u.merged {
-		if u.of[place] != 0 {
-			undone = append(undone, revisions...)
+	return all
+})
+
+// dryRunSteps is dryRunAll for the steps of an undo, and implements undo.DryRun.
+func (s *Service) dryRunSteps(ctx context.Context, c *rpc.Call, project string, steps []undo.Step, most time.Duration) (*transaction, map[int]string, error) {
+	req, impossible := &changesv1.ApplyRequest{ProjectName: project}, map[int]string{}
+	for _, step := range steps {
+		change := &changesv1.Change{}
+		if req.Changes = append(req.Changes, change); step.Request != nil {
+			change.ProtoReflect().Set(changeFields()[proto.MessageName(step.Request)], protoreflect.ValueOfMessage(step.Request.ProtoReflect()))
+		}
+		change.Until = expiryText(convert.Until(step.Until))
+	}
+	t, err := s.beginDryRun(c, req, most)
+	for i := 0; err == nil && t.grants == nil && i < len(steps); i++ {
+		p := &part{transaction: t, call: &rpc.Call{Caller: c.Caller, Origin: c.Origin, Until: steps[i].Until}}
+		if steps[i].Request != nil {
+			p, err = s.part(c, t, req, i)
+		}
+		if err == nil && steps[i].Body != nil {
+			p.call.Op = nil
+			_, _, err = p.Write(p.call, steps[i].Body)
+		} else if err == nil {
+			p.call.Undoes = true
+			_, err = p.run(ctx)
+		}
+		if yieldAfter(i); errors.Is(err, errDryRun) {
+			t.parts, err = append(t.parts, p), nil
+		} else if isImpossible(err, req.Changes[i]) {
+			impossible[i], err = rpc.MessageOf(rpc.StatusOf(err)), nil
 		}
 	}
-	slices.Sort(undone)
-	for _, revision := range slices.Compact(undone) {
-		if revision == 0 {
-			continue
-		}
-		if r.Revisions = append(r.Revisions, revision); partial[revision] {
-			r.Partial = append(r.Partial, revision)
-		}
-	}
-	if found.next != "" {
-		r.Hold = found.oldest
-	}
-	return r
+	return t, impossible, err
 }
 
-// leaveOut notes what is undone already, and so changes nothing.
-func (u *undoing) leaveOut(many *bulkGrants, result *fsm.Result) {
-	for i, place := range many.places {
-		if len(result.Parts[i].Changes) == 0 {
-			u.of[place] = 0
-		}
+// isImpossible reports whether an error says that a change cannot be made as things are now, and not that the caller may not make it, or
+// that all of them are too much.
+func isImpossible(err error, change *changesv1.Change) bool {
+	if _, isOpen := errors.AsType[*rpc.AttemptError](err); isOpen {
+		return false
 	}
+	failed := rpc.StatusOf(err)
+	return slices.Contains([]codes.Code{codes.NotFound, codes.FailedPrecondition, codes.AlreadyExists, codes.InvalidArgument}, status.Code(failed)) &&
+		reason.Of(failed) != "REQUEST_TOO_LARGE" || change.GetLinkResource() != nil && reason.Of(failed) == "LIMIT_REACHED"
 }
 
-// replayUndo answers a repeated request that undid a part.
+// replayUndo answers a repeated request that undid a part. It has a cursor unless the history says that nothing remained.
 func replayUndo(c *rpc.Call, req *changesv1.UndoRequest, _ fsm.ID, token string) (*changesv1.UndoResponse, error) {
 	resp := &changesv1.UndoResponse{Token: token}
 	if !req.InParts {
@@ -199,22 +269,18 @@ func replayUndo(c *rpc.Call, req *changesv1.UndoRequest, _ fsm.ID, token string)
 	if err != nil {
 		return nil, err
 	}
-	w := &rpc.Work{Budget: fsm.NewBudget(rpc.MaxSteps, func() (int, error) { return 0, problem.ReadTooExpensive.With() })}
-	found, err := toUndo(c, w, v, req)
-	resp.NextCursor, resp.NextRevision = found.next, found.nextRevision
+	u, err := parseUndo(c, v, req)
+	written, _ := tokens.Parse(token)
+	resp.NextRevision = written.Revision
+	for stored := range c.State.HistoryBefore(c.State.Epoch, written.Revision+1, 0) {
+		if e := stored.Header(); e.Revision == written.Revision && len(e.Undoes) > 0 {
+			resp.NextRevision = slices.Max(append(e.UndoesPartly, 0))
+		}
+		break
+	}
+	if err == nil && resp.NextRevision != 0 {
+		u.previewed = false
+		resp.NextCursor = u.cursor(c.State)
+	}
 	return resp, err
-}
-
-// isConflict reports whether an error says that a change cannot be undone as things are now, and not that the caller may not make it,
-// or that all of it is too much.
-func isConflict(err error) bool {
-	if open := (*rpc.AttemptError)(nil); errors.As(err, &open) {
-		return false
-	}
-	failed := rpc.StatusOf(err)
-	switch status.Code(failed) {
-	case codes.NotFound, codes.FailedPrecondition, codes.AlreadyExists, codes.InvalidArgument:
-		return reason.Of(failed) != "REQUEST_TOO_LARGE"
-	}
-	return false
 }

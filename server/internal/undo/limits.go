@@ -1,0 +1,97 @@
+package undo
+
+import (
+	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
+)
+
+// limits are the restrictions and definitions that cannot be restored. Neither is the access that they limited.
+type limits struct {
+	// byName has the groups, the principals that stay started with their groups, and by id the roles and permissions that stay deleted
+	// or wider than they were.
+	byName map[string]*unit
+	// byPlace has where the resources that stay open inherit from, and the scopes of those roles. "" stands for the whole project.
+	byPlace []place
+}
+
+type place struct {
+	uri string
+	*unit
+}
+
+// maxPlaces is how many places are told apart.
+const maxPlaces = 100
+
+func (p *Plan) addLimit(u *unit) {
+	var names, uris []string
+	switch {
+	case u.Type == fsm.TypeGroup && (u.gives() || u.isReplaced):
+		names = []string{u.On}
+	case u.Type == fsm.TypePrincipal && u.gives():
+		names = []string{fsm.Everyone}
+		for holder := range p.Project.Holders(fsm.Subject{Principal: u.Who}) {
+			names = append(names, holder)
+		}
+	case u.Type == fsm.TypeResource && u.gives():
+		uris = append(p.Project.Ancestors(u.On, nil), u.On)
+	case u.ID != fsm.ID{} && u.Type != fsm.TypeGrant && u.gives():
+		names = []string{u.ID.String()}
+	case u.Type == fsm.TypeRole && u.want.exists() && u.have.widens(u.want):
+		names, uris = []string{u.ID.String()}, []string{p.Project.ScopeOf(u.have.definition().name)}
+	}
+	for _, name := range names {
+		if p.byName == nil {
+			p.byName = map[string]*unit{}
+		}
+		p.byName[name] = u
+	}
+	for _, uri := range uris {
+		if len(p.byPlace) >= maxPlaces {
+			p.byPlace, uri = p.byPlace[:maxPlaces], ""
+		}
+		p.byPlace = append(p.byPlace, place{uri, u})
+	}
+}
+
+// isHeldBack reports whether a unit would give access that lacks its limit, and keeps it then.
+func (p *Plan) isHeldBack(u *unit) bool {
+	switch by := p.limitOf(u); {
+	case by == nil:
+		return false
+	case by.Type == fsm.TypeGroup && by.entries[0] == u.entries[0]:
+		p.keep(u, removedSince, by.later, "")
+	case by.Type == fsm.TypeGroup || by.ID != fsm.ID{} && by.gives():
+		p.keep(u, removedSince, by.later, "cannot be restored, because its group, role or permission from revision %d cannot", by.entries[0].Revision)
+	default:
+		p.keep(u, by.reason, by.later, "is not restored, because a restriction from revision %d that limited it cannot be", by.entries[0].Revision)
+	}
+	return true
+}
+
+// limitOf returns the unit that would have to limit what another one gives, or nil. Where that is hard to tell, it assumes so.
+func (p *Plan) limitOf(u *unit) *unit {
+	widens := u.phase == defining && u.Type != fsm.TypeGroup && u.want.widens(u.have)
+	if len(p.byName)+len(p.byPlace) == 0 || !widens && u.phase != linking && u.phase != granting && u.phase != joining && u.phase != lifting {
+		return nil
+	}
+	reach, names := u.On, []string{u.Who, u.On, u.ID.String()} // where it gives, and to whom or what
+	if u.phase == joining || widens {
+		reach, names = p.Project.ScopeOf(u.On+u.want.definition().name), append(names, u.want.definition().roles.without(u.have.definition().roles)...)
+	}
+	for i, seen := 0, map[string]bool{}; i < len(names) && p.Budget.Spend(1); i++ {
+		if by := p.byName[names[i]]; by != nil && u.phase != lifting && (i < 3 || !by.gives()) {
+			return by
+		} else if id, isID := fsm.ParseID(names[i]); isID && !seen[names[i]] && (i > 2 || !widens) {
+			_, included := p.Project.OwnOf(id)
+			seen[names[i]], names = true, append(names, mapped(included, fsm.ID.String)...)
+		}
+	}
+	for _, at := range p.byPlace {
+		isInside := at.Type == fsm.TypeResource && isWithin(reach, at.On) && (reach != at.On || u.phase != linking)
+		isByID := at.Type == fsm.TypeRole && (u.phase == granting || widens)
+		if p.Budget.Spend(1) && !isInside && !isByID && (reach == "" || at.uri == "" || index.Covers(reach, at.uri) || index.ReachesBelow(reach, at.uri)) {
+			return at.unit
+		}
+	}
+	return nil
+}

@@ -1,0 +1,241 @@
+package undo
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+// A DryRun tries steps as one transaction. It returns, by index, why some of them are impossible as things are now. It fails if the caller
+// may not make one, or if they are too much.
+type DryRun func(steps []Step) (impossible map[int]string, err error)
+
+// A Size says how many records a part has if all of them are grants, which are one command, and how many otherwise. Zero means all.
+type Size struct{ Grants, Others int }
+
+// cut returns how many of the units the next part has. It has to fit into a command even if its names do not compress.
+func (s Size) cut(units []*unit) int {
+	const partBytes, commandBytes, revisionBytes = fsm.MaxCommandBytes * 7 / 8, 400, 9
+	most, records, bytes := s.Grants, 0, 0
+	for n, first := range units {
+		for _, u := range first.all() {
+			have, want := u.have.definition(), u.want.definition()
+			records++
+			if bytes += len(u.Who) + len(u.On) + revisionBytes*len(u.entries); u.Type != fsm.TypeGrant && u.phase != marking || u.isDead {
+				most = s.Others // and each repeats its names in the admin permissions that it requires
+				bytes += commandBytes + len(u.Who+u.On+want.name+want.description+want.conditions) + 3*len(want.permissions+have.permissions)
+			}
+		}
+		if s != (Size{}) && n > 0 && (records > most || bytes > partBytes) {
+			return n
+		}
+	}
+	return len(units)
+}
+
+// try makes dry runs of units until one succeeds, and returns its units. It leaves out those that are held back, and those that are
+// impossible, which it hands to fail.
+func (p *Plan) try(units []*unit, dryRun DryRun, fail func(u *unit, why string)) ([]*unit, error) {
+	units = slices.Clone(units)
+	for joins, failed := true, map[*unit]bool{}; ; {
+		units = slices.DeleteFunc(units, func(u *unit) bool { return failed[u] || u.stays || p.isHeldBack(u) })
+		steps := p.steps(units, joins)
+		impossible, err := dryRun(steps)
+		if err = cmp.Or(err, p.Budget.Err()); err != nil || len(impossible) == 0 {
+			return units, err
+		}
+		for _, i := range slices.Sorted(maps.Keys(impossible)) {
+			if u := steps[i].units[0]; len(steps[i].units) > 1 {
+				joins = false
+			} else if !failed[u] {
+				failed[u] = true
+				fail(u, impossible[i])
+			}
+		}
+	}
+}
+
+func (p *Plan) keepImpossible(u *unit, why string) {
+	p.keep(u, changedSince, 0, "cannot be undone: %s", why)
+}
+
+// Verify makes a dry run of the whole plan, so that all conflicts are known before anything is written. Each successful call of dryRun
+// must continue from the state that the one before has led to.
+func (p *Plan) Verify(size Size, dryRun DryRun) error {
+	rest, why := p.units, map[*unit]string{}
+	for p.units = nil; len(rest) > 0; {
+		current := rest[0].phase
+		n, _ := slices.BinarySearchFunc(rest, current+1, func(u *unit, next phase) int { return cmp.Compare(u.phase, next) })
+		todo := rest[:n]
+		// Links and definitions can stand in each other's way, by a cycle or a name. Those that fail are tried again after the others.
+		for before, swapped := -1, false; len(todo) > 0 && (before < 0 || current == linking || current == defining); {
+			if before == len(p.units) && swapped {
+				break
+			} else if swapped = before == len(p.units); swapped {
+				todo = p.swapNames(todo)
+			}
+			var failed []*unit
+			for before = len(p.units); len(todo) > 0; {
+				end := size.cut(todo)
+				made, err := p.try(todo[:end], dryRun, func(u *unit, text string) { failed, why[u] = append(failed, u), text })
+				if p.units, todo = append(p.units, made...), todo[end:]; err != nil {
+					return err
+				}
+			}
+			todo = failed
+		}
+		for _, u := range todo {
+			p.keepImpossible(u, why[u])
+		}
+		rest = rest[n:]
+	}
+	newest := uint64(0)
+	for _, u := range slices.Backward(p.units) {
+		for _, e := range u.allEntries() {
+			e.units, newest = e.units+1, max(newest, e.Revision)
+		}
+		u.newest = newest
+	}
+	slices.SortStableFunc(p.Conflicts, func(a, b *changesv1.Conflict) int { return cmp.Compare(b.Revision, a.Revision) })
+	return nil
+}
+
+func (u *unit) allEntries() []*entry {
+	return slices.Concat(mapped(u.all(), func(u *unit) []*entry { return u.entries })...)
+}
+
+// swapNames joins the roles and permissions that wait for each other's names into one unit, which gives them temporary ones first.
+func (p *Plan) swapNames(failed []*unit) []*unit {
+	wanted, swap := map[string]bool{}, []*unit(nil)
+	for _, u := range failed {
+		wanted[u.want.definition().name] = wanted[u.want.definition().name] || u.want.definition().name != u.have.definition().name
+	}
+	failed = slices.DeleteFunc(failed, func(u *unit) bool {
+		d, first := u.have.definition(), *u
+		if u.phase != defining || u.Type == fsm.TypeGroup || !u.have.exists() || !u.want.exists() || !wanted[d.name] || u.with != nil {
+			return false
+		}
+		if scope := p.Project.ScopeOf(d.name); scope != "" && u.Type == fsm.TypeRole {
+			d.name = "undo-" + u.ID.String() + "@" + scope
+		} else {
+			d.name = "undo-" + u.ID.String()
+		}
+		first.want = defined(d)
+		swap = slices.Concat([]*unit{&first}, swap, []*unit{u})
+		return true
+	})
+	if swap != nil {
+		swap[0].with, failed = swap[1:], append(failed, swap[0])
+	}
+	return failed
+}
+
+// A Part is what one call writes.
+type Part struct {
+	Undo   fsm.Undo
+	Events []fsm.StoredEntry // the entries that it reverts, the newest first
+	Moves  []Move            // what that amounts to
+	// NextRevision is the newest revision that the later parts revert, or 0 if there are none.
+	NextRevision uint64
+	units        []*unit
+}
+
+// ErrStale means that the undo has to be planned again.
+var ErrStale = errors.New("the plan of the undo is out of date")
+
+// Part returns the next part, after its dry run at the state of a later request. Its records are checked again, by revision, and
+// before the first part all are.
+func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
+	if err := p.advance(r); err != nil {
+		return nil, err
+	}
+	rest := p.units[p.done:]
+	part := &Part{units: rest[:size.cut(rest)], Undo: fsm.Undo{Checked: p.checked}}
+	if err := p.checkAgain(map[bool][]*unit{true: rest, false: part.units}[p.done == 0]); err != nil {
+		return nil, err
+	}
+	units, err := p.try(part.units, dryRun, p.keepImpossible)
+	inPart := map[*entry]int{}
+	for _, e := range slices.Concat(mapped(part.units, (*unit).allEntries)...) {
+		inPart[e]++
+	}
+	for _, e := range slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(mapped(units, (*unit).allEntries)...)), newestFirst)) {
+		if inPart[e] < e.units || e.isPartial && len(e.moves) == 0 { // whether a move is undone says where its records are
+			part.Undo.Partial = append(part.Undo.Partial, e.Revision)
+		}
+		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent {
+			part.Events = append(part.Events, e.stored)
+		}
+		for _, m := range slices.Backward(e.moves) {
+			part.Moves = slices.Compact(append(part.Moves, Move{m.To, m.From}))
+		}
+	}
+	if n := len(part.units); n < len(rest) {
+		part.NextRevision, part.Undo.Hold, part.Undo.Partial = rest[n].newest, p.oldest, append(part.Undo.Partial, rest[n].newest)
+	}
+	if p.State.HasExactHistory() {
+		part.Undo.Project = new(p.Project.ID)
+	}
+	slices.Reverse(part.Undo.Revisions)
+	part.Undo.Partial = slices.Compact(slices.Sorted(slices.Values(part.Undo.Partial)))
+	return part, err
+}
+
+// Written notes that a part is in the log at a revision.
+func (p *Plan) Written(part *Part, revision uint64) {
+	for _, e := range slices.Concat(mapped(part.units, (*unit).allEntries)...) {
+		e.units--
+	}
+	p.done, p.written = p.done+len(part.units), revision
+}
+
+// advance adds the entries since the last call to the trails.
+func (p *Plan) advance(r *Request) error {
+	entries, complete := r.State.HistoryAfter(p.State.Epoch, p.checked)
+	if !complete || r.State.Epoch != p.State.Epoch || r.State.Revision < max(p.checked, p.written) {
+		return ErrStale
+	}
+	p.Request, p.checked = *r, r.State.Revision
+	for stored := range entries {
+		if _, revision := stored.Place(); p.Budget.Spend(1) && stored.Organisation() == p.Viewer.Organisation.ID && revision != p.written {
+			e := &entry{Entry: header(stored), stored: stored}
+			if slices.ContainsFunc(e.Undoes, func(revision uint64) bool { return p.selected[revision] }) {
+				return ErrStale // such as a part whose outcome was unknown
+			}
+			p.readEntry(e)
+		}
+	}
+	if p.replay(); p.Budget.Err() != nil {
+		return ErrStale
+	}
+	return nil
+}
+
+// checkAgain keeps the units whose records were changed or removed since the plan was made.
+func (p *Plan) checkAgain(units []*unit) error {
+	for _, first := range units {
+		for _, u := range first.all() {
+			if linked := p.children[u.On]; u.phase == linking && linked > p.Revision && !first.stays {
+				p.keep(first, changedSince, linked, parentsChanged)
+			} else if used := p.created[fsm.Record{On: u.On, ID: u.ID}]; u.phase == defining && !u.want.exists() && used > p.Revision && !first.stays {
+				p.keep(first, inUse, used, "has been in use since revision %d", used)
+			}
+			if p.pushRemovals(u.trail, p.checked+1); first.stays || u.head == u.seen {
+				continue
+			}
+			for v := u.head; v != u.seen && v != nil; v = v.prev {
+				if v.removal == movedSince {
+					return ErrStale
+				}
+			}
+			if first.stays = first.with == nil && u.phase != defining && p.stored(u.trail) == u.want; !first.stays {
+				p.keepFor(first, u.head)
+			}
+		}
+	}
+	return p.Budget.Err()
+}

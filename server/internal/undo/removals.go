@@ -1,0 +1,127 @@
+package undo
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+// An owner is what records belong to: a principal, a resource, a principal on a resource, or a role or permission. Once it is removed, no
+// undo gives its records back, even if they were gone before.
+type owner struct {
+	who, on string
+	id      fsm.ID
+	isMoved bool // or renamed, and not removed
+}
+
+// noteRemovals notes what an entry has removed or moved.
+func (p *Plan) noteRemovals(e *entry, all *fsm.Entry) {
+	add := func(o owner) { p.removals[o] = append(p.removals[o], e) }
+	for _, c := range e.Causes {
+		switch {
+		case !p.concerns(c):
+		case c.Kind == fsm.ResourceMoved:
+			add(owner{on: c.To, isMoved: true})
+			fallthrough
+		case c.Kind == fsm.ResourceRemoved:
+			add(owner{on: c.From, isMoved: c.Kind == fsm.ResourceMoved})
+		case c.Kind == fsm.PrincipalRenamed:
+			add(owner{who: c.From, isMoved: true})
+		default:
+			add(owner{who: c.From, on: c.To})
+		}
+	}
+	for i := range all.Changes {
+		switch c := &all.Changes[i]; {
+		case c.Action != fsm.Deleted || e.isUndo(): // an undo takes only what it names
+		case c.Type == fsm.TypeProvider:
+			add(owner{who: c.Name + "/"})
+		case c.Type.IsOfProvider(), c.Type == fsm.TypeGroup && c.Project == p.Project.ID:
+			add(owner{who: c.Name})
+		case c.Type == fsm.TypeRole || c.Type == fsm.TypePermission:
+			add(owner{id: c.ID})
+		}
+	}
+}
+
+func (p *Plan) concerns(c fsm.Cause) bool {
+	return c.From != "" && (c.Project == p.Project.ID || c.Project == fsm.ID{})
+}
+
+// homes returns the resources with whose removal a record goes.
+func homes(project *fsm.Project, r fsm.Record) []string {
+	scope, _ := project.ScopeOfDeleted(r.ID)
+	paths := []string{r.On}
+	switch r.Type {
+	case fsm.TypeLink:
+		paths = append(paths, r.Who)
+	case fsm.TypeMembership, fsm.TypeGroup:
+		paths = []string{project.ScopeOfPrincipal(r.On), project.ScopeOfPrincipal(r.Who)}
+	case fsm.TypeRole, fsm.TypeResource:
+		paths = []string{scope}
+	}
+	return slices.DeleteFunc(paths, func(path string) bool { return path == "" })
+}
+
+// pushRemovals adds to a trail the removals of its owners before a revision. A move counts too if the record cannot follow it: if it is a
+// link, or the plan was made before.
+func (p *Plan) pushRemovals(t *trail, before uint64) {
+	from := t.checked
+	if t.checked = before; t.head == nil || from >= before || len(p.removals) == 0 {
+		return
+	}
+	var found []*version
+	add := func(o owner, reason string, from uint64) {
+		all := p.removals[o]
+		i, _ := slices.BinarySearchFunc(all, from, func(e *entry, from uint64) int { return cmp.Compare(e.Revision, from) })
+		for ; p.Budget.Spend(1) && i < len(all) && all[i].Revision < before; i++ {
+			found = append(found, &version{entry: all[i], trail: t, before: t.head.after, after: t.head.after, removal: reason})
+		}
+	}
+	owners := []owner{}
+	if t.Type == fsm.TypeGrant || t.Type == fsm.TypeMembership {
+		name := strings.TrimPrefix(t.Who, fsm.GroupPrefix)
+		owners = []owner{{who: t.Who}, {who: name[:strings.IndexByte(name, '/')+1]}, {id: t.ID}, {who: strings.TrimPrefix(t.On, t.path())}}
+	}
+	for _, home := range homes(p.Project, t.Record) {
+		for path := range pathsUp(home) {
+			owners = append(owners, owner{on: path}, owner{who: t.Who, on: path})
+		}
+	}
+	for _, o := range owners {
+		add(o, removedSince, from)
+	}
+	if t.Type != fsm.TypeLink {
+		from = max(from, p.Revision+1)
+		add(owner{who: t.Who, isMoved: true}, movedSince, from)
+	}
+	for _, path := range slices.AppendSeq(slices.Collect(pathsUp(t.On)), pathsUp(t.Who)) {
+		add(owner{on: path, isMoved: true}, movedSince, from)
+	}
+	slices.SortStableFunc(found, func(a, b *version) int { return newestFirst(b.entry, a.entry) })
+	for _, v := range found {
+		// A provider deletes a user in several commands, and the last does not conflict with the undo of the others.
+		if h := t.head; h.entry != nil && h.isSelected && h.Call == v.Call && (v.Call == fsm.KindDeletePushed || v.Call == fsm.KindDeleteProvider) {
+			v.entry = nil
+		}
+		v.prev, t.head = t.head, v
+	}
+}
+
+// pathsUp yields a path and those above it, without the root.
+func pathsUp(path string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for len(path) > 1 && path[0] == '/' && yield(path) {
+			path = path[:strings.LastIndexByte(path, '/')]
+		}
+	}
+}
+
+// isWithin reports whether a path is another one or below it. A wildcard counts as text, as it does when a resource is moved or removed.
+func isWithin(path, parent string) bool {
+	rest, ok := strings.CutPrefix(path, parent)
+	return ok && (rest == "" || rest[0] == '/')
+}

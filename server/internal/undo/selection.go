@@ -1,0 +1,110 @@
+package undo
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/server/internal/problem"
+)
+
+type operation struct {
+	key  fsm.ID
+	name string
+}
+
+// selectEntries finds the selected entries, and adds them to a query. It returns conflicts for those that the history has lost.
+func (p *Plan) selectEntries(q *fsm.HistoryQuery) (conflicts []*changesv1.Conflict) {
+	incomplete := func(revision uint64, format string, values ...any) {
+		conflicts = append(conflicts, &changesv1.Conflict{Revision: revision, Reason: historyIncomplete, Message: fmt.Sprintf(format, values...)})
+	}
+	operations := map[operation]bool{}
+	p.selected, p.oldest = map[uint64]bool{}, p.State.Revision+1
+	for _, revision := range p.Revisions {
+		if e := p.headerAt(revision); e != nil && e.Operation != "" {
+			operations[operation{e.Key, e.Operation}] = true
+			q.Operation(e.Operation)
+		}
+		q.Revision(revision)
+	}
+	if p.Key != "" {
+		q.Caller(p.Key)
+	}
+	for stored := range p.State.SearchBefore(q, fsm.Epoch{}, 0, p.Since, p.Budget) {
+		if !p.Budget.Spend(headerSteps) || stored.Organisation() != p.Viewer.Organisation.ID {
+			continue
+		}
+		e := stored.Header()
+		_, named := slices.BinarySearch(p.Revisions, e.Revision)
+		byKey := p.Key != "" && e.Time >= p.Since && (p.Key == cmp.Or(e.Person, e.KeyName) || p.Key == e.Key.String())
+		if e.Epoch == p.State.Epoch && (named || byKey || operations[operation{e.Key, e.Operation}]) {
+			p.selected[e.Revision], p.oldest = true, e.Revision
+		} else if byKey && stored.Mentions(string(p.Project.ID[:])) {
+			incomplete(e.Revision, "changes that the key made before the last restore or recovery cannot be undone: "+
+				"review them in the history, and revoke what remains")
+			break
+		}
+	}
+	for o := range operations {
+		if p.State.IsTruncated(o.key, o.name) && conflicts == nil {
+			incomplete(p.oldest, "this operation's changes before revision %d are no longer in the history, so they cannot be undone: "+
+				"revoke them manually, or restore a backup", p.oldest)
+		}
+	}
+	if _, start := p.State.HistoryStart(); p.Key != "" && start > 0 {
+		if first, ok := p.State.OldestEntry(); ok && first.Time > p.Since && !p.isKeyNewer(first.Time) {
+			incomplete(start, "the history starts at %s, so the key's earlier changes are unknown and cannot be undone",
+				time.UnixMilli(first.Time).UTC().Format(time.RFC3339))
+		}
+	}
+	return conflicts
+}
+
+// headerAt returns the header of the organisation's entry at a revision, or nil.
+func (p *Plan) headerAt(revision uint64) *fsm.Entry {
+	q := fsm.NewHistoryQuery(p.Viewer.Organisation.ID).Revision(revision)
+	for stored := range p.State.SearchBefore(q, p.State.Epoch, min(revision, p.State.Revision)+1, 0, p.Budget) {
+		if epoch, found := stored.Place(); epoch == p.State.Epoch && found == revision && stored.Organisation() == p.Viewer.Organisation.ID {
+			return header(stored)
+		}
+		break
+	}
+	return nil
+}
+
+// isKeyNewer reports whether all selected keys that can act on the project were created at a time or later.
+func (p *Plan) isKeyNewer(than int64) bool {
+	builtIn, _ := p.Viewer.Organisation.Project(fsm.BuiltInProject)
+	keys := slices.DeleteFunc(slices.AppendSeq(slices.Collect(builtIn.Keys("")), p.Project.Keys("")), func(k *fsm.Key) bool {
+		return k.Name != p.Key && k.ID.String() != p.Key
+	})
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(k *fsm.Key) bool { return k.Created < than })
+}
+
+// requireEvents fails if the caller has named a revision that it cannot see. That of a no-op is no event, but a conflict can name it.
+func (p *Plan) requireEvents() error {
+	for _, revision := range p.Revisions {
+		if e := p.entries[revision]; e == nil || !p.selected[revision] || !e.isEvent && (!e.isEmpty || !p.maySee(p.pathOf(e))) {
+			return problem.EventNotFound.With(revision)
+		}
+	}
+	return nil
+}
+
+// pathOf returns the resource that an entry without changes is about, if that is known.
+func (p *Plan) pathOf(e *entry) string {
+	for hash := range e.NoOps() {
+		if t := p.trails[hash]; t != nil {
+			return t.path()
+		}
+	}
+	if len(e.Causes) == 1 && e.Causes[0].Kind == fsm.ResourceRemoved {
+		return e.Causes[0].From
+	} else if len(e.Causes) == 1 {
+		return e.Causes[0].To
+	}
+	return ""
+}

@@ -1,0 +1,186 @@
+package undo
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"unique"
+
+	"github.com/remit-io/remit/fsm"
+)
+
+const never = math.MaxInt64
+
+// A value is what a record holds. The zero value says that it does not exist.
+type value struct {
+	until int64 // when it expires, or never
+	def   unique.Handle[definition]
+}
+
+// A definition is the content of a role, permission, group, key or display name.
+type definition struct {
+	name, description, conditions string
+	sensitive                     bool
+	permissions, roles            idSet // that a role has itself
+}
+
+// An idSet has sorted ids, in a form that can be compared.
+type idSet string
+
+func setOf(ids []fsm.ID) (set idSet) {
+	slices.SortFunc(ids, func(a, b fsm.ID) int { return bytes.Compare(a[:], b[:]) })
+	return idSet(strings.Join(mapped(ids, fsm.ID.String), " "))
+}
+
+func (s idSet) ids() []string { return strings.Fields(string(s)) }
+
+// without returns the ids that another set lacks.
+func (s idSet) without(other idSet) []string {
+	return slices.DeleteFunc(s.ids(), func(id string) bool { return strings.Contains(string(other), id) })
+}
+
+func idsOf(permissions []*fsm.Permission, roles []*fsm.Role) []fsm.ID {
+	return append(mapped(permissions, func(x *fsm.Permission) fsm.ID { return x.ID }), mapped(roles, func(x *fsm.Role) fsm.ID { return x.ID })...)
+}
+
+func mapped[T, U any](all []T, f func(T) U) (results []U) {
+	for _, one := range all {
+		results = append(results, f(one))
+	}
+	return results
+}
+
+func defined(d definition) value { return value{never, unique.Make(d)} }
+
+func present(exists bool, until int64) (v value) {
+	if exists {
+		v.until = cmp.Or(until, never)
+	}
+	return v
+}
+
+func (v value) exists() bool { return v.until != 0 }
+
+func (v value) definition() (d definition) {
+	if v.def != (value{}).def {
+		d = v.def.Value()
+	}
+	return d
+}
+
+// widens reports whether a role gives something with this value that it may not give with another.
+func (v value) widens(other value) bool {
+	a, b := v.definition(), other.definition()
+	return v.exists() && (!other.exists() || len((a.permissions+" "+a.roles).without(b.permissions+b.roles)) > 0 ||
+		slices.ContainsFunc(b.conditionList(), func(c string) bool { return !slices.Contains(a.conditionList(), c) }))
+}
+
+func (d definition) conditionList() []string {
+	return strings.FieldsFunc(d.conditions, func(r rune) bool { return r == '\n' })
+}
+
+// live returns a value unless it has expired.
+func (p *Plan) live(v value) value {
+	if v.exists() && v.until != never && v.until <= p.Now() {
+		return value{}
+	}
+	return v
+}
+
+// isUndoable reports whether a change can have an inverse.
+func isUndoable(c *fsm.Change) bool {
+	_, _, ok := transition(c)
+	return ok && c.Action != fsm.Invalidated && (c.Type != fsm.TypeGroup || c.Action != fsm.Deleted || c.KeepsGroup()) || !c.WasGroup()
+}
+
+// transition returns the values of a change's records before and after it, if undo tracks them. Those of a role lack its sets.
+func transition(c *fsm.Change) (before, after value, ok bool) {
+	of := func(content fsm.Content) value { return present(true, content.Until) }
+	switch c.Type {
+	case fsm.TypeGrant, fsm.TypeMembership, fsm.TypeResource, fsm.TypePrincipal, fsm.TypeLink:
+		ok = true
+	case fsm.TypeRole, fsm.TypePermission, fsm.TypeGroup, fsm.TypeDisplayName, fsm.TypeKey:
+		ok = c.WasGroup() && (c.Type != fsm.TypeKey || c.Action != fsm.Updated) // whatever happened to a key, undo invalidates it
+		of = func(c fsm.Content) value {
+			return defined(definition{name: c.Name, description: c.Description, conditions: c.Conditions, sensitive: c.Sensitive})
+		}
+	}
+	switch c.Action {
+	case fsm.Granted, fsm.Closed, fsm.Stopped, fsm.Created, fsm.Linked:
+		return before, of(c.Content), ok
+	case fsm.Updated:
+		return of(c.Before), of(c.Content), ok
+	}
+	return of(c.Content), after, ok
+}
+
+// stored returns the value that a record has now.
+func (p *Plan) stored(t *trail) (v value) {
+	switch project := p.Project; {
+	case t.Type == fsm.TypeGrant:
+		v = present(project.GrantItem(t.Record))
+	case t.Type == fsm.TypeMembership:
+		v = present(project.IsMember(t.Who, t.On), project.MembershipEnd(t.Who, t.On))
+	case t.isRestriction():
+		v = present(t.On != "" && project.IsClosed(t.On) || t.Who != "" && project.HasStop(t.Who), 0)
+	case t.Type == fsm.TypeDisplayName && project.DisplayName(t.On) != "":
+		v = defined(definition{name: project.DisplayName(t.On)})
+	case t.last != nil: // links and definitions do not move, and all their changes are in the history
+		v = t.last.after
+	}
+	return p.live(v)
+}
+
+// exists reports whether a permission or role exists now.
+func (p *Plan) exists(id fsm.ID) bool {
+	_, isPermission := p.Project.Permission(id.String())
+	_, isRole := p.Project.Role(id.String())
+	return isPermission || isRole
+}
+
+// A roleEdit is a version of a role, with the change that made it.
+type roleEdit struct {
+	*version
+	fsm.Change
+}
+
+// completeRole adds the sets to the versions of a role. The history has their differences, so it goes back from the stored ones. It
+// leaves out what is deleted and stays so, since no command can add that to a role or remove it.
+func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
+	permissions, roles := p.Project.OwnOf(id)
+	revert := func(ids, added, removed []fsm.ID) []fsm.ID {
+		return slices.DeleteFunc(append(ids, removed...), func(id fsm.ID) bool { return slices.Contains(added, id) || !p.exists(id) && !p.definitions[id] })
+	}
+	complete := func(v *value) {
+		if d := v.definition(); v.exists() && p.Budget.Spend(recordSteps*(len(permissions)+len(roles))) {
+			d.permissions, d.roles = setOf(permissions), setOf(roles)
+			*v = defined(d)
+		}
+	}
+	permissions, roles = revert(permissions, nil, nil), revert(roles, nil, nil)
+	for _, e := range slices.Backward(edits) {
+		if complete(&e.after); e.Action == fsm.Updated {
+			permissions, roles = revert(permissions, idsOf(e.Added, nil), idsOf(e.Removed, nil)), revert(roles, idsOf(nil, e.Included), idsOf(nil, e.Excluded))
+		}
+		complete(&e.before)
+	}
+}
+
+// describe names a record, which has a name if it is a definition.
+func describe(r fsm.Record, name string) string {
+	switch {
+	case r.Who == fsm.Everyone:
+		return fmt.Sprintf("the grant to everyone on %q", r.On)
+	case r.Type == fsm.TypeGrant:
+		return fmt.Sprintf("the grant to %q on %q", r.Who, r.On)
+	case r.Type == fsm.TypeMembership:
+		return fmt.Sprintf("the membership of %q in %q", r.Who, r.On)
+	case r.Type == fsm.TypeLink:
+		return fmt.Sprintf("the link from %q to %q", r.On, r.Who)
+	}
+	what := map[fsm.RecordType]string{fsm.TypeResource: "the closed state of", fsm.TypePrincipal: "the stopped state of", fsm.TypeDisplayName: "the display name of"}
+	return fmt.Sprintf("%s %q", cmp.Or(what[r.Type], string(r.Type)), cmp.Or(r.On, r.Who, name))
+}
