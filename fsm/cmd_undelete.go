@@ -107,9 +107,12 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	return result
 }
 
-// givesAgain marks the last change as an escalation if it gives something sensitive. What is new gives nobody anything, but this
-// may have been granted before it was deleted.
-func (b *batch) givesAgain(sensitive bool) { b.changes[len(b.changes)-1].Escalation = sensitive }
+// givesAgain marks the last change as an undeletion, and as an escalation if it gives something sensitive. What is new gives nobody
+// anything, but this may have been granted before it was deleted.
+func (b *batch) givesAgain(sensitive bool) {
+	c := &b.changes[len(b.changes)-1]
+	c.Escalation, c.undeleted = sensitive, b.state.HasExactHistory()
+}
 
 // recreate gives a role what it had when it was deleted.
 func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, deleted *deletion) (err *Error) {

@@ -31,6 +31,8 @@ type Change struct {
 	// Escalation says that somebody was given a sensitive permission or an admin permission, that
 	// the name of a sensitive permission does not stand for it any more, or that the history was cut.
 	Escalation bool
+	// undeleted says that a created permission or role is back in the roles and grants that had it. From level 24 on.
+	undeleted bool
 	// kept is what a deleted group had, as the history stores it. KeptChanges reads it.
 	kept []byte
 }

@@ -79,6 +79,7 @@ const (
 	changeRemoved
 	changeExcluded
 	changeKept
+	changeUndeleted
 )
 
 // stored returns pointers to the fields of a content. The number of a field is its index plus one, so only append to them.
@@ -207,6 +208,7 @@ func (c *Change) write(w *fieldWriter, whole bool) {
 	writeNamed(w, changeRemoved, c.Removed)
 	writeNamed(w, changeExcluded, c.Excluded)
 	w.text(changeKept, string(c.kept))
+	w.flag(changeUndeleted, c.undeleted)
 }
 
 func (w *fieldWriter) content(n protowire.Number, c *Content) {
@@ -437,6 +439,8 @@ func parseChange(data []byte, organisation ID) (c Change, err error) {
 			}
 		case changeKept:
 			c.kept = text
+		case changeUndeleted:
+			c.undeleted = protowire.DecodeBool(uint64(value))
 		default:
 			r.fail("unknown field %d in a change", n)
 		}

@@ -66,7 +66,7 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 		return u.begin(f)
 	case delta.Provider:
 		u.addProvider(f)
-	case delta.DropItem, delta.Created, delta.Permission, delta.Role:
+	case delta.DropItem, delta.Created, delta.Permission, delta.Role, delta.Undeleted:
 		return u.addItem(kind, f)
 	case delta.DropProvisioned, delta.Provisioned, delta.Deactivated:
 		return u.addProvisioned(kind, f)
@@ -126,6 +126,8 @@ func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 		p.roleIndexes, u.ownsCatalogues = p.roleIndexes.copy(), true
 	}
 	switch kind {
+	case delta.Undeleted:
+		return u.forget(f[0], f[1])
 	case delta.DropItem:
 		if x, ok := p.permissions.byID(id); ok {
 			p.permissions.remove(x)
@@ -138,7 +140,7 @@ func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 		return nil
 	case delta.Created:
 		n, err := parseNumber(f[0])
-		if u.before != nil && n/2 < u.before.project.nextNumber { // an undelete: the history does not name the grants that it revives
+		if u.before != nil && n/2 < u.before.project.nextNumber { // an undelete below level 24, which comes without its grants
 			return ErrReload
 		}
 		return err
@@ -150,6 +152,28 @@ func (u *ReplicaUpdate) addItem(kind delta.Kind, f *delta.Fields) error {
 	}
 	u.deleted = max(u.deleted-1, 0)
 	return u.addRole(id, f)
+}
+
+// forget removes undeleted numbers from all roles and grants, some of which may have lost them on the node while they were deleted.
+func (u *ReplicaUpdate) forget(scope, set string) error {
+	numbers, _, err := parseSet(set)
+	if err != nil || u.before == nil {
+		return errMalformed
+	}
+	p, isGone := &u.project, among(numbers.Numbers())
+	p.grants = u.grants.index()
+	roles, grants := p.having(scope, numbers.Numbers())
+	for _, old := range slices.Collect(roles) {
+		role := old.swept(isGone)
+		p.roles.ids.tree.Set(role.ID.mapKey(), role)
+		p.roles.numbers.Set(role.number, role)
+		p.indexRole(role.number, old, role)
+	}
+	for g := range grants {
+		left := slices.DeleteFunc(numbersIn(g), isGone)
+		err = cmp.Or(err, u.grants.set(g.Principal, g.Pattern, string(packed.Make(left)), len(left) > 0))
+	}
+	return err
 }
 
 // addRole stores no name: checks find a role by its number.

@@ -89,7 +89,13 @@ func (c *replicaComparer) play(m *machine, commands ...*Command) (results []Resu
 		results = append(results, result)
 		for _, change := range result.Changes {
 			c.counts[string(change.Type)]++
-			comesBack := change.Action == Created && c.deleted[change.ID]
+			isUndelete := kindOf(command.Body) == KindUndeletePermission || kindOf(command.Body) == KindUndeleteRole
+			if isUndelete && strings.Contains(change.Name, "@/") {
+				c.counts["scoped undeletions"]++
+			} else if isUndelete {
+				c.counts["undeletions"]++
+			}
+			comesBack := change.Action == Created && c.deleted[change.ID] && !(isUndelete && s.HasExactHistory())
 			if comesBack || change.Type == TypeProvider || change.Type == TypeCluster { // which can cut the history
 				c.mayReload = s.Revision
 			}
@@ -236,11 +242,40 @@ func (c *replicaComparer) runMixedHistory(seed uint64) {
 	}
 }
 
+// runUndeleteHistory deletes and undeletes a few permissions and roles, and changes their grants meanwhile. The level is 23 at first.
+func (c *replicaComparer) runUndeleteHistory(seed uint64) {
+	m, r := newFixtureAt(c.t, 23), rand.New(rand.NewPCG(seed, 24))
+	names := map[ID]string{editorID: "editor", viewerID: "viewer", {31}: "a@/a", {32}: "b@/a/b", {33}: "c@/b"}
+	roles, group := []ID{editorID, viewerID, {31}, {32}, {33}}, "group:g@/a"
+	for _, id := range roles[2:] {
+		m.must(&PutScopedRole{m.scope, id, names[id], "", []ID{readID, writeID}, nil})
+	}
+	for step := range 200 {
+		role, who := pick(r, roles), pick(r, []string{"usr_1", "usr_2", group})
+		uri, to := pick(r, []string{"/a", "/a/b", "/a/b/c", "/a/c", "/a/*", "/b", "/ab"}), pick(r, []string{"/a/b/d", "/a/c", "/b/c", "/c"})
+		grant := byCluster(&PutGrant{m.scope, who, uri, []ID{readID}[:r.IntN(3)/2], []ID{role}})
+		grant.Envelope.Until = pick(r, []int64{0, 0, 50})
+		if step == 40 {
+			m.must(&RaiseLevel{24})
+		}
+		c.play(m, grant, byCluster(pick(r, []Body{
+			&DeleteRole{m.scope, role}, &DeleteRole{m.scope, role}, &DeletePermission{m.scope, readID},
+			&UndeleteRole{m.scope, role, names[role], ""}, &UndeleteRole{m.scope, role, names[role], ""},
+			&UndeleteRole{m.scope, role, names[role], ""}, &UndeletePermission{m.scope, readID, "doc.read", "", false},
+			&UpdateRole{m.scope, role, "", "", []ID{writeID, readID}[:1+r.IntN(2)], &IncludedRoles{Roles: []ID{pick(r, roles)}}},
+			&ChangeDeletedGrant{m.scope, who, uri, pick(r, []ID{role, readID}), r.IntN(2) == 0},
+			&RemoveResource{m.scope, uri}, &MoveResource{m.scope, uri, to}, &RemovePrincipal{m.scope, who}, &EndAccess{m.scope, 50},
+			&PutScopedGroup{m.scope, group, ""}, &DeleteGroup{m.scope, group, false},
+		})))
+	}
+}
+
 func TestReplicaHistories_Long(t *testing.T) {
 	t.Parallel()
 	counts := map[string]int{}
 	for seed := range sized[uint64](20, 1000) {
 		newReplicaComparer(t, "mixed", seed, counts).runMixedHistory(seed)
+		newReplicaComparer(t, "undelete", seed, counts).runUndeleteHistory(seed)
 		cluster, expiry := correctState(), correctState()
 		cluster.play, expiry.play = newReplicaComparer(t, "cluster", seed, counts).play, newReplicaComparer(t, "expiry", seed, counts).play
 		if err := errors.Join(
@@ -253,6 +288,7 @@ func TestReplicaHistories_Long(t *testing.T) {
 	for _, name := range []RecordType{
 		TypePermission, TypeRole, TypeGrant, TypeGroup, TypeMembership, TypeResource, TypePrincipal, TypeLink, TypeBackup, TypeProvider,
 		TypePushedUser, TypePushedGroup, TypePushedMembership, "unfinished provisioning", "checks that use a grant", "reloads",
+		"undeletions", "scoped undeletions",
 	} {
 		if counts[string(name)] < 20 {
 			t.Errorf("%s: %d are too few to say much", name, counts[string(name)])

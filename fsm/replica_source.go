@@ -3,6 +3,7 @@ package fsm
 import (
 	"cmp"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -26,6 +27,8 @@ type Delta struct {
 	level   uint32
 	isWhole bool
 	touched map[deltaKey]struct{}
+	// undeleted has the numbers of undeleted permissions and roles, by scope.
+	undeleted map[string][]number
 }
 
 type deltaKey struct {
@@ -44,7 +47,7 @@ func (s *State) DeltaSince(organisation ID, p *Project, since Since, budget *Bud
 	if since.Epoch != s.Epoch || since.Revision > s.Revision || !complete {
 		return nil, ErrReload
 	}
-	d := &Delta{project: p, level: s.Level, touched: map[deltaKey]struct{}{}}
+	d := &Delta{project: p, level: s.Level, touched: map[deltaKey]struct{}{}, undeleted: map[string][]number{}}
 	for e := range entries {
 		if budget.Spend(1) && e.Organisation() != organisation {
 			continue
@@ -59,22 +62,80 @@ func (s *State) DeltaSince(organisation ID, p *Project, since Since, budget *Bud
 			}
 		}
 	}
-	return d, nil
+	for scope, numbers := range d.undeleted {
+		if !d.noteHolders(p.WithBudget(budget), scope, numbers) {
+			return nil, ErrReload
+		}
+	}
+	return d, budget.Err()
 }
+
+// noteHolders touches the roles and grants that have undeleted numbers, and reports whether they fit. A replica cannot know them: it does
+// not follow what happens to the numbers of deleted permissions and roles.
+func (d *Delta) noteHolders(p *Project, scope string, numbers []number) (ok bool) {
+	roles, grants := p.having(scope, slices.Sorted(slices.Values(numbers)))
+	for r := range roles {
+		d.touch(delta.DropItem, r.ID.mapKey(), "")
+		if d.touch(delta.Role, r.ID.mapKey(), ""); len(d.touched) > maxDeltaKeys {
+			return false
+		}
+	}
+	for g := range grants {
+		if d.touch(delta.Grant, g.Principal, g.Pattern); len(d.touched) > maxDeltaKeys {
+			return false
+		}
+	}
+	return true
+}
+
+// having yields the roles and grants that have one of some sorted numbers. For the roles of a scope, it reads nothing outside that scope.
+func (p *Project) having(scope string, numbers []number) (iter.Seq[*Role], iter.Seq[index.Grant]) {
+	hasAny := func(all []number) bool {
+		return p.budget.Spend(1+len(all)/16) && slices.ContainsFunc(all, among(numbers))
+	}
+	roles, grants := p.roles.ids.from(""), p.grants.Grants(index.Grant{})
+	if scope != "" {
+		var includers []*Role
+		for _, n := range numbers {
+			for includer := range metered(p, 1, p.includersOf(n)) {
+				includers = append(includers, must(p.roles.byNumber(includer)))
+			}
+		}
+		roles, grants = slices.Values(includers), withinAfter(p.grants, scope, index.Grant{Pattern: scope})
+	}
+	return where(metered(p, 0, roles), func(r *Role) bool { return hasAny(r.own) || hasAny(r.includes) }),
+		where(metered(p, 0, grants), func(g index.Grant) bool { return hasAny(numbersIn(g)) })
+}
+
+func among(sorted []number) func(number) bool {
+	return func(n number) bool {
+		_, found := slices.BinarySearch(sorted, n)
+		return found
+	}
+}
+
+func (d *Delta) touch(kind delta.Kind, a, b string) { d.touched[deltaKey{kind, a, b}] = struct{}{} }
 
 // IsEmpty reports whether no record has changed.
 func (d *Delta) IsEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
 
 // note reports false if a change affects records that it does not name. That is the safe default for a new record type.
 func (d *Delta) note(c *Change) (ok bool) {
-	touch := func(kind delta.Kind, a, b string) { d.touched[deltaKey{kind, a, b}] = struct{}{} }
+	touch := d.touch
 	switch c.Type {
 	case TypePermission, TypeRole:
 		id := c.ID.mapKey()
-		if _, existed := d.touched[deltaKey{delta.DropItem, id, ""}]; c.Action == Created && existed {
-			return false // an undelete revives grants; ReplicaUpdate detects one whose deletion was earlier
-		}
-		if c.Action == Created {
+		switch _, existed := d.touched[deltaKey{delta.DropItem, id, ""}]; {
+		case c.undeleted:
+			if x, ok := d.project.permissions.byID(c.ID); ok {
+				d.undeleted[""] = append(d.undeleted[""], x.number)
+			} else if r, ok := d.project.roles.byID(c.ID); ok {
+				scope := d.project.ScopeOf(r.Name)
+				d.undeleted[scope] = append(d.undeleted[scope], r.number)
+			}
+		case c.Action == Created && existed:
+			return false // an undelete below level 24; ReplicaUpdate detects one whose deletion was earlier
+		case c.Action == Created:
 			touch(delta.Created, id, "")
 		}
 		touch(delta.DropItem, id, "")
@@ -114,6 +175,9 @@ func (d *Delta) Encode(flush func(chunk []byte) error) (last []byte, err error) 
 	w := deltaWriter{delta.Writer{Flush: flush}, d.project}
 	if w.header(d.level); d.isWhole {
 		w.whole()
+	}
+	for _, scope := range slices.Sorted(maps.Keys(d.undeleted)) {
+		w.Add(delta.Undeleted, scope, string(packed.Make(slices.Clone(d.undeleted[scope]))))
 	}
 	for _, key := range slices.SortedFunc(maps.Keys(d.touched), func(x, y deltaKey) int {
 		return cmp.Or(cmp.Compare(x.kind, y.kind), strings.Compare(x.a, y.a), strings.Compare(x.b, y.b))

@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 
@@ -67,6 +68,49 @@ func TestGoldenDeltas(t *testing.T) {
 	}
 }
 
+// undeletingDeltas returns a project, and a delta that undeletes a permission and a scoped role, which have lost a grant meanwhile.
+func undeletingDeltas(t testing.TB, others int) (whole, changes []byte, after *Project, steps int) {
+	m := newFixtureAt(t, 24)
+	m.must(&PutScopedRole{m.scope, newID, "own@/a", "", []ID{readID}, nil})
+	m.must(&PutScopedRole{m.scope, ID{98}, "outer@/a/b", "", nil, &IncludedRoles{Roles: []ID{newID}}})
+	m.mustAll(2, func(i int) Body { return &PutGrant{m.scope, fmt.Sprint("usr_", i), "/a/b", []ID{shareID}, []ID{newID}} })
+	m.mustAll(others, func(i int) Body { return &PutGrant{m.scope, "usr_1", fmt.Sprint("/b/", i), []ID{readID}, nil} })
+	before := m.store.State()
+	whole, _ = before.WholeDelta(m.project()).Encode(nil)
+	m.must(&DeleteRole{m.scope, newID})
+	m.must(&ChangeDeletedGrant{m.scope, "usr_1", "/a/b", newID, true})
+	m.must(&UndeleteRole{m.scope, newID, "own@/a", ""})
+	if others == 0 {
+		m.must(&DeletePermission{m.scope, writeID})
+		m.must(&UndeletePermission{m.scope, writeID, "doc.write", "", false})
+	}
+	budget := NewBudget(1<<20, nil)
+	d, err := m.store.State().DeltaSince(m.scope.Organisation, m.project(), Since{Epoch: before.Epoch, Revision: before.Revision}, budget)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changes, _ = d.Encode(nil)
+	return whole, changes, m.project(), 1<<20 - budget.Left()
+}
+
+func TestGoldenDeltasOfLevel24(t *testing.T) {
+	whole, changes, p, _ := undeletingDeltas(t, 0)
+	r, err := replicaOf(golden(t, "replica_whole_of_level_24", whole), golden(t, "replica_changes_of_level_24", changes))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, want := checkedRows(&r.project), checkedRows(p); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestUndeletingAScopedRoleReadsOnlyItsScope(t *testing.T) {
+	_, _, _, small := undeletingDeltas(t, 1)
+	if _, _, _, large := undeletingDeltas(t, 1000); large != small {
+		t.Errorf("%d steps with 1,000 grants outside the scope, and %d with one", large, small)
+	}
+}
+
 func TestReplicaRejectsAnUnknownLevel(t *testing.T) {
 	m := newFixture(t)
 	later := *m.store.State()
@@ -81,6 +125,8 @@ func FuzzReplica(f *testing.F) {
 	whole, changes, _ := goldenDeltas(f)
 	f.Add(whole, changes)
 	f.Add(whole, whole)
+	whole, changes, _, _ = undeletingDeltas(f, 0)
+	f.Add(whole, changes)
 	f.Fuzz(func(_ *testing.T, whole, changes []byte) {
 		for _, deltas := range [][][]byte{{whole}, {whole, changes}} {
 			r, err := replicaOf(deltas...)
