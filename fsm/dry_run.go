@@ -6,8 +6,8 @@ import "slices"
 type Trial struct {
 	Before *State // the state that it ran on
 	batch  *batch
-	// changes is what the commands changed.
-	changes []Change
+	// changes is what the commands changed, and hidden what they did to the grants of deleted roles and permissions.
+	changes, hidden []Change
 	// bytes is what the first sized changes take in the history.
 	bytes, sized int
 	removals     removalGuard
@@ -43,6 +43,9 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 		return nil, r.Err
 	}
 	t.removals.add(&r)
+	if !repeated {
+		t.hidden = append(t.hidden, t.batch.hidden.changes...)
+	}
 	if t.changes == nil {
 		t.changes = slices.Clip(r.Changes) // most dry runs have one command
 	} else {

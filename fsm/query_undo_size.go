@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/remit-io/remit/index"
 )
@@ -23,6 +24,7 @@ func (t *Trial) UndoSize(commands []Body, budget *Budget) (bytes int64, lostGrou
 		}
 		b.changed(c)
 	}
+	b.hidden.changes = slices.Clone(t.hidden)
 	bytes = HistoryChunkBytes + b.endCall()
 	for _, body := range commands {
 		switch c := body.(type) {
@@ -41,9 +43,11 @@ func (t *Trial) UndoSize(commands []Body, budget *Budget) (bytes int64, lostGrou
 
 // endCall returns the size of the batch's changes as one entry, and forgets them.
 func (b *batch) endCall() int64 {
+	const placeBytes = 3
 	b.nameProjects(b.changes)
-	bytes := HistoryCallBytes + HistoryBytesOf(b.changes)
-	b.changes = b.changes[:0]
+	b.nameProjects(b.hidden.changes)
+	bytes := HistoryCallBytes + HistoryBytesOf(b.changes) + HistoryBytesOf(b.hidden.changes) + placeBytes*len(b.hidden.changes)
+	b.changes, b.hidden = b.changes[:0], hidden{}
 	return int64(bytes)
 }
 
@@ -56,16 +60,21 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	uri, _ = index.ParseURI(uri)
 	to, _ = index.ParseURI(to)
 	used := 0
-	add := func(c Change) {
-		names, each := len(c.Grant.Permissions)+len(c.Grant.Roles), changeBytes+len(c.Grant.Principal)+len(c.Grant.URI)
+	changed := func(c Change, numbers []number) {
+		if b.hide(p, c, numbers); c.Type != TypeGrant || c.Grant.HoldsAnything() {
+			b.changed(c)
+		}
+	}
+	add := func(c Change, numbers ...number) {
+		names, each := len(numbers), changeBytes+len(c.Grant.Principal)+len(c.Grant.URI)
 		if used += each + names*(MaxNameBytes+idBytes); p.expiries.first() != 0 {
 			used += names * each
 		}
 		if c.Scope, c.Action = scope, Revoked; to != "" { // all actions take as many bytes
-			b.changed(c)
+			changed(c, numbers)
 			c.Action, c.Grant.URI = Granted, rebase(c.Grant.URI, uri, to)
 		}
-		if b.changed(c); len(b.changes) >= maxRemovedAtOnce || used >= maxEntryBytes/4 {
+		if changed(c, numbers); max(len(b.changes), len(b.hidden.changes)) >= maxRemovedAtOnce || used >= maxEntryBytes/4 {
 			bytes, used = bytes+b.endCall(), 0
 		}
 		p.budget.Spend(steps + names + len(c.Removed))
@@ -76,7 +85,8 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	}
 	for g := range metered(&p.Project, steps/2, grants) {
 		for until, numbers := range p.groupByExpiry(g.Principal, g.Pattern, numbersIn(g)) {
-			add(Change{Type: TypeGrant, Grant: Grant{g.Principal, g.Pattern, p.permissions.existing(numbers), p.roles.existing(numbers)}, Content: Content{Until: until}})
+			what := Grant{g.Principal, g.Pattern, p.permissions.existing(numbers), p.roles.existing(numbers)}
+			add(Change{Type: TypeGrant, Grant: what, Content: Content{Until: until}}, numbers...)
 		}
 	}
 	if principal != "" {

@@ -29,7 +29,13 @@ func TestUndoSize_Long(t *testing.T) {
 	folder := func(i int) string { return "/ws/1/" + scattered(i) }
 	kinds := map[string]func(s Scope, i int) Body{
 		"grants": func(s Scope, i int) Body { return &PutGrant{s, "anna", folder(i), []ID{shareID}, []ID{viewerID}} },
-		"links":  func(s Scope, i int) Body { return &LinkResource{Scope: s, URI: folder(i), Parent: folder(-1 - i%50)} },
+		"grants of a deleted role": func(s Scope, i int) Body {
+			if i == records-1 {
+				return &DeleteRole{s, viewerID}
+			}
+			return &PutGrant{s, "anna", folder(i), []ID{shareID}[:i%2], []ID{viewerID}}
+		},
+		"links": func(s Scope, i int) Body { return &LinkResource{Scope: s, URI: folder(i), Parent: folder(-1 - i%50)} },
 		"links from outside": func(s Scope, i int) Body {
 			return &LinkResource{Scope: s, URI: "/ws/2/" + scattered(i), Parent: folder(i)}
 		},
@@ -69,6 +75,7 @@ func TestUndoSize_Long(t *testing.T) {
 		check("remove", kind, func(s Scope) Body { return &RemoveResource{s, "/ws/1/"} })
 	}
 	check("move", "grants", func(s Scope) Body { return &MoveResource{s, "/ws/1", "/archive/1"} })
+	check("move", "grants of a deleted role", func(s Scope) Body { return &MoveResource{s, "/ws/1", "/archive/1"} })
 	check("move", "names", func(s Scope) Body { return &MoveResource{s, "/ws/1", "/archive/1"} })
 	check("offboard", "grants", func(s Scope) Body { return &RemovePrincipal{s, "anna"} })
 	check("offboard from a tenant", "grants", func(s Scope) Body { return &RemovePrincipalFrom{s, "anna", "/ws/1"} })
