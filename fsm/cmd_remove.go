@@ -75,7 +75,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	b.leaveGroups(c.Scope, p, c.Principal, groups)
 	// Also if there was nothing to remove, no undo may give a leaver an earlier grant back. Callers who cannot revoke must not be able
 	// to fill the history with that.
-	if len(b.changes) > first || b.hidden.isUncaused || b.state.Level >= levelOfCauses && b.requireOn("principal.assignment.delete", o, p, "/") == nil {
+	if len(b.changes) > first || b.hidden.isUncaused() || b.state.Level >= levelOfCauses && b.requireOn("principal.assignment.delete", o, p, "/") == nil {
 		b.addCause(Cause{Kind: PrincipalRemoved, Project: p.ID, From: c.Principal, More: more, First: first, Count: len(b.changes) - first})
 	}
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}

@@ -115,6 +115,7 @@ func (b *batch) part(c *Command) Result {
 		return failed(err)
 	}
 	from := len(b.changes)
+	b.hidden.settled = len(b.hidden.changes)
 	r := c.Body.apply(b)
 	r.Changes = b.changes[from:]
 	return r

@@ -33,14 +33,17 @@ const (
 
 // caused records the cause of the current command's changes, from the one at index first on.
 func (b *batch) caused(first int, c Cause) {
-	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 || b.hidden.isUncaused || c.Kind == ResourceRemoved && b.state.HasExactHistory() {
+	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 || b.hidden.isUncaused() || c.Kind == ResourceRemoved && b.state.HasExactHistory() {
 		b.addCause(c)
 	}
 }
 
 func (b *batch) addCause(c Cause) {
 	if b.state.Level >= levelOfCauses {
-		b.causes, b.hidden.isUncaused = append(b.causes, c), false
+		b.causes = append(b.causes, c)
+	}
+	for h := &b.hidden; h.isUncaused(); h.settled++ {
+		h.places[h.settled][1] = len(b.causes)
 	}
 }
 

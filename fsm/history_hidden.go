@@ -19,11 +19,13 @@ func (s *State) HasExactHistory() bool { return s.Level >= levelOfExactUndo }
 // hidden is what a command did beside its changes.
 type hidden struct {
 	changes []Change
-	places  []byte // for each change, how many visible changes and how many causes came before it, as varints
+	places  [][2]int // for each change, how many visible changes came before it, and the index of its cause plus one, or 0
 	noOps   []NoOp
-	// isUncaused says that there are changes after the last cause.
-	isUncaused bool
+	settled int // how many of the changes belong to earlier causes, or to earlier parts of a transaction
 }
+
+// isUncaused reports whether there are changes for the next cause.
+func (h *hidden) isUncaused() bool { return h.settled < len(h.changes) }
 
 // A NoOp is a record that a command has set to the value that it had. The history stores only its hash.
 type NoOp struct {
@@ -39,6 +41,9 @@ func (b *batch) noOp(project ID, r Record) {
 
 // grantNoOps is noOp for permissions and roles of a grant.
 func (b *batch) grantNoOps(p *projectDraft, principal, pattern string, numbers []number) {
+	if !b.state.HasExactHistory() || len(b.hidden.noOps) == maxNoOps {
+		return
+	}
 	for _, id := range p.idsOf(numbers) {
 		b.noOp(p.ID, Record{TypeGrant, principal, pattern, id})
 	}
@@ -49,8 +54,7 @@ func (b *batch) hide(p *projectDraft, c Change, numbers []number) {
 	c.Grant = Grant{Principal: c.Grant.Principal, URI: c.Grant.URI}
 	if b.addDeleted(p, &c.Grant, numbers); c.Grant.HoldsAnything() {
 		h := &b.hidden
-		h.isUncaused = true
-		h.changes, h.places = append(h.changes, c), binary.AppendUvarint(binary.AppendUvarint(h.places, uint64(len(b.changes))), uint64(len(b.causes)))
+		h.changes, h.places = append(h.changes, c), append(h.places, [2]int{len(b.changes)})
 	}
 }
 
@@ -70,7 +74,10 @@ func (b *batch) addDeleted(p *projectDraft, g *Grant, numbers []number) {
 
 // addTo puts what is hidden into an entry.
 func (h *hidden) addTo(e *Entry) {
-	e.hidden, e.hiddenPlaces = h.changes, h.places
+	e.hidden = h.changes
+	for _, place := range h.places {
+		e.hiddenPlaces = binary.AppendUvarint(binary.AppendUvarint(e.hiddenPlaces, uint64(place[0])), uint64(place[1]))
+	}
 	for _, n := range h.noOps {
 		e.noOps = binary.BigEndian.AppendUint64(e.noOps, n.Hash(n.Project))
 	}
@@ -97,9 +104,9 @@ func (e *Entry) Edits() iter.Seq2[*Change, *Cause] {
 					break
 				}
 				var cause *Cause
-				before, m := binary.Uvarint(places[n:])
-				if places = places[n+max(m, 0):]; before < uint64(len(e.Causes)) {
-					cause = &e.Causes[before]
+				nth, m := binary.Uvarint(places[n:])
+				if places = places[n+max(m, 0):]; nth > 0 && nth <= uint64(len(e.Causes)) {
+					cause = &e.Causes[nth-1]
 				}
 				if !yield(&e.hidden[next], cause) {
 					return

@@ -55,9 +55,9 @@ func (b *batch) undo(c *Command) Result {
 	}
 	return b.atomically(levelOfExactUndo, func(b *batch) (Result, *Error) { // only the changes tell the records of a command
 		r := c.Body.apply(b)
-		for i := range b.changes {
-			for record := range b.changes[i].Records() {
-				if noOps[record.Hash(b.changes[i].Project)] {
+		for change := range chained(slices.Values(b.changes), slices.Values(b.hidden.changes)) {
+			for record := range change.Records() {
+				if noOps[record.Hash(change.Project)] {
 					return r, changedMeanwhile.with()
 				}
 			}
