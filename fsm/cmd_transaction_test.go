@@ -111,8 +111,11 @@ func checkEntry(t testing.TB, s *State, c *Command, changes []Change) {
 	entries, _ := s.HistoryAfter(s.Epoch, s.Revision-1)
 	n := 0
 	for e := range entries {
-		n++
-		if got := e.Read(); got.Revision != s.Revision || got.Call != KindTransaction || got.Key != c.Envelope.Key || len(got.Changes) != len(changes) {
+		got := e.Read()
+		if len(got.Changes) > 0 || len(got.noOps)+len(got.hidden)+len(got.Causes) == 0 { // the others are only for undo
+			n++
+		}
+		if got.Revision != s.Revision || got.Call != KindTransaction || got.Key != c.Envelope.Key || len(got.Changes) != len(changes) {
 			t.Errorf("the history has %+v", got)
 		}
 	}
@@ -220,7 +223,7 @@ func TestPartsOfTransactions(t *testing.T) {
 			}
 		}
 	}
-	if possible != 30 {
+	if possible != 31 {
 		t.Errorf("%d kinds can be parts", possible)
 	}
 }

@@ -242,7 +242,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel22()...); level == 22 {
 		return log
 	}
-	return append(log, goldenLogOfLevel23()...)
+	if log = append(log, goldenLogOfLevel23()...); level == 23 {
+		return log
+	}
+	return append(log, goldenLogOfLevel24()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

@@ -124,6 +124,9 @@ var goldenCommands = map[string]Body{
 	"53_unlink_resource":                 &UnlinkResource{goldenScope, "/f/büro", "/f/2"},
 	"54_set_display_name":                &SetDisplayName{goldenScope, "/f/büro", "Gehälter"},
 	"55_set_cursor":                      &SetCursor{goldenScope, "outbox", "1", "2"},
+	"56_change_deleted_grant":            &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), true},
+	"56_change_deleted_grant_with_undo":  &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), false},
+	"08_grant_with_redundant":            &PutGrant{goldenScope, "zoë", "/büro", []ID{goldenID(3)}, nil},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
 	"40_change_grants": &ChangeGrants{
@@ -218,6 +221,10 @@ func TestGoldenCommands(t *testing.T) {
 		if strings.HasSuffix(name, "_with_person") {
 			want.Envelope.Person = goldenPerson
 		}
+		if strings.HasSuffix(name, "_with_undo") {
+			want.Envelope.Undo = &Undo{Revisions: []uint64{5, 7}, Checked: 9, Project: &goldenScope.Project}
+		}
+		want.Envelope.Redundant = strings.HasSuffix(name, "_with_redundant")
 		got, err := DecodeCommand(goldenCommand(t, name, &want))
 		if err != nil || !reflect.DeepEqual(*got, want) {
 			t.Errorf("%s decodes to %+v, %v", name, got, err)
@@ -490,6 +497,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_15": goldenStateOfLevel15(t), "_of_level_16": goldenStateOfLevel16(t), "_of_level_17": goldenStateOfLevel17(t),
 		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t), "_of_level_20": goldenStateOfLevel20(t),
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
+		"_of_level_24": goldenStateOfLevel24(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

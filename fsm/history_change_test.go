@@ -15,7 +15,14 @@ import (
 func digestOfRecords(s *State) [32]byte {
 	records := *s
 	records.requests, records.history = idempotencyRecords{}, history.Log{}
-	return sha256.Sum256(fmt.Append(nil, records.Digest(), s.history.Start(), s.history.Bytes()))
+	var newest uint64 // of the entries that are more than no-ops
+	for stored := range s.HistoryBefore(Epoch{}, 0, 0) {
+		if e := stored.Read(); len(e.Changes)+len(e.hidden) > 0 {
+			newest = e.Revision
+			break
+		}
+	}
+	return sha256.Sum256(fmt.Append(nil, records.Digest(), s.history.Start(), newest))
 }
 
 // describe writes a change down with all that it says. Of ids it has the first byte.

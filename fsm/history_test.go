@@ -27,7 +27,7 @@ func TestEntries(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.play(c, c, // sent again
-		by(rootID, grant), // changes nothing
+		redundant(by(rootID, grant)),                     // changes nothing
 		by(rootID, &DeletePermission{acmeScope, readID}), // fails
 		byCluster(&DeletePermission{m.scope, writeID}), byCluster(&Sweep{m.scope, 1000, true}))
 	all := m.entries()[before:]

@@ -15,6 +15,7 @@ import (
 func TestLimitsNeverChange(t *testing.T) {
 	limits := map[string][2]int64{ // what it is, and has to be
 		"bytes of a name":                         {MaxNameBytes, 256},
+		"no-ops of an entry":                      {maxNoOps, 65_536},
 		"bytes of a display name":                 {MaxDisplayNameBytes, 4096},
 		"bytes of a description":                  {MaxDescriptionBytes, 1024},
 		"bytes of a project's name":               {MaxProjectNameBytes, 63},

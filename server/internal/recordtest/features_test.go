@@ -32,7 +32,7 @@ const (
 	effectUnchangedSince feature = "effect_unchanged_since (fsm.Trial.EffectUnchanged)"
 	digest               feature = "digest (fsm.State.Digest)"
 	snapshot             feature = "snapshots (fsm.ReadSnapshot)"
-	undo                 feature = "undo (server/internal/api/changes/undo_inverses.go)"
+	undo                 feature = "undo (server/internal/undo)"
 	undoConflicts        feature = "conflicts of an undo (server/internal/undo)"
 	explain              feature = "which change took this away (server/internal/api/access/lost_access.go)"
 	export               feature = "export (server/rows)"
@@ -147,8 +147,8 @@ func newestEntry(s *fsm.State) *fsm.Entry {
 
 func (r *run) history() error {
 	entry := newestEntry(r.after)
-	if entry.Revision != r.after.Revision {
-		return errors.New("the history has no entry")
+	if entry.Revision != r.after.Revision || len(entry.Changes) == 0 {
+		return errors.New("the history has no event")
 	}
 	want, got := r.changes[r.own], entry.Changes[r.own]
 	if got.Type != want.Type || got.Action != want.Action || got.Scope != want.Scope || got.Content != want.Content || got.Before != want.Before {

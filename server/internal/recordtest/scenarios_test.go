@@ -43,13 +43,11 @@ const (
 	noDryRun     = "a provider's commands cannot be part of a transaction, so they have no dry run"
 	noSecrets    = "keys are secrets, which are not copied"
 	noID         = "such records have no id, so all count as one. That is harmless, since no transaction can change them"
-	byValue      = "undo compares a definition by its value, so it cannot tell who has last set that value"
 	knownGap     = "a known gap: provisioning does not conflict with changes to the same principal. Apply has this rule, so a fix needs a level"
 	revocation   = "it is a revocation, not a restriction: a restore brings back what was granted"
 	onlyHistory  = "only the history has reviews"
 	cutsOff      = "a full quota must not keep anybody from cutting off access"
 	linkedPath   = "a path move is rejected where there are links"
-	revives      = "replicas reload, because the event does not name the grants that come back"
 	cleanUp      = "it cleans up after a deletion, whose event says it all"
 )
 
@@ -90,7 +88,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 		scenarios: []scenario{
 			{"create a group", fsm.Created, same, nil, &fsm.PutGroup{Scope: production, Name: "group:ops"}, nil},
 			{"create a scoped group", fsm.Created, same, nil, &fsm.PutScopedGroup{Scope: production, Name: "group:ops@/docs"}, nil},
-			{"describe a group", fsm.Updated, same, nil, &fsm.PutGroup{Scope: production, Name: "group:eng", Description: "Engineers"}, exceptions{undoConflicts: byValue}},
+			{"describe a group", fsm.Updated, same, nil, &fsm.PutGroup{Scope: production, Name: "group:eng", Description: "Engineers"}, nil},
 			{"delete a group", fsm.Deleted, loses, commands{join}, &fsm.DeleteGroup{Scope: production, Name: "group:eng"}, exceptions{restores: revocation}},
 		},
 	},
@@ -129,7 +127,6 @@ var recordTypes = map[fsm.RecordType]recordType{
 	},
 	fsm.TypePermission: {
 		readWith: []string{"permission.get"},
-		except:   exceptions{undoConflicts: byValue},
 		scenarios: []scenario{
 			{"create a permission", fsm.Created, same, nil, &fsm.PutPermission{Scope: production, ID: newID, Name: "doc.share"}, nil},
 			{"rename a permission", fsm.Updated, same, nil, &fsm.UpdatePermission{Scope: production, ID: write, Name: "doc.edit"}, nil},
@@ -138,12 +135,11 @@ var recordTypes = map[fsm.RecordType]recordType{
 				explain: "the denial says that there is no such permission", restores: revocation,
 			}},
 			{"undelete a permission", fsm.Created, gains, commands{grant("anna", "/docs"), deleteRead},
-				&fsm.UndeletePermission{Scope: production, ID: read, Name: "doc.read"}, exceptions{replicas: revives}},
+				&fsm.UndeletePermission{Scope: production, ID: read, Name: "doc.read"}, nil},
 		},
 	},
 	fsm.TypeRole: {
 		readWith: []string{"role.get"},
-		except:   exceptions{undoConflicts: byValue},
 		scenarios: []scenario{
 			{"create a role", fsm.Created, same, nil, &fsm.PutRole{Scope: production, ID: newID, Name: "writer", Permissions: ids(write)}, nil},
 			{"create a scoped role", fsm.Created, same, nil, &fsm.PutScopedRole{Scope: production, ID: newID, Name: "writer@/docs", Permissions: ids(write)}, nil},
@@ -151,7 +147,7 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"set conditions", fsm.Updated, loses, annaReads, &fsm.SetConditions{Scope: production, Role: reader, Conditions: []string{"amount <= 500"}}, nil},
 			{"delete a role", fsm.Deleted, loses, annaReads, deleteReader, exceptions{restores: revocation}},
 			{"undelete a role", fsm.Created, gains, commands{grant("anna", "/docs"), deleteReader},
-				&fsm.UndeleteRole{Scope: production, ID: reader, Name: "reader"}, exceptions{replicas: revives}},
+				&fsm.UndeleteRole{Scope: production, ID: reader, Name: "reader"}, nil},
 		},
 	},
 	fsm.TypeKey: {
@@ -272,11 +268,13 @@ var recordTypes = map[fsm.RecordType]recordType{
 			{"deprovision a member", fsm.Revoked, loses, commands{joinStaff}, &fsm.Push{Organisation: organisation, ID: corpStaff, IsGroup: true, Leave: ids(corpAnna)}, nil},
 		},
 	},
-	// Commands that change no record.
+	// Commands that have no event.
 	"": {
-		except: exceptions{history: "nothing changes"},
+		except: exceptions{history: "no visible record changes"},
 		scenarios: []scenario{
 			{"sweep", "", same, commands{deleteReader}, &fsm.Sweep{Scope: production, Limit: 100, All: true}, nil},
+			{"grant a deleted role", "", same, commands{deleteReader},
+				&fsm.ChangeDeletedGrant{Scope: production, Principal: "anna", URI: "/docs", ID: reader}, nil},
 			{"checkpoint", "", same, nil, &fsm.Checkpoint{}, nil},
 			{"set a cursor", "", same, nil, &fsm.SetCursor{Scope: production, Name: "outbox", Value: "1"}, nil},
 			{"require", "", same, annaReads, &fsm.Require{Scope: production, Principal: "anna", URI: "/docs"}, nil},
