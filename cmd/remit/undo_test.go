@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -83,7 +86,7 @@ func TestUndoInParts(t *testing.T) {
 		&changesv1.UndoResponse{Undone: []*historyv1.Event{second}, Token: field(t, "role list", "token")})
 	line := "2026-12-01T10:00:00Z   bot: revoked role editor from hugo on /0\n"
 	fails(t, line+line+"at least 1 principal gains access\nremit: not confirmed, so nothing changed: "+
-		"this undoes 2 requests and more, in batches, newest first: at least 1 principal gains access\nhint: --yes undoes without asking\n", "undo", "7")
+		"this undoes 2 requests and more, in batches: at least 1 principal gains access\nhint: --yes undoes without asking\n", "undo", "7")
 	f.requests = nil
 	prints(t, "undone: "+line+"undone: "+line, "undo", "7", "--yes")
 	var calls []*changesv1.UndoRequest
@@ -95,6 +98,78 @@ func TestUndoInParts(t *testing.T) {
 	if len(calls) != 2 || !calls[0].InParts || calls[1].Cursor != "next" || calls[0].Operation == "" || calls[0].Operation != calls[1].Operation {
 		t.Errorf("it sends %v", calls)
 	}
+}
+
+// A node that is still planning returns only a cursor.
+func TestUndoWaitsForItsPlan(t *testing.T) {
+	t.Parallel()
+	f := startProxy(t)
+	planned := func(events ...*historyv1.Event) {
+		script(f, func(_ context.Context, request any) ([]*changesv1.UndoResponse, error) {
+			r, response := request.(*changesv1.UndoRequest), &changesv1.UndoResponse{Undone: events}
+			if len(r.Cursor) < 2 {
+				response = &changesv1.UndoResponse{NextCursor: r.Cursor + ".", NextRevision: 99}
+			} else if r.DryRun && !r.SkipEffect && len(events) > 0 {
+				response.Effect = &changesv1.Effect{Gaining: 1}
+			}
+			return []*changesv1.UndoResponse{response}, nil
+		})
+	}
+	planned(revocations(t, 1))
+	line := "2026-12-01T10:00:00Z   bot: revoked role editor from hugo on /0\n"
+	prints(t, "would undo: "+line+"1 principal gains access\n", "undo", "7", "--dry-run")
+	fails(t, line+"1 principal gains access\nremit: not confirmed, so nothing changed: this undoes 1 request: 1 principal gains access\n"+
+		"hint: --yes undoes without asking\n", "undo", "7")
+	prints(t, "undone: "+line, "undo", "7", "--yes")
+
+	planned()
+	for _, command := range []string{"undo 7", "undo 7 --dry-run", "undo 7 --yes"} {
+		prints(t, "nothing to undo: none of these changes is still in effect\n", strings.Fields(command)...)
+	}
+}
+
+// Parts are ordered by what they do, so an event can be in several that are not adjacent.
+func TestUndoCountsEachEventOnce(t *testing.T) {
+	t.Parallel()
+	f := startProxy(t)
+	older, newer := revocations(t, 1), revocations(t, 1)
+	newer.Revision, newer.KeyName = 9, "other"
+	parts := map[string]*changesv1.UndoResponse{
+		"":        {Undone: []*historyv1.Event{older}, NextCursor: "second", NextRevision: 9},
+		"second":  {Undone: []*historyv1.Event{newer}, NextCursor: "pending", NextRevision: 7},
+		"pending": {NextCursor: "last", NextRevision: 99},
+		"last":    {Undone: []*historyv1.Event{older}},
+	}
+	failsAt := func(cursor string) {
+		script(f, func(_ context.Context, request any) ([]*changesv1.UndoResponse, error) {
+			r := request.(*changesv1.UndoRequest)
+			if !r.DryRun && r.Cursor == cursor {
+				return nil, status.Error(codes.FailedPrecondition, "not now")
+			}
+			return []*changesv1.UndoResponse{parts[r.Cursor]}, nil
+		})
+	}
+	failsAt("last")
+	says(t, cli.ExitError, []string{"undo", "7", "9", "--yes"}, "the undo is incomplete: changes up to revision 7 remain. Run the command again to continue\n")
+	failsAt("none")
+	const line = "undone: 2026-12-01T10:00:00Z   %s: revoked role editor from hugo on /0\n"
+	prints(t, fmt.Sprintf(line+line, "other", "bot"), "undo", "7", "9", "--yes")
+}
+
+// After an interruption, an earlier release has nothing left in the first part, and a dry run of the others lists only conflicts.
+func TestUndoResumesOnAnEarlierRelease(t *testing.T) {
+	t.Parallel()
+	f := startProxy(t)
+	script(f, func(_ context.Context, request any) ([]*changesv1.UndoResponse, error) {
+		switch r := request.(*changesv1.UndoRequest); {
+		case r.Cursor == "":
+			return []*changesv1.UndoResponse{{NextCursor: "next", NextRevision: 7}}, nil
+		case r.DryRun && r.SkipEffect:
+			return []*changesv1.UndoResponse{{}}, nil
+		}
+		return []*changesv1.UndoResponse{{Undone: []*historyv1.Event{revocations(t, 1)}}}, nil
+	})
+	prints(t, "undone: 2026-12-01T10:00:00Z   bot: revoked role editor from hugo on /0\n", "undo", "7", "--yes")
 }
 
 func TestRemovalSays_Long(t *testing.T) {

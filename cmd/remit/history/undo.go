@@ -13,8 +13,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/seed"
 )
 
@@ -31,22 +31,26 @@ func NewUndoCommand(c *api.Connection) *cobra.Command {
 		Use:        "undo [REVISION...]",
 		SuggestFor: []string{"revert", "rollback"},
 		Short:      "Undo earlier changes, or everything that a key did",
-		Long: `Reverts earlier changes by applying their inverse atomically. The command first shows the inverse
+		Long: `Gives everything that the selected changes touched its earlier value. The command first shows these
 changes, and who would gain or lose access. To find revision numbers, run remit history --revisions.
 
 A deleted role, permission or group is restored with everything it had, as long as the deletion is
 still in the history. A grant that has since been moved or renamed is undone at its current
 location.
 
-Later changes take precedence. If the same grant was changed again or its principal was removed, the
-command reports a conflict and changes nothing. --skip-conflicts undoes the remaining changes. If
-some of the changes are no longer in the history, the command fails, even with --skip-conflicts.
+Later changes take precedence, even a repeated grant or a revocation that found nothing. If the same
+grant was changed again or its principal was removed, the command reports a conflict and changes
+nothing. --skip-conflicts undoes the remaining changes. If some of the changes are no longer in the
+history, the command fails, even with --skip-conflicts.
 
 --by with --since undoes everything done with one API key, for example by a faulty script or with a
 stolen key. Undo does not disable the key, so first stop the script or run remit key invalidate.
 
 If a change is part of a larger operation, such as an import, the whole operation is undone.
-Thousands of changes are undone in batches, newest first, and each batch is atomic.`,
+
+An undo is atomic, unless it has thousands of changes. Those are undone in atomic batches, which take
+access away before they give any back. If the command is interrupted, it fails and says what remains.
+Run it again to continue.`,
 		Example: `  remit undo 1207 --dry-run
   remit undo 1207 1209
   remit undo --by deploy-bot --since 1h`,
@@ -73,48 +77,31 @@ Thousands of changes are undone in batches, newest first, and each batch is atom
 			if err != nil {
 				return err
 			}
-			did := &trail{}
-			if key != "" {
-				did = trailOf(c, cmd, request)
-			}
-			if dryRun && (len(tried.Undone)+len(tried.Conflicts) > 0 || tried.NextCursor != "") {
-				defer did.say(c, cmd, request, tried.Conflicts, true)
-				defer sayOtherProjects(cmd, request, tried)
-				defer c.NoteLinked(cmd, tried.Effect)
-				return c.Print(cmd, tried, func() error {
-					return cli.WriteLines(cmd, append(undoneLines(c, tried, "would undo: "), restLines(tried)...))
-				})
-			}
-			if conflicts := len(tried.Conflicts); conflicts > 0 && !skip {
-				first := tried.Conflicts[0]
+			if conflicts := len(tried.Conflicts); conflicts > 0 && !skip && !dryRun {
 				return &cli.Failure{
 					Message: fmt.Sprintf("%s cannot be undone, so nothing changed; the first conflict is in revision %d: %s",
-						cli.Count(conflicts, "change"), first.Revision, cli.Printable(first.Message)),
+						cli.Count(conflicts, "change"), tried.Conflicts[0].Revision, cli.Printable(tried.Conflicts[0].Message)),
 					Hint: "--skip-conflicts undoes the rest; --dry-run lists all conflicts",
 				}
 			}
-			undone := tried
-			if len(tried.Undone) > 0 || tried.NextCursor != "" { // after an interruption, the first parts have nothing left to undo
+			result, did := tried, trailOf(c, cmd, request)
+			if !dryRun && (len(tried.Undone) > 0 || tried.NextCursor != "") {
 				if err := agreeToUndo(c, cmd, &confirm, tried, did); err != nil {
 					return err
 				}
-				request.DryRun, request.SkipEffect = false, false
-				if undone, err = undoInParts(cmd, client, request); err != nil {
+				if result, err = undoInParts(cmd, client, request); err != nil {
 					return err
-				}
-				if len(undone.Undone)+len(undone.Conflicts) == 0 { // the response to a repeated request has neither
-					undone.Undone, undone.Conflicts = tried.Undone, tried.Conflicts
+				} else if isEmpty(result) { // as the response to a repeated request is
+					merge(result, tried)
 				}
 			}
-			defer did.say(c, cmd, request, undone.Conflicts, dryRun)
-			defer sayOtherProjects(cmd, request, undone)
-			return cmp.Or(c.Print(cmd, undone, func() error {
-				lines := undoneLines(c, undone, "undone: ")
-				if len(undone.Undone)+len(undone.Conflicts) == 0 {
-					lines = append(lines, nothingToUndo(request, did))
-				}
-				return cli.WriteLines(cmd, lines)
-			}), requireComplete(undone), requireComplete(tried))
+			defer did.say(c, cmd, request, result.Conflicts, dryRun)
+			defer sayOtherProjects(cmd, args, result)
+			defer c.NoteLinked(cmd, result.Effect)
+			if err := c.Print(cmd, result, func() error { return cli.WriteLines(cmd, resultLines(c, request, result, did)) }); err != nil || dryRun {
+				return err
+			}
+			return requireComplete(slices.Concat(result.Conflicts, tried.Conflicts))
 		})),
 	}
 	c.AddFlags(cmd)
@@ -128,32 +115,42 @@ Thousands of changes are undone in batches, newest first, and each batch is atom
 }
 
 // tryUndo returns the dry run of the first part, with the conflicts of all parts.
-func tryUndo(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
-	tried, err := client.Undo(cmd.Context(), request)
-	next := proto.CloneOf(request)
-	next.SkipEffect = true
-	if api.IsPassing(err) {
-		if tried, err = client.Undo(cmd.Context(), next); err == nil && !request.SkipEffect {
-			cmd.PrintErrln("note: the preview of who gains and loses access timed out")
+func tryUndo(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (tried *changesv1.UndoResponse, _ error) {
+	for next := proto.CloneOf(request); ; {
+		part, err := client.Undo(cmd.Context(), next)
+		if wantsEffect := !next.SkipEffect; api.IsPassing(err) {
+			next.SkipEffect = true
+			if part, err = undoPart(cmd, client, next); err == nil && wantsEffect {
+				cmd.PrintErrln("note: the preview of who gains and loses access timed out")
+			}
 		}
-	}
-	// Earlier releases, which send no next revision, would try later parts without the first.
-	for part := tried; err == nil && part.NextRevision != 0; {
-		next.Cursor = part.NextCursor
-		if part, err = undoPart(cmd, client, next); err == nil {
-			tried.Conflicts = withConflicts(tried.Conflicts, part.Conflicts)
-			tried.OtherProjects = union(tried.OtherProjects, part.OtherProjects)
+		switch {
+		case err != nil:
+			return nil, err
+		// Without the effect, earlier releases list no events after a cursor. Then only the first cursor shows that something may remain.
+		case tried == nil || isEmpty(tried) && (!next.SkipEffect || len(part.Undone) > 0):
+			tried = part
+		default:
+			merge(tried, part)
 		}
+		if part.NextRevision == 0 { // releases that never send it would try later parts without the first
+			return tried, nil
+		}
+		next.Cursor, next.SkipEffect = part.NextCursor, next.SkipEffect || !isEmpty(tried)
 	}
-	return tried, err
 }
 
-// undoPart makes one call, and makes it again while the cluster is overloaded or has no leader.
+// isEmpty reports whether a response has no results. With a cursor, the node is still planning, or the part was undone before.
+func isEmpty(r *changesv1.UndoResponse) bool {
+	return len(r.Undone)+len(r.Conflicts) == 0 && r.Effect == nil
+}
+
+// undoPart makes one call, and retries it while the cluster is overloaded or has no leader, unless it is the command's first.
 func undoPart(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
 	ctx := api.WithRequestID(cmd.Context()) // so that a part whose response was lost is not made twice
 	for began, attempt := time.Now(), 0; ; attempt++ {
 		undone, err := client.Undo(ctx, request)
-		if !api.IsPassing(err) || time.Since(began) >= api.OutagePatience {
+		if !api.IsPassing(err) || request.DryRun && request.Cursor == "" || time.Since(began) >= api.OutagePatience {
 			return undone, err
 		}
 		if attempt == 0 {
@@ -165,21 +162,18 @@ func undoPart(cmd *cobra.Command, client changesv1.ChangesServiceClient, request
 	}
 }
 
-// withConflicts adds the conflicts of the next part. A move or an event that spans both parts is reported in each.
-func withConflicts(all, next []*changesv1.Conflict) []*changesv1.Conflict {
-	type identity struct {
-		revision uint64
-		message  string
-	}
-	known := map[identity]bool{}
-	for _, c := range all {
-		known[identity{c.Revision, c.Message}] = true
-	}
-	return append(all, slices.DeleteFunc(slices.Clone(next), func(c *changesv1.Conflict) bool { return known[identity{c.Revision, c.Message}] })...)
-}
-
-func union(a, b []string) []string {
-	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))
+// merge adds the results of a part. An event can be in any number of parts, and a new leader lists the conflicts again.
+func merge(all, part *changesv1.UndoResponse) {
+	all.Undone = append(all.Undone, part.Undone...)
+	slices.SortStableFunc(all.Undone, func(a, b *historyv1.Event) int { return cmp.Compare(b.Revision, a.Revision) })
+	all.Undone = slices.CompactFunc(all.Undone, func(a, b *historyv1.Event) bool { return a.Revision == b.Revision })
+	seen := map[string]int{}
+	all.Conflicts = slices.DeleteFunc(append(all.Conflicts, part.Conflicts...), func(c *changesv1.Conflict) bool {
+		key := fmt.Sprintln(c.Revision, c.Message)
+		seen[key]++
+		return seen[key] > 1
+	})
+	all.OtherProjects = slices.Compact(slices.Sorted(slices.Values(append(all.OtherProjects, part.OtherProjects...))))
 }
 
 func agreeToUndo(c *api.Connection, cmd *cobra.Command, confirm *cli.Confirmation, tried *changesv1.UndoResponse, did *trail) error {
@@ -191,10 +185,9 @@ func agreeToUndo(c *api.Connection, cmd *cobra.Command, confirm *cli.Confirmatio
 	}
 	deed := "undoes " + cli.Count(len(tried.Undone), "request")
 	if len(tried.Undone) == 0 {
-		deed = fmt.Sprintf("undoes the rest of revision %d", tried.NextRevision)
-	}
-	if tried.NextCursor != "" {
-		deed += " and more, in batches, newest first"
+		deed = "undoes the remaining changes"
+	} else if tried.NextCursor != "" {
+		deed += " and more, in batches"
 	}
 	if tried.Effect != nil {
 		deed += ": " + api.EffectWords(tried.Effect)
@@ -204,34 +197,28 @@ func agreeToUndo(c *api.Connection, cmd *cobra.Command, confirm *cli.Confirmatio
 
 // undoInParts undoes as much as the request names, in as many calls as it takes. One undo takes back all of them.
 func undoInParts(cmd *cobra.Command, client changesv1.ChangesServiceClient, request *changesv1.UndoRequest) (*changesv1.UndoResponse, error) {
-	all, left := &changesv1.UndoResponse{}, "the earlier changes"
-	request.Operation = seed.NewID().String()
+	all, left := &changesv1.UndoResponse{}, "some or all of the selected changes"
+	request.DryRun, request.SkipEffect, request.Operation = false, false, seed.NewID().String()
 	for {
-		undone, err := undoPart(cmd, client, request)
+		part, err := undoPart(cmd, client, request)
 		if err != nil {
 			if request.Cursor != "" {
-				cmd.PrintErrf("undone: the latest %s. Not undone: %s. Run the command again to continue\n", cli.Count(len(all.Undone), "request"), left)
+				cmd.PrintErrf("the undo is incomplete: %s remain. Run the command again to continue\n", left)
 			}
 			return nil, err
 		}
-		for _, event := range undone.Undone { // a call that is undone in two parts is in both
-			if n := len(all.Undone); n == 0 || all.Undone[n-1].GetRevision() != event.GetRevision() {
-				all.Undone = append(all.Undone, event)
-			}
-		}
-		all.Conflicts, all.OtherProjects = withConflicts(all.Conflicts, undone.Conflicts), union(all.OtherProjects, undone.OtherProjects)
-		if all.Token, request.Cursor = undone.Token, undone.NextCursor; undone.NextCursor == "" {
+		merge(all, part)
+		if all.Token, request.Cursor = part.Token, part.NextCursor; part.NextCursor == "" {
 			return all, nil
-		}
-		if undone.NextRevision != 0 {
-			left = fmt.Sprintf("all or part of revision %d, and earlier revisions", undone.NextRevision)
+		} else if len(part.Undone) > 0 && part.NextRevision != 0 { // that of a pending response is only an upper bound
+			left = fmt.Sprintf("changes up to revision %d", part.NextRevision)
 		}
 	}
 }
 
 // requireComplete fails if the history has lost changes that were to be undone. Unlike conflicts, nobody chose to keep these.
-func requireComplete(undone *changesv1.UndoResponse) error {
-	for _, conflict := range undone.Conflicts {
+func requireComplete(conflicts []*changesv1.Conflict) error {
+	for _, conflict := range conflicts {
 		if conflict.Reason == "HISTORY_INCOMPLETE" {
 			return &cli.Failure{
 				Message: "the undo is incomplete: " + cli.Printable(conflict.Message),
@@ -243,37 +230,32 @@ func requireComplete(undone *changesv1.UndoResponse) error {
 }
 
 // sayOtherProjects names where else the events changed something. The trail of a key says that itself.
-func sayOtherProjects(cmd *cobra.Command, request *changesv1.UndoRequest, undone *changesv1.UndoResponse) {
-	if request.Key != "" {
+func sayOtherProjects(cmd *cobra.Command, revisions []string, undone *changesv1.UndoResponse) {
+	if len(revisions) == 0 {
 		return
-	}
-	var revisions []string
-	for _, revision := range request.Revisions {
-		revisions = append(revisions, strconv.FormatUint(revision, 10))
 	}
 	for _, project := range undone.OtherProjects {
 		cmd.PrintErrf("the same requests also changed project %s: %s\n", cli.Name(project), cli.Command("undo", revisions, "--project", project))
 	}
 }
 
-// restLines say that a dry run shows only the first part.
-func restLines(tried *changesv1.UndoResponse) []string {
-	if tried.NextRevision == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("would also undo the rest of revision %d and earlier revisions, in further batches", tried.NextRevision)}
-}
-
-// nothingToUndo also is the answer if there is no such key: the history may know keys that are gone.
-func nothingToUndo(request *changesv1.UndoRequest, did *trail) string {
-	if request.Key == "" {
-		return "nothing to undo: none of these changes is still in effect"
+// resultLines say what the command has done, or what its dry run would do.
+func resultLines(c *api.Connection, request *changesv1.UndoRequest, result *changesv1.UndoResponse, did *trail) []string {
+	switch {
+	case result.NextCursor != "": // a dry run shows only the first part
+		return append(undoneLines(c, result, "would undo: "), "would undo any remaining changes in further batches")
+	case len(result.Undone)+len(result.Conflicts) > 0 && request.DryRun:
+		return undoneLines(c, result, "would undo: ")
+	case len(result.Undone)+len(result.Conflicts) > 0:
+		return undoneLines(c, result, "undone: ")
+	case request.Key == "":
+		return []string{"nothing to undo: none of these changes is still in effect"}
 	}
 	nothing := fmt.Sprintf("nothing to undo: key %s has made no changes since %s that are still in effect", cli.Name(request.Key), cli.Instant(request.Since))
-	if did.key.id == "" {
+	if did.key.id == "" { // an unknown key is no error: the history may know keys that are gone
 		nothing += ". Check the name."
 	}
-	return nothing
+	return []string{nothing}
 }
 
 // undoneLines say what was undone, what could not be, and who gains or loses what.

@@ -30,6 +30,7 @@ func (slowPreviews) Undo(_ context.Context, r *changesv1.UndoRequest, _ ...grpc.
 func TestUndoSurvivesItsPreview(t *testing.T) {
 	var stderr strings.Builder
 	cmd := &cobra.Command{}
+	cmd.SetContext(t.Context())
 	cmd.SetErr(&stderr)
 	tried, err := tryUndo(cmd, slowPreviews{}, &changesv1.UndoRequest{DryRun: true})
 	if err != nil || len(tried.Undone) != 1 || !strings.Contains(stderr.String(), "timed out") {

@@ -34,8 +34,11 @@ type tracedKey struct {
 // mostTraced is how many created keys and other projects people hear of.
 const mostTraced = 10
 
-// trailOf looks at what a key did, for as long as a note may take.
+// trailOf looks at what a key did, for as long as a note may take. It is empty for an undo by revision.
 func trailOf(c *api.Connection, cmd *cobra.Command, request *changesv1.UndoRequest) *trail {
+	if request.Key == "" {
+		return &trail{}
+	}
 	t, client := &trail{}, historyv1.NewHistoryServiceClient(c.Node())
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
