@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"fmt"
 	"io"
 	"os"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -60,6 +62,30 @@ func TestConfirmAsks(t *testing.T) {
 		"hint: --yes deletes without asking\n"}
 	if got := atTerminal(t, "\x04", "organisation", "delete", id); got.code != want.code || got.stdout != "" || !matches(got.stderr, want.stderr) { // Ctrl-D
 		t.Errorf("%+v", got)
+	}
+}
+
+// The deletion of a group is final only if the history cannot keep it.
+func TestGroupDeleteSaysIfItCanBeUndone(t *testing.T) {
+	t.Parallel()
+	f := startProxy(t)
+	stage(t, "group create team anna")
+	expect := func(ending string) {
+		t.Helper()
+		if got := atTerminal(t, "no\n", "group", "delete", "team"); !strings.Contains(got.stderr, "Delete group:team and its grants?"+ending+" Type yes") {
+			t.Errorf("%+v", got)
+		}
+	}
+	expect("")
+	for large, ending := range map[*changesv1.TooLargeToUndo]string{
+		{Groups: []string{"group:team"}}:                         " This cannot be undone.",
+		{HistoryMaxBytes: new(int64(1 << 20))}:                   " This cannot be undone.",
+		{HistoryMaxBytes: new(int64(1 << 20)), Incomplete: true}: "",
+	} {
+		script(f, func(context.Context, any) ([]*changesv1.ApplyResponse, error) {
+			return []*changesv1.ApplyResponse{{Effect: &changesv1.Effect{TooLargeToUndo: large}}}, nil
+		})
+		expect(ending)
 	}
 }
 

@@ -43,6 +43,20 @@ func TestRemovalTooLargeToUndo_Long(t *testing.T) {
 	expect(0)
 }
 
+func TestRemovalWithYesWarnsOfUndoSize_Long(t *testing.T) {
+	startNode(t)
+	rows := "import " + saved(t, "large.csv", longRows(600)) + " --yes"
+	stage(t, "history limits --max-size 1MiB --yes")
+	for _, command := range []string{"resource remove /ws", "principal remove anna", "resource move /ws /archive"} {
+		if got := remit(t, strings.Fields(rows)...); got.code != cli.ExitOK {
+			t.Fatalf("%+v", got)
+		}
+		if got := remit(t, strings.Fields(command+" --yes")...); got.code != cli.ExitOK || strings.Count(got.stderr, "too large to undo") != 1 {
+			t.Errorf("%s: exit code %d: %.500s", command, got.code, got.stderr)
+		}
+	}
+}
+
 func TestGroupTooLargeToUndo_Long(t *testing.T) {
 	startNode(t)
 	var table strings.Builder

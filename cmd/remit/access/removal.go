@@ -234,6 +234,8 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 			if err := confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
 				return err
 			}
+		} else {
+			_, _ = new(api.Preview).Try(c, cmd, r.change) // only warns if it is too large to undo: it gives up soon, and never fails
 		}
 		request.DryRun, request.Everywhere, request.Operation = false, c.Everywhere, seed.NewID().String()
 		var answer proto.Message

@@ -92,6 +92,12 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 // IsUnknown reports whether nobody could say who gains and who loses access.
 func (p *Preview) IsUnknown() bool { return p.effect == nil }
 
+// IsTooLargeToUndo reports whether the change is known to be more than the history can keep.
+func (p *Preview) IsTooLargeToUndo() bool {
+	large := p.effect.GetTooLargeToUndo()
+	return large != nil && (len(large.Groups) > 0 || !large.Incomplete)
+}
+
 // Loss says how many principals lose access, or else which groups, or nothing if nobody does.
 func (p *Preview) Loss() string {
 	if p.effect.GetLosing() == 0 && p.effect.GetTimedOut() {

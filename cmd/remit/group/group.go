@@ -216,7 +216,8 @@ func newDeleteCommand(c *api.Connection) *cobra.Command {
 had through it. Deleting a group that does not exist is not an error. A new group with the same name
 starts without members or grants.
 
-The command asks for confirmation; use --yes in scripts.`,
+remit undo restores the group, unless it is too large for the history, in which case the command
+warns first. The command asks for confirmation; use --yes in scripts.`,
 		Example: `  remit group delete engineering
   remit group delete engineering --yes`,
 		Args: cli.ExactArgs("GROUP"),
@@ -230,7 +231,11 @@ The command asks for confirmation; use --yes in scripts.`,
 			if loss := preview.Loss(); loss != "" {
 				what += ", so that " + loss
 			}
-			if err := confirmation.Ask(cmd, what); err != nil {
+			question := "Delete " + what + "?"
+			if preview.IsTooLargeToUndo() {
+				question += " This cannot be undone."
+			}
+			if err := confirmation.Agree(cmd, question, "this deletes "+what); err != nil {
 				return err
 			}
 			_, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
