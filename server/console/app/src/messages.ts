@@ -227,9 +227,9 @@ export interface Undone {
   /** It is null if there is nothing to undo. */
   effect: Effect | null;
   token: string;
-  /** Where to go on, if there is more to undo. */
+  /** Set while the node is still planning, or if parts or conflicts remain. */
   next_cursor: string;
-  /** With a cursor: the latest event that is not completely undone. */
+  /** With a cursor: no later event has changes left to undo. */
   next_revision?: string;
   /** Other projects that the same events changed. */
   other_projects?: string[];

@@ -328,7 +328,7 @@ test('a long undo says how far it is, and goes on after an error', async ({ node
   await expect(effect(page)).toContainText('1 principal loses access');
   await button(page, 'Undo').click();
   await expect(dialog(page).getByRole('alert')).toHaveText('not now');
-  await expect(dialog(page)).toContainText('Undone so far: 1 request, back to');
+  await expect(dialog(page)).toContainText('Undone so far, fully or in part: 1 request.');
   await button(page, 'Undo').click();
   await expect(dialog(page)).toHaveCount(0);
   expect(calls.map((call) => call.cursor)).toEqual(['', 'the rest', 'the rest']);

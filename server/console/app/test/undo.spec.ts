@@ -102,3 +102,49 @@ test('an undo that turns out incomplete does not say that it is done', async ({ 
   await expect(dialog(page).getByRole('alert')).toContainText('The undo is incomplete');
   await expect(dialog(page)).toContainText('the history no longer has the rest');
 });
+
+const pending = {
+  undone: [],
+  conflicts: [],
+  effect: null,
+  token: '',
+  next_cursor: 'planning',
+  next_revision: '999999',
+};
+
+test('an undo waits for its plan', async ({ node, signedIn: page }) => {
+  await apply(node, [grant('planned', '/planned')]);
+  await page.route(undoPath, (route) => {
+    const call = route.request().postDataJSON();
+    return call.cursor ? route.continue({ postData: { ...call, cursor: '' } }) : route.fulfill({ json: pending });
+  });
+  await open(page, 'history?uri=/planned');
+  await newest(page).getByRole('button', { name: /^Undo/ }).click();
+  await expect(effect(page)).toContainText('1 principal loses access');
+  await expect(dialog(page)).not.toContainText('more changes');
+  await button(page, 'Undo').click();
+  await expect(newest(page)).toContainText('Revoked role accountant from planned');
+});
+
+test('an event in several parts counts once', async ({ node, signedIn: page }) => {
+  await apply(node, [grant('spans', '/spans')]);
+  const part = (revision: string, cursor: string) => ({
+    ...pending,
+    undone: [{ revision }],
+    next_cursor: cursor,
+    next_revision: '7',
+  });
+  const parts = [part('7', 'a'), part('9', 'b'), part('7', 'c'), pending];
+  allowError(/status of 400/);
+  await page.route(undoPath, (route) => {
+    const call = route.request().postDataJSON();
+    if (call.dry_run) return route.continue({ postData: { ...call, cursor: '' } });
+    const json = parts.shift();
+    return route.fulfill(json ? { json } : { status: 400, json: { error: { code: 9, message: 'no', reason: 'X' } } });
+  });
+  await open(page, 'history?uri=/spans');
+  await newest(page).getByRole('button', { name: /^Undo/ }).click();
+  await button(page, 'Undo').click();
+  await expect(dialog(page).getByRole('alert')).toHaveText('no');
+  await expect(dialog(page)).toContainText('fully or in part: 2 requests. Changes up to revision 7 remain.');
+});

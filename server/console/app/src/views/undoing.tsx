@@ -10,7 +10,7 @@ import { Checkbox } from '../parts/fields';
 import { Link, Listed, Name, Names, Unlinking } from '../parts/names';
 import { listOf, readAll, useDebounced, useRead } from '../reading';
 import { useSession } from '../session';
-import { count, fullTime, shellWord } from '../words';
+import { count, shellWord } from '../words';
 
 /** rightsToUndo returns the rights of which the opposite of a change takes one. There are none if it has no opposite. */
 function rightsToUndo({ type, action, comes_back: comesBack }: Change): string[] {
@@ -59,47 +59,45 @@ const path = '/changes-service/v1/undo';
 
 const shownConflicts = 100;
 
-/** plan looks at all parts of an undo from a cursor on. It leaves out their effect, which can take too long. */
+/** plan returns the first part of an undo from a cursor on, with all conflicts. It omits the effect, which can take too long. */
 async function plan(api: Api, values: object, cursor: string, signal: AbortSignal) {
   const look = (cursor: string) =>
     api.ask<Undone>(path, { ...values, dry_run: true, skip_effect: true, cursor }, signal);
-  const first = await look(cursor);
-  const conflicts = [...first.conflicts];
-  for (let part = first; part.next_cursor;) {
-    part = await look(part.next_cursor);
-    conflicts.push(...part.conflicts);
-  }
-  return { ...first, conflicts: distinct(conflicts) };
+  const parts = [await look(cursor)];
+  while ((cursor = parts.at(-1)!.next_cursor)) parts.push(await look(cursor));
+  // Earlier releases list no events after a cursor. Then only the first cursor shows that something may remain.
+  const first = parts.find((part) => part.undone.length > 0) ?? parts[0]!;
+  return { ...first, conflicts: distinct(parts.flatMap((part) => part.conflicts)) };
 }
 
 const conflictKey = ({ revision, message }: Conflict) => `${revision} ${message}`;
 
 const distinct = (all: Conflict[]) => [...new Map(all.map((one) => [conflictKey(one), one])).values()];
 
-/** Progress is how far an undo has come. One call undoes so much, the latest first. */
+/** Progress is how far an undo has come. Each call undoes one part. */
 interface Progress {
-  /** Where it goes on. What is later than this is undone already. */
   cursor: string;
   /** The latest revision that is not completely undone. */
   revision?: string;
-  done: Event[];
+  /** The revisions that are undone fully or in part. One can be in any number of parts. */
+  done: Set<string>;
   skipped: Conflict[];
   otherProjects: string[];
 }
 
-const noProgress: Progress = { cursor: '', done: [], skipped: [], otherProjects: [] };
+const noProgress: Progress = { cursor: '', done: new Set(), skipped: [], otherProjects: [] };
 
-const advanced = ({ done, skipped, otherProjects }: Progress, part: Undone): Progress => ({
+const advanced = ({ revision, done, skipped, otherProjects }: Progress, part: Undone): Progress => ({
   cursor: part.next_cursor,
-  revision: Number(part.next_revision ?? 0) > 0 ? part.next_revision : undefined,
-  // What is undone in two parts is in both.
-  done: [...done, ...part.undone.filter((event) => event.revision !== done.at(-1)?.revision)],
+  // That of a pending response is only an upper bound.
+  revision: part.undone.length > 0 && Number(part.next_revision) > 0 ? part.next_revision : revision,
+  done: new Set([...done, ...part.undone.map((event) => event.revision)]),
   skipped: distinct([...skipped, ...part.conflicts]),
   otherProjects: [...new Set([...otherProjects, ...(part.other_projects ?? [])])],
 });
 
 const leftOf = ({ revision }: Progress) =>
-  revision ? `Not undone yet: the changes up to revision ${revision}.` : 'The earlier changes are not undone yet.';
+  revision ? `Changes up to revision ${revision} remain.` : 'The undo is not complete yet.';
 
 function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps) {
   const { api, project, announce } = useSession();
@@ -178,21 +176,21 @@ function UndoDialog({ title, asked, known, children, onClose, after }: UndoProps
         read={async (pagination, signal) => {
           const values = { ...valuesOf(JSON.parse(about)), dry_run: true, pagination };
           let part = await api.ask<Undone>(path, { ...values, cursor: stoppedAt }, signal);
-          while (part.next_cursor && part.undone.length + part.conflicts.length === 0)
+          // The node is still planning, or the part was undone before.
+          while (part.next_cursor && !part.effect && part.undone.length + part.conflicts.length === 0)
             part = await api.ask<Undone>(path, { ...values, cursor: part.next_cursor }, signal);
           return part.effect ?? { gaining: '0', losing: '0', more: false, differences: [], pagination: null };
         }}
       />
-      {tried?.next_cursor && <p>There are more changes. They are undone in batches, newest first.</p>}
+      {tried?.next_cursor && <p>There may be more changes. They are undone in batches.</p>}
       {known && !!tried?.other_projects?.length && (
         <p class="warning">
           This also changed <Names all={tried.other_projects} />. Undo those changes separately.
         </p>
       )}
-      {(progress.done.length > 0 || progress.cursor) && (
+      {(progress.done.size > 0 || progress.cursor) && (
         <p role="status">
-          {progress.done.length > 0 &&
-            `Undone so far: ${count(progress.done.length, 'request')}, back to ${fullTime(progress.done.at(-1)!.time)}. `}
+          {progress.done.size > 0 && `Undone so far, fully or in part: ${count(progress.done.size, 'request')}. `}
           {progress.cursor && leftOf(progress)}
         </p>
       )}
