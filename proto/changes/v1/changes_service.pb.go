@@ -2942,19 +2942,26 @@ type UndoRequest struct {
 	OnBehalfOf string `protobuf:"bytes,8,opt,name=on_behalf_of,json=onBehalfOf,proto3" json:"on_behalf_of,omitempty"`
 	// With dry_run, the page of differences to return.
 	Pagination *v1.PaginationRequest `protobuf:"bytes,9,opt,name=pagination,proto3,oneof" json:"pagination,omitempty"`
-	// Undo one batch, newest changes first, and return a cursor to continue. A batch has up to 10,000
-	// changes if they are all grants or revocations, and up to 2,000 otherwise. Without this option,
-	// a call undoes up to 10,000 changes atomically, and more is an error.
+	// Undo one atomic batch, and return a cursor to continue. A batch has up to 10,000 records if they
+	// are all grants, and up to 2,000 otherwise. Batches are ordered by what they do, not by time:
+	// restoring restrictions, revoking access, invalidating keys, restoring definitions, links, grants,
+	// members and display names, and lifting restrictions. All conflicts are found before the first
+	// batch, and a later batch fails only for a new one, unless skip_conflicts is set.
+	//
+	// If planning takes more than 2 seconds, the response is pending: it has a cursor, but no events,
+	// conflicts or effect. Planning continues in the background. Without this option, a call undoes up
+	// to 10,000 changes atomically, and more is an error.
 	InParts bool `protobuf:"varint,10,opt,name=in_parts,json=inParts,proto3" json:"in_parts,omitempty"`
-	// With in_parts, the next_cursor of the previous response.
+	// With in_parts, the next_cursor of the previous response. A dry run previews only the first batch,
+	// in its first response that is not pending. Its later responses have only further conflicts. Start
+	// the undo itself without a cursor. To resume an interrupted undo, the cursor is optional.
 	Cursor string `protobuf:"bytes,11,opt,name=cursor,proto3" json:"cursor,omitempty"`
 	// A name, up to 256 bytes, that groups the changes of several calls into one operation. Use the
 	// same name in each call and a new one, such as a UUID, for each operation. It is recorded in the
 	// history, and undoing any of the changes undoes them all.
 	Operation string `protobuf:"bytes,12,opt,name=operation,proto3" json:"operation,omitempty"`
-	// With dry_run, omit effect, which can be slow to compute. If cursor is also set, the call only
-	// looks for conflicts with later changes. This lets you find the conflicts in all batches before
-	// undoing the first.
+	// With dry_run, omit effect, which can be slow to compute. Set it in the calls that only fetch
+	// further conflicts, because older nodes would otherwise preview each batch.
 	SkipEffect    bool `protobuf:"varint,13,opt,name=skip_effect,json=skipEffect,proto3" json:"skip_effect,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -3084,18 +3091,22 @@ func (x *UndoRequest) GetSkipEffect() bool {
 // UndoResponse reports what was undone.
 type UndoResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The undone events, newest first. Empty if they were already undone, or if the request is a
-	// retry of an earlier one.
+	// The events that this call undoes fully or in part, newest first. With in_parts, an event can be in
+	// several responses. Empty if they were already undone, if the response is pending, or if the
+	// request is a retry of an earlier one.
 	Undone []*v14.Event `protobuf:"bytes,1,rep,name=undone,proto3" json:"undone,omitempty"`
-	// The changes that were not undone.
+	// The changes that were not undone. With in_parts, a long list continues in the next responses, and
+	// a conflict can be repeated after a leader change.
 	Conflicts []*Conflict `protobuf:"bytes,2,rep,name=conflicts,proto3" json:"conflicts,omitempty"`
-	// With dry_run, who would gain and lose access.
+	// With dry_run, who would gain and lose access. With in_parts, it covers only the first batch.
 	Effect *Effect `protobuf:"bytes,3,opt,name=effect,proto3" json:"effect,omitempty"`
 	// The revision token of this write.
 	Token string `protobuf:"bytes,4,opt,name=token,proto3" json:"token,omitempty"`
-	// With in_parts, set if there is more to undo. Repeat the call with this cursor.
+	// With in_parts, set if the response is pending, or if batches or conflicts remain. Repeat the call
+	// with this cursor until it is empty.
 	NextCursor string `protobuf:"bytes,5,opt,name=next_cursor,json=nextCursor,proto3" json:"next_cursor,omitempty"`
-	// With next_cursor, the revision of the newest event that is not yet fully undone.
+	// With next_cursor, the revision of the newest event that later batches undo. If the response is
+	// pending, or only conflicts remain, it is just an upper bound.
 	NextRevision uint64 `protobuf:"varint,6,opt,name=next_revision,json=nextRevision,proto3" json:"next_revision,omitempty"`
 	// Other projects that the same events changed. Undo the events in those projects too.
 	OtherProjects []string `protobuf:"bytes,7,rep,name=other_projects,json=otherProjects,proto3" json:"other_projects,omitempty"`
@@ -3182,7 +3193,10 @@ func (x *UndoResponse) GetOtherProjects() []string {
 	return nil
 }
 
-// Conflict is a change that cannot be undone or that conflicts with later changes.
+// Conflict is a change that cannot be undone or that conflicts with later changes. Any later change
+// to the same record conflicts, even if it set the same value again or found nothing to revoke, and
+// so does the removal of what the record belongs to. Expiries, changes that are selected too, and
+// changes that were undone do not. A record that already has its earlier value is skipped.
 type Conflict struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The revision of the event.
@@ -3193,7 +3207,8 @@ type Conflict struct {
 	// NOT_UNDOABLE or HISTORY_INCOMPLETE. The last one means that the history no longer contains all
 	// of the selected changes, so the undo is incomplete even with skip_conflicts.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	// The revision of the conflicting later change, if any.
+	// The revision of the conflicting later change, if any. If that change had no effect, the history
+	// does not list it, but it can be selected in revisions.
 	LaterRevision uint64 `protobuf:"varint,4,opt,name=later_revision,json=laterRevision,proto3" json:"later_revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

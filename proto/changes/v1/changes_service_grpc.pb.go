@@ -75,10 +75,11 @@ type ChangesServiceClient interface {
 	CloseResource(ctx context.Context, in *CloseResourceRequest, opts ...grpc.CallOption) (*CloseResourceResponse, error)
 	// OpenResource reopens a closed resource, so that it inherits grants from its ancestors again.
 	OpenResource(ctx context.Context, in *OpenResourceRequest, opts ...grpc.CallOption) (*OpenResourceResponse, error)
-	// Undo atomically applies the inverse of earlier changes. If later changes conflict with any of
-	// them, nothing is undone unless you choose to skip the conflicts. A deleted permission, role or
-	// group is restored with all of its grants and members, as long as the deletion is still in the
-	// history. Undoing a change that is part of an operation undoes the whole operation.
+	// Undo gives every record that the selected changes touched its earlier value, atomically unless
+	// in_parts is set. If later changes conflict with any of them, nothing is undone unless you choose
+	// to skip the conflicts. A deleted permission, role or group is restored with all of its grants
+	// and members, as long as the deletion is still in the history. Undoing a change that is part of
+	// an operation undoes the whole operation.
 	Undo(ctx context.Context, in *UndoRequest, opts ...grpc.CallOption) (*UndoResponse, error)
 	// Undelete restores a deleted permission or role, including in all roles and grants that
 	// contained it.
@@ -330,10 +331,11 @@ type ChangesServiceServer interface {
 	CloseResource(context.Context, *CloseResourceRequest) (*CloseResourceResponse, error)
 	// OpenResource reopens a closed resource, so that it inherits grants from its ancestors again.
 	OpenResource(context.Context, *OpenResourceRequest) (*OpenResourceResponse, error)
-	// Undo atomically applies the inverse of earlier changes. If later changes conflict with any of
-	// them, nothing is undone unless you choose to skip the conflicts. A deleted permission, role or
-	// group is restored with all of its grants and members, as long as the deletion is still in the
-	// history. Undoing a change that is part of an operation undoes the whole operation.
+	// Undo gives every record that the selected changes touched its earlier value, atomically unless
+	// in_parts is set. If later changes conflict with any of them, nothing is undone unless you choose
+	// to skip the conflicts. A deleted permission, role or group is restored with all of its grants
+	// and members, as long as the deletion is still in the history. Undoing a change that is part of
+	// an operation undoes the whole operation.
 	Undo(context.Context, *UndoRequest) (*UndoResponse, error)
 	// Undelete restores a deleted permission or role, including in all roles and grants that
 	// contained it.
