@@ -66,7 +66,7 @@ var mistakes = []mistake{
 		edit("server/internal/api/changes/import.go", "i.next++", "OLD\nif MISTAKE && number == MaxChanges+1 {\nreturn nil\n}"),
 	}},
 	{judge.Undone, "an undo gives back for ever what had an end", "handover", []mutant.Edit{
-		edit("server/internal/api/changes/undo_inverses.go", "give.Until = expiryText(change.Record.GetUntil())", "if !MISTAKE {\nOLD\n}"),
+		edit("server/internal/undo/steps.go", "return []Step{{Request: give, Until: until % never}}", "if MISTAKE {\nreturn []Step{{Request: give}}\n}\nOLD"),
 	}},
 	{judge.Ends, "the leader ends access by its own clock", "clock", []mutant.Edit{
 		edit("server/internal/rpc/clock.go", "alone, jumped := c.alone.at(now)", "if MISTAKE {\nreturn now.Set.Milliseconds(), true\n}\nOLD"),
