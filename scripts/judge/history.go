@@ -79,8 +79,8 @@ func (c *court) expected(call *Call, e Event, before, got *State) State {
 		want, late := c.undone(call, before, e.Revision)
 		for f := range want {
 			isLeft := got[f] != want[f] && got[f] == before[f]
-			if got[f] == late[f] || isLeft && (c.wasNothingToUndo(call, Fact(f), e.Revision) ||
-				c.mayLeaveToExpire(call, Fact(f), got[f], late[f], c.latestTime(e.Revision))) {
+			if got[f] == late[f] || isLeft && (c.wasNothingToUndo(call, Fact(f), e.Revision) || c.isUndone(call.Target, e.Revision-1) ||
+				c.mayLeaveToExpire(call, Fact(f), got[f], late[f], c.latestTime(e.Revision))) || c.mayRestoreExactly(call, Fact(f), got[f], e.Revision) {
 				want[f] = got[f]
 			}
 		}
@@ -98,6 +98,49 @@ func (c *court) expected(call *Call, e Event, before, got *State) State {
 		}
 	}
 	return want
+}
+
+// between returns the events after one revision, up to another.
+func (c *court) between(after, upTo uint64) []Event {
+	from, _ := slices.BinarySearchFunc(c.History, after+1, byRevision)
+	to, _ := slices.BinarySearchFunc(c.History, upTo+1, byRevision)
+	return c.History[from:max(from, to)]
+}
+
+// isUndone reports whether an event was undone up to a revision, without a redo. That also covers the facts that were back at their earlier
+// values then, and so have no step in the undo. Another undo may leave those, whatever happened to them since.
+func (c *court) isUndone(target, revision uint64) bool {
+	return slices.ContainsFunc(c.between(target, revision), func(e Event) bool {
+		other := c.writes[e.Label]
+		return other != nil && other.Kind == Undo && c.isOneWrite(other.Target, target) && !c.isUndone(e.Revision, revision)
+	})
+}
+
+// isOneWrite reports whether two revisions are the same, or parts of one operation.
+func (c *court) isOneWrite(a, b uint64) bool {
+	i, foundA := slices.BinarySearchFunc(c.History, a, byRevision)
+	j, foundB := slices.BinarySearchFunc(c.History, b, byRevision)
+	return a == b || foundA && foundB && c.History[i].Operation != "" && c.History[i].Operation == c.History[j].Operation
+}
+
+// mayRestoreExactly reports whether an undo may give a fact its value from before the target although it has been changed since. That is
+// so if each later write to it was undone when the undo was planned, and only the undo of yet another write has brought its value back.
+func (c *court) mayRestoreExactly(call *Call, f Fact, got Until, revision uint64) bool {
+	if before := c.timeline.at(call.Target - 1)[f]; got != before || before == c.timeline.at(call.Target)[f] {
+		return false
+	}
+	start, lastIsUndo := c.acknowledged.before(call.Begin).Token.Revision, false
+	for _, e := range c.between(call.Target, revision-1) {
+		other := c.writes[e.Label]
+		if other == nil || !slices.ContainsFunc(e.Steps, func(s Step) bool { return s.Fact == f }) {
+			continue
+		}
+		isUndoneAt := func(later Event) bool { return c.isUndone(e.Revision, later.Revision) }
+		if lastIsUndo = other.Kind == Undo; !lastIsUndo && !c.isUndone(e.Revision, start) && !slices.ContainsFunc(c.between(start, revision-1), isUndoneAt) {
+			return false
+		}
+	}
+	return lastIsUndo
 }
 
 // wasNothingToUndo reports whether an undo had no reason to change a fact at some revision between its start and its event. The leader

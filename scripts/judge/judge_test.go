@@ -135,6 +135,55 @@ func TestUndoOfWhatIsUndone(t *testing.T) {
 	}
 }
 
+// An undo also counts for a grant that was revoked already, so a second one leaves it if it was granted anew.
+func TestUndoOfWhatWasSkipped(t *testing.T) {
+	for target, findings := range map[uint64]int{10: 0, 9: 1} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		s.add("grant", 1, 10, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("revoke", 2, 11, Call{Kind: Write, Parts: [][]Change{{{Take, own, 0}}}})
+		s.add("undo", 3, 12, Call{Kind: Undo, Target: target})
+		s.add("grant again", 4, 13, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("idle undo", 5, 13, Call{Kind: Undo, Target: 10})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, ForEver}}},
+			{Revision: 11, Label: "revoke", Steps: []Step{{own, true, Absent}}},
+			{Revision: 12, Label: "undo"},
+			{Revision: 13, Label: "grant again", Steps: []Step{{own, false, ForEver}}},
+		}
+		if got := Judge(&s.Record).Findings; len(got) != findings {
+			t.Errorf("after an undo of %d, it finds %q", target, got)
+		}
+	}
+}
+
+// An undo may shorten a later grant to the earlier expiry only if that grant was undone.
+func TestUndoPastAnUndoneWrite(t *testing.T) {
+	expiry := At(began.Add(time.Hour))
+	for target, findings := range map[uint64]int{12: 0, 9: 1} {
+		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
+		take := Call{Kind: Write, Parts: [][]Change{{{Take, own, 0}}}}
+		s.add("grant", 1, 10, Call{Kind: Apply, Parts: [][]Change{{{Give, own, expiry}}}})
+		s.add("revoke", 2, 11, take)
+		s.add("grant again", 3, 12, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
+		s.add("revoke again", 4, 13, take)
+		s.add("undo without a step", 5, 14, Call{Kind: Undo, Target: target})
+		s.add("bring it back", 6, 15, Call{Kind: Undo, Target: 13})
+		s.add("undo", 7, 16, Call{Kind: Undo, Target: 11})
+		s.History = []Event{
+			{Revision: 10, Label: "grant", Steps: []Step{{own, false, expiry}}},
+			{Revision: 11, Label: "revoke", Steps: []Step{{own, true, Absent}}},
+			{Revision: 12, Label: "grant again", Steps: []Step{{own, false, ForEver}}},
+			{Revision: 13, Label: "revoke again", Steps: []Step{{own, true, Absent}}},
+			{Revision: 14, Label: "undo without a step"},
+			{Revision: 15, Label: "bring it back", Steps: []Step{{own, false, ForEver}}},
+			{Revision: 16, Label: "undo", Steps: []Step{{own, true, expiry}}},
+		}
+		if got := Judge(&s.Record).Findings; len(got) != findings {
+			t.Errorf("after an undo of %d, it finds %q", target, got)
+		}
+	}
+}
+
 // An undo may leave a grant that came back while it was planned, but not one that came back before it began.
 func TestUndoBesideAWrite(t *testing.T) {
 	for second, findings := range map[int]int{3: 1, 4: 0} {

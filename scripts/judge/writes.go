@@ -68,6 +68,7 @@ func (c *court) judgeAcknowledged(call *Call, events []Event) {
 	switch state := c.timeline.at(revision); {
 	case made || call.Kind == Restore:
 		c.expect(Durable, made, "%s was acknowledged at revision %d, and is not there", call, revision)
+	case call.Kind == Undo && c.isUndone(call.Target, revision): // it has nothing left to do
 	case call.Kind == Undo:
 		want, _ := c.undone(call, state, revision)
 		now := c.wall(call.End) + 1 // the revision may be older than the call
