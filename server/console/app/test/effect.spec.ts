@@ -243,14 +243,14 @@ test('what later changes contradict is only left out if somebody says so', async
   await undo.click();
   await expect(effect(page)).toContainText('No preview');
   await button(page, 'Undo').click();
-  await expect(dialog(page).getByRole('alert')).toContainText('has since been changed again');
+  await expect(dialog(page).getByRole('alert')).toContainText('was changed again at revision');
   await expect(dialog(page).getByLabel('Undo the rest')).not.toBeChecked();
   await page.keyboard.press('Escape');
   await page.unroute('**/changes-service/v1/undo');
 
   await undo.click();
   await expect(dialog(page)).toContainText(
-    '1 change cannot be undone:group group:described twice has since been changed again',
+    '1 change cannot be undone:group "group:described twice" was changed again at revision',
   );
   await button(page, 'Undo').click();
   await expect(dialog(page)).toBeVisible();
