@@ -1,0 +1,761 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"math/bits"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+)
+
+// A lawRecord is something that has one value. who is the parent of a link. Roles are numbered in the order of their creation.
+type lawRecord struct {
+	kind    fsm.RecordType
+	who, on string
+	role    int
+}
+
+func (r lawRecord) String() string {
+	if r.kind == fsm.TypeGrant || r.kind == fsm.TypeRole {
+		r.on += fmt.Sprint(" #", r.role)
+	}
+	return strings.Join(strings.Fields(fmt.Sprint(r.kind, " ", r.on, " ", r.who)), " ")
+}
+
+func lawWithin(uri, parent string) bool {
+	rest, ok := strings.CutPrefix(uri, parent)
+	return ok && (rest == "" || rest[0] == '/')
+}
+
+func (r lawRecord) isAt(uri string) bool { return lawWithin(r.on, uri) || lawWithin(r.who, uri) }
+
+func (r lawRecord) isOfGroup() bool { return r.who == lawGroup || r.kind == fsm.TypeMembership }
+
+// A lawValue is zero if its record does not exist.
+type lawValue struct {
+	until                 int64
+	name                  string // of a role, or the description of a group
+	permissions, includes uint8  // bit sets
+	isConditional         bool
+}
+
+func (v lawValue) exists() bool { return v.until != 0 }
+
+func (v lawValue) String() string {
+	if v.name != "" {
+		return fmt.Sprintf("{%s permissions %b includes %b conditional %t}", v.name, v.permissions, v.includes, v.isConditional)
+	}
+	return map[int64]string{0: "none", lawSoon: "short", lawLater: "long", lawNever: "permanent"}[v.until]
+}
+
+// A lawSnapshot has the values of a project's records.
+type lawSnapshot []lawValue
+
+// A lawProject has all records that the commands of a theme can reach.
+type lawProject struct {
+	lawTheme
+	records []lawRecord
+	index   map[lawRecord]int
+}
+
+func newLawProject(theme lawTheme) *lawProject {
+	p := &lawProject{lawTheme: theme, index: map[lawRecord]int{}}
+	add := func(r lawRecord) { p.index[r], p.records = len(p.records), append(p.records, r) }
+	add(lawRecord{kind: fsm.TypeGroup, on: lawGroup})
+	add(lawRecord{kind: fsm.TypeMembership, who: lawUser, on: lawGroup})
+	for role := range theme.roles {
+		add(lawRecord{kind: fsm.TypeRole, role: role})
+	}
+	for _, on := range theme.paths {
+		add(lawRecord{kind: fsm.TypeResource, on: on})
+		for _, parent := range theme.paths {
+			if parent != on {
+				add(lawRecord{kind: fsm.TypeLink, who: parent, on: on})
+			}
+		}
+		for _, who := range theme.principals {
+			for role := range theme.roles {
+				add(lawRecord{fsm.TypeGrant, who, on, role})
+			}
+		}
+	}
+	return p
+}
+
+// These are the indexes of the group, its membership and the first role.
+const lawGroupRecord, lawMemberRecord, lawRoleRecords = 0, 1, 2
+
+func (p *lawProject) difference(a, b lawSnapshot) string {
+	var all []string
+	for i, r := range p.records {
+		if a[i] != b[i] {
+			all = append(all, fmt.Sprintf("%v: %v -> %v", r, a[i], b[i]))
+		}
+	}
+	return "[" + strings.Join(all, ", ") + "]"
+}
+
+// access returns the user's permissions on a resource, as a bit set. The second half has those that need no condition.
+func (p *lawProject) access(s lawSnapshot, on string) (all uint8) {
+	inherits := !s[p.index[lawRecord{kind: fsm.TypeResource, on: on}]].exists()
+	for i, r := range p.records {
+		switch {
+		case r.on != on || !s[i].exists():
+		case r.kind == fsm.TypeGrant && (r.who == lawUser || s[lawMemberRecord].exists()):
+			all |= p.accessByRole(s, r.role)
+		case r.kind == fsm.TypeLink && inherits:
+			all |= p.access(s, r.who)
+		}
+	}
+	if parent := path.Dir(on); parent != "/" && inherits {
+		all |= p.access(s, parent)
+	}
+	return all
+}
+
+func (p *lawProject) accessByRole(s lawSnapshot, number int) uint8 {
+	role := s[lawRoleRecords+number]
+	all := role.permissions | role.permissions<<4
+	for included := range p.roles {
+		if role.includes&(1<<included) != 0 {
+			all |= p.accessByRole(s, included)
+		}
+	}
+	if role.isConditional {
+		return all & 0xf
+	}
+	return all
+}
+
+// gainedOn returns a resource on which a snapshot gives access that neither of two others gives, or "".
+func (p *lawProject) gainedOn(s, a, b lawSnapshot) string {
+	for _, on := range p.paths {
+		if p.access(s, on)&^(p.access(a, on)|p.access(b, on)) != 0 {
+			return on
+		}
+	}
+	return ""
+}
+
+// lawSteps is a set of the steps of a history.
+type lawSteps uint8
+
+func (s lawSteps) has(i int) bool { return s&(1<<i) != 0 }
+
+func (s lawSteps) first() int { return bits.TrailingZeros8(uint8(s)) }
+
+func (s lawSteps) after(i int) lawSteps { return s >> (i + 1) << (i + 1) }
+
+func (s lawSteps) String() string {
+	var numbers []int
+	for i := range 8 {
+		if s.has(i) {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return fmt.Sprint(numbers)
+}
+
+// A lawStep is a command that has run.
+type lawStep struct {
+	name          string
+	revision      uint64 // 0 if the history has no entry for it
+	before, after lawSnapshot
+	decides       []bool // by record: whether it changed it, set it again or removed what it belongs to
+	moves         [][2]string
+	expires       bool
+
+	undoes   lawSteps   // that an undo has reverted without a conflict
+	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
+	skipped  []lawSteps // by record: the later steps that had brought it back to its earlier value, so that the undo skipped changes
+}
+
+// A lawHistory never changes.
+type lawHistory struct {
+	start lawSnapshot
+	steps []*lawStep
+	state *fsm.State
+	roles []fsm.ID
+}
+
+func (h *lawHistory) with(step *lawStep, state *fsm.State) *lawHistory {
+	return &lawHistory{h.start, append(slices.Clip(h.steps), step), state, h.roles}
+}
+
+func (h *lawHistory) now() lawSnapshot {
+	if len(h.steps) == 0 {
+		return h.start
+	}
+	return h.steps[len(h.steps)-1].after
+}
+
+func (h *lawHistory) isLate() bool {
+	return slices.ContainsFunc(h.steps, func(s *lawStep) bool { return s.expires })
+}
+
+func (h *lawHistory) live(v lawValue) lawValue {
+	if v.until == lawSoon && h.isLate() {
+		return lawValue{}
+	}
+	return v
+}
+
+func (h *lawHistory) revisions(selected lawSteps) (all []uint64) {
+	for i, s := range h.steps {
+		if selected.has(i) {
+			all = append(all, s.revision)
+		}
+	}
+	return all
+}
+
+// stepAt returns the index of the step at a revision, or -1.
+func (h *lawHistory) stepAt(revision uint64) int {
+	return slices.IndexFunc(h.steps, func(s *lawStep) bool { return s.revision == revision && revision != 0 })
+}
+
+func (h *lawHistory) describe(conflicts []*changesv1.Conflict) (all []string) {
+	for _, c := range conflicts {
+		all = append(all, fmt.Sprintf("%d %s by %d: %s", h.stepAt(c.Revision)+1, c.Reason, h.stepAt(c.LaterRevision)+1, c.Message))
+	}
+	slices.Sort(all)
+	return all
+}
+
+func (h *lawHistory) String() string {
+	var names []string
+	for _, s := range h.steps {
+		names = append(names, s.name)
+	}
+	return strings.Join(names, "; ")
+}
+
+// A lawFate is what the steps of a history mean for one record, under the path that it has by now.
+type lawFate struct {
+	want     lawValue // before the selected changes
+	selected lawSteps // that changed it, and are not undone
+	named    lawSteps // the selected ones that decided it in any way
+	standing lawSteps // that decided it, and are neither selected nor undone
+	changed  lawSteps // those of them that changed its value
+	later    lawSteps // those of them that came after a selected change
+	moved    lawSteps // the moves that it has followed since a selected change
+
+	// The same for the selected changes after the last standing one.
+	wantSince     lawValue
+	selectedSince lawSteps
+
+	isRecreated bool     // a later step has created it anew
+	replacedBy  lawSteps // the selected steps that have
+}
+
+// A lawOracle judges the result of an undo by the snapshots around each step. It does not read the stored history.
+type lawOracle struct {
+	*lawProject
+	*lawHistory
+	asked, listed lawSteps // that are selected, and that have conflicts
+	selected      lawSteps // without the moves that have conflicts, which stay as a whole
+	undone        lawSteps // by an undo that stands
+	have, got     lawSnapshot
+	fates         []lawFate
+	// A change that an undo has skipped, because later steps had reverted it, counts as undone. But it can be selected together with
+	// those steps, if no other stands in the way.
+	revivesSkipped bool
+}
+
+func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*changesv1.Conflict, got lawSnapshot) *lawOracle {
+	o := &lawOracle{lawProject: p, lawHistory: h, asked: selected, have: h.now(), got: got}
+	for _, c := range conflicts {
+		i := h.stepAt(c.Revision)
+		if i < 0 {
+			i = len(h.steps) // which nothing can be the cause of
+		} else if s := h.steps[i]; len(s.moves) > 0 && (s.reverted == nil || c.Reason == "MOVED_SINCE" || !o.changesRecordOf(s)) {
+			selected &^= 1 << i
+		}
+		o.listed |= 1 << i
+	}
+	return o.selecting(selected)
+}
+
+// changesRecordOf reports whether the undo has changed a record that a step had changed. An earlier undo can have a move beside a record
+// that conflicts.
+func (o *lawOracle) changesRecordOf(s *lawStep) bool {
+	for i := range o.records {
+		if s.before[i] != s.after[i] && o.have[i] != o.got[i] {
+			return true
+		}
+	}
+	return false
+}
+
+// selecting returns a copy with the fates for another selection.
+func (o *lawOracle) selecting(selected lawSteps) *lawOracle {
+	c := *o
+	c.selected, c.undone, c.fates = selected, 0, make([]lawFate, len(o.records))
+	for i, s := range slices.Backward(c.steps) {
+		if s.revision == 0 && !s.expires { // a redundant command shares the entry of an earlier no-op on the same records
+			for j, same := range c.steps[:i] {
+				if slices.Equal(same.decides, s.decides) && selected.has(j) && slices.Equal(same.before, same.after) {
+					c.selected |= 1 << i
+				}
+			}
+		}
+		if !c.selected.has(i) && !c.undone.has(i) {
+			c.undone |= s.undoes
+		}
+	}
+	for r := range c.fates {
+		c.revivesSkipped = true
+		if c.fates[r] = c.fate(r, len(c.steps)-1, 0, 0); c.fates[r].later != 0 {
+			c.revivesSkipped = false
+			c.fates[r] = c.fate(r, len(c.steps)-1, c.undone&c.selected, 0)
+		}
+		c.fates[r].want, c.fates[r].wantSince = c.live(c.fates[r].want), c.live(c.fates[r].wantSince)
+	}
+	return &c
+}
+
+// isFollowed reports whether a step is a move that stands.
+func (o *lawOracle) isFollowed(i int) bool {
+	s := o.steps[i]
+	return len(s.moves) > 0 && s.reverted == nil && !o.selected.has(i) && !o.undone.has(i)
+}
+
+// fate returns that of a record after step i. Later undos have reverted the cancelled steps, or found some of them reverted and skipped them.
+func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
+	if i < 0 {
+		return lawFate{want: o.lawHistory.start[record]}
+	}
+	s, r, step := o.steps[i], o.records[record], lawSteps(1)<<i
+	decides := s.decides[record]
+	if o.isFollowed(i) {
+		switch from, to := s.moves[0][0], s.moves[0][1]; {
+		case r.kind == fsm.TypeLink: // which cannot follow
+			decides = r.isAt(from) || r.isAt(to)
+		case r.isAt(from):
+			return lawFate{}
+		case r.isAt(to):
+			r.on = from + r.on[len(to):]
+			return o.merged(o.fate(o.index[r], i-1, cancelled, skipped), o.fate(record, i-1, cancelled, skipped), step)
+		}
+	}
+	if !decides || cancelled.has(i) || o.undone.has(i) && s.before[record] == s.after[record] && s.reverted == nil {
+		f := o.fate(record, i-1, cancelled, skipped)
+		if decides && skipped.has(i) && f.selected == 0 {
+			f.want = s.after[record]
+		}
+		return f
+	}
+	if s.reverted != nil && !o.selected.has(i) {
+		if s.skipped[record] != 0 && s.before[record] == s.after[record] {
+			skipped |= s.reverted[record]
+		}
+		if by := s.skipped[record]; o.revivesSkipped && by != 0 && by&^(o.selected|cancelled) == 0 {
+			return o.fate(record, i-1, cancelled|s.reverted[record]&^o.selected, skipped)
+		}
+		// An undo and what it reverted cancel, unless a selected change or move of the record lies between them.
+		f := o.fate(record, i-1, cancelled|s.reverted[record], skipped)
+		if s.before[record] == s.after[record] || !o.isBetween(f.selected, record, i) && !o.followsSelected(i, r, s.reverted[record]) {
+			return f
+		}
+	}
+	f, before, after := o.fate(record, i-1, cancelled, skipped), s.before[record], s.after[record]
+	if o.selected.has(i) {
+		if f.named |= step; before != after {
+			if f.selected == 0 {
+				f.want = before
+			}
+			if f.selectedSince == 0 {
+				f.wantSince = before
+			}
+			f.selected, f.selectedSince = f.selected|step, f.selectedSince|step
+			if f.want.exists() && !before.exists() && s.reverted == nil {
+				f.replacedBy |= step
+			}
+		}
+		return f
+	}
+	if f.standing, f.selectedSince, f.wantSince = f.standing|step, 0, after; before != after {
+		f.changed |= step
+	}
+	if f.selected == 0 {
+		f.want = after
+	} else {
+		f.later, f.isRecreated = f.later|step, f.isRecreated || f.want.exists() && !before.exists() && after.exists()
+	}
+	return f
+}
+
+// isBetween reports whether one of some steps lies between undo i and a change of a record that it reverted.
+func (o *lawOracle) isBetween(steps lawSteps, record, i int) bool {
+	return o.steps[i].skipped[record] == 0 && steps.after(o.firstChange(o.steps[i].reverted[record], record)) != 0
+}
+
+// firstChange returns the first of some steps that changed a record, or the length of the history.
+func (o *lawOracle) firstChange(steps lawSteps, record int) int {
+	for i, s := range o.steps {
+		if steps.has(i) && s.before[record] != s.after[record] {
+			return i
+		}
+	}
+	return len(o.steps)
+}
+
+// followsSelected reports whether a selected move has brought a record from where some steps changed it to where undo i reverted them.
+func (o *lawOracle) followsSelected(i int, r lawRecord, reverted lawSteps) bool {
+	for j, s := range o.steps[:i] {
+		if len(s.moves) == 0 || s.reverted != nil || !o.selected.has(j) || o.steps[i].undoes.has(j) || r.kind == fsm.TypeLink || !r.isAt(s.moves[0][1]) {
+			continue
+		}
+		source := r
+		if source.on = s.moves[0][0]; o.firstChange(reverted, o.index[source]) < j {
+			return true
+		}
+	}
+	return false
+}
+
+// merged returns the fate of a record onto which a move has carried another.
+func (o *lawOracle) merged(carried, found lawFate, move lawSteps) lawFate {
+	f := lawFate{
+		want: carried.want, selected: carried.selected | found.selected, named: carried.named | found.named, later: carried.later | found.later,
+		standing: carried.standing | found.standing, changed: carried.changed | found.changed, selectedSince: carried.selectedSince | found.selectedSince,
+	}
+	if f.selected != 0 {
+		f.moved = carried.moved | found.moved | move
+	}
+	if found.want.until > f.want.until {
+		f.want = found.want
+	}
+	for _, one := range []lawFate{carried, found} {
+		if one.selected == 0 || one.later == 0 {
+			one.wantSince = one.want
+		}
+		f.wantSince.until = max(f.wantSince.until, one.wantSince.until)
+	}
+	if found.selected != 0 && carried.selected == 0 && o.live(carried.want).exists() {
+		f.want, f.later, f.selectedSince = found.want, f.later|move, 0
+	}
+	return f
+}
+
+// isOtherGroup reports whether a record is the group, and its name stays with another one.
+func (o *lawOracle) isOtherGroup(record int) bool {
+	f := &o.fates[record]
+	if record != lawGroupRecord || f.isRecreated || f.replacedBy == 0 {
+		return record == lawGroupRecord && f.isRecreated
+	}
+	for i, r := range o.records { // a group in use stays, and one that has only got grants may
+		if r.isOfGroup() && o.have[i].exists() && o.fates[i].changed.after(f.replacedBy.first()) != 0 && o.fates[i].selectedSince == 0 &&
+			(o.fates[i].selected == 0 || o.fates[i].want != o.have[i]) && (i == lawMemberRecord || o.listed&f.replacedBy != 0) {
+			return true
+		}
+	}
+	return f.isOverruled()
+}
+
+// stays reports whether a selected change of a record is not reverted.
+func (o *lawOracle) stays(record int) bool {
+	f := &o.fates[record]
+	return f.selected != 0 && o.got[record] != f.want || o.isOtherGroup(record)
+}
+
+// isOverruled reports whether a later decision stands in the way. It does not if the selected changes after it lead to the same value.
+func (f *lawFate) isOverruled() bool {
+	return f.later != 0 && (f.selectedSince == 0 || f.wantSince != f.want)
+}
+
+func (o *lawOracle) isOverruled(record int) bool {
+	return o.fates[record].isOverruled() || o.isOtherGroup(record)
+}
+
+// violation returns the first law that the result breaks, or "".
+func (o *lawOracle) violation() (law, detail string) {
+	if first := o.asked.first(); o.isSuffix(first) {
+		want := slices.Clone(o.steps[first].before)
+		for i := range want {
+			want[i] = o.live(want[i])
+		}
+		if o.listed != 0 || !slices.Equal(want, o.got) {
+			return "law 1: the latest changes are not undone exactly", o.difference(want, o.got)
+		}
+	}
+	var caused lawSteps
+	for i, r := range o.records {
+		f, have, got := &o.fates[i], o.have[i], o.got[i]
+		switch {
+		case got != have && (f.selected == 0 || got != f.want):
+			law = "law 3: a value is invented"
+		case got != have && o.isOverruled(i):
+			law = "law 4: a later decision is overridden"
+		case got != have && o.obstacle(i) != "":
+			law = "law 4: a record is reverted although " + o.obstacle(i)
+		case !o.stays(i):
+		case o.listed&(f.selected|o.covering(i)) == 0:
+			law = "law 5: a change stays without a conflict"
+		case !o.isOverruled(i) && o.obstacle(i) == "" && !o.mayStay(i):
+			law = "law 5: a change stays without a cause"
+		default:
+			caused |= f.selected
+		}
+		if law != "" {
+			return law, fmt.Sprintf("%v is %v, and was %v before steps %v, with later steps %v", r, got, f.want, f.selected, f.later)
+		}
+	}
+	for i, s := range o.steps {
+		if len(s.moves) == 0 || !o.asked.has(i) {
+			continue
+		}
+		if must, may := o.moveObstacles(i); o.listed.has(i) && may {
+			caused |= 1 << i
+		} else if must && !o.listed.has(i) {
+			return "law 4: a move is undone although its ends have changed", fmt.Sprint("step ", i+1)
+		}
+	}
+	if o.listed&^caused != 0 {
+		return "law 5: a conflict has no cause", fmt.Sprint("steps ", o.listed&^caused)
+	}
+	limited := slices.Clone(o.got)
+	for i := range o.records {
+		if o.isLostLimit(i) && i != lawGroupRecord {
+			limited[i] = o.fates[i].want
+		}
+	}
+	if !slices.Equal(limited, o.got) {
+		if on := o.gainedOn(o.got, o.have, limited); on != "" {
+			return "law 3: access returns without its restriction", "on " + on
+		}
+	}
+	return "", ""
+}
+
+// isSuffix reports whether all steps from one on are selected, but for an expiry.
+func (o *lawOracle) isSuffix(first int) bool {
+	for i := first; i < len(o.steps); i++ {
+		if !o.asked.has(i) && !o.steps[i].expires {
+			return false
+		}
+	}
+	return true
+}
+
+// covering returns the steps at which the conflict of another record stands for this one, too.
+func (o *lawOracle) covering(record int) (steps lawSteps) {
+	for i, other := range o.records {
+		if r := o.records[record]; r.kind == fsm.TypeLink && other.kind == fsm.TypeLink && other.on == r.on && o.stays(i) {
+			steps |= o.fates[i].selected
+		}
+	}
+	return steps
+}
+
+// isLostLimit reports whether a record is a closed resource, role or group that existed and is not restored.
+func (o *lawOracle) isLostLimit(record int) bool {
+	kind := o.records[record].kind
+	return (kind == fsm.TypeResource || kind == fsm.TypeRole || kind == fsm.TypeGroup) && o.stays(record) && o.fates[record].want.exists()
+}
+
+// obstacle returns why a record must not be reverted although nobody else has changed it, or "".
+func (o *lawOracle) obstacle(record int) string {
+	r, f := o.records[record], &o.fates[record]
+	gives := f.want.until > o.have[record].until
+	switch {
+	case r.isOfGroup() && gives && o.isOtherGroup(lawGroupRecord):
+		return "its group is another one"
+	case r.kind == fsm.TypeGroup && !f.want.exists() && o.got[lawMemberRecord].exists():
+		return "the group is in use"
+	case r.kind == fsm.TypeRole && !f.want.exists():
+		before := o.steps[f.selected.first()].before
+		for i, user := range o.records {
+			uses := user.kind == fsm.TypeGrant && user.role == r.role && o.got[i].until > before[i].until || o.got[i].includes&^before[i].includes&(1<<r.role) != 0
+			if uses && o.fates[i].changed.after(f.selected.first()) != 0 {
+				return "the role is in use"
+			}
+		}
+	case r.kind == fsm.TypeLink:
+		return o.linkObstacle(r.on)
+	}
+	return ""
+}
+
+// linkObstacle returns why no link of a resource that would get a parent back may change, or "".
+func (o *lawOracle) linkObstacle(child string) string {
+	var gets lawSteps
+	var loses, isStuck bool
+	links := func(yield func(int) bool) {
+		for i, r := range o.records {
+			if r.kind == fsm.TypeLink && r.on == child && !yield(i) {
+				return
+			}
+		}
+	}
+	for i := range links {
+		if f := &o.fates[i]; f.selected != 0 && f.want != o.have[i] {
+			if isStuck, loses = isStuck || o.stays(i) && o.isOverruled(i), loses || !f.want.exists(); f.want.exists() {
+				gets |= cmp.Or(f.selectedSince, f.selected)
+			}
+		}
+	}
+	if gets == 0 {
+		return ""
+	} else if isStuck {
+		return "another link of the resource stays"
+	}
+	for i := range links {
+		f, then := &o.fates[i], o.steps[gets.first()].after[i]
+		if f.selected == 0 && f.changed.after(gets.first()) != 0 && then != o.have[i] && (then.exists() || !loses) {
+			return "others have changed the resource's parents"
+		}
+	}
+	return ""
+}
+
+// mayStay reports whether the undo can have a reason to keep a record that it is not required to keep.
+func (o *lawOracle) mayStay(record int) bool {
+	r, want := o.records[record], o.fates[record].want
+	gives := want.until > o.have[record].until
+	if r.kind == fsm.TypeResource {
+		gives = !gives
+	} else if r.kind == fsm.TypeLink {
+		gives = o.firstLinkChange(r.on) < len(o.steps)
+	}
+	for i, other := range o.records {
+		switch {
+		case i == record && r.kind != fsm.TypeLink:
+		case o.isLostLimit(i) && (gives || r.kind == fsm.TypeRole && want.exists()) && (i != lawGroupRecord || r.isOfGroup()):
+			return true // what a restriction could have limited is held back
+		case r.kind == fsm.TypeRole && other.kind == fsm.TypeRole && want.exists() && o.got[i].name == want.name:
+			return true
+		case r.kind == fsm.TypeRole && other.kind == fsm.TypeRole && want.includes&(1<<other.role) != 0 && !o.got[i].exists():
+			return true
+		case r.kind == fsm.TypeRole && !want.exists() && o.names(i, r.role):
+			if first := o.fates[record].selected.first(); o.fates[i].standing.after(first) != 0 || o.changedAfter(i, first) || o.stays(i) && o.fates[i].selected.after(first) != 0 {
+				return true
+			}
+		case r.kind == fsm.TypeMembership && gives && i == lawGroupRecord && !o.got[i].exists():
+			return true
+		case r.kind == fsm.TypeGroup && other.isOfGroup() && o.got[i].exists() && o.fates[i].standing != 0 && o.isCreatedBy(o.fates[record].selected):
+			return true
+		case r.kind == fsm.TypeLink && other.kind == fsm.TypeLink && other.on == r.on && o.changedAfter(i, o.firstLinkChange(r.on)):
+			return true
+		}
+	}
+	return r.kind == fsm.TypeLink && o.wouldCycle(r.on)
+}
+
+// names reports whether a record grants or includes a role after the undo.
+func (o *lawOracle) names(record, role int) bool {
+	r := o.records[record]
+	return r.kind == fsm.TypeGrant && r.role == role && o.got[record].exists() || o.got[record].includes&(1<<role) != 0
+}
+
+// firstLinkChange returns the first selected step that changed the parents of a resource, if that would get one back.
+func (o *lawOracle) firstLinkChange(child string) int {
+	steps, gets := lawSteps(0), false
+	for i, r := range o.records {
+		if f := &o.fates[i]; r.kind == fsm.TypeLink && r.on == child && f.selected != 0 {
+			steps, gets = steps|f.selected, gets || f.want.until > o.have[i].until
+		}
+	}
+	if !gets {
+		return len(o.steps)
+	}
+	return steps.first()
+}
+
+// changedAfter reports whether others have changed a record since a step. That includes the undo of a change from before the step.
+func (o *lawOracle) changedAfter(record, step int) bool {
+	for i, s := range o.steps {
+		if i > step && s.reverted != nil && !o.selected.has(i) && !o.undone.has(i) && s.before[record] != s.after[record] && s.reverted[record].first() < step {
+			return true
+		}
+	}
+	return o.fates[record].changed.after(step) != 0
+}
+
+// isCreatedBy reports whether one of some steps has created the group.
+func (o *lawOracle) isCreatedBy(steps lawSteps) bool {
+	for i, s := range o.steps {
+		if steps.has(i) && !s.before[lawGroupRecord].exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// wouldCycle reports whether a resource would get a parent back that is its child. No theme has longer cycles.
+func (o *lawOracle) wouldCycle(child string) bool {
+	for i, r := range o.records {
+		if r.kind == fsm.TypeLink && r.on == child && o.stays(i) && o.fates[i].want.exists() && o.got[o.index[lawRecord{kind: r.kind, who: r.on, on: r.who}]].exists() {
+			return true
+		}
+	}
+	return false
+}
+
+// moveObstacles reports whether a selected move must stay, and whether it may.
+func (o *lawOracle) moveObstacles(i int) (must, may bool) {
+	with, all, isPending := o.selecting(o.selected|1<<i), o.selecting(o.asked), false
+	for record, r := range o.records {
+		f := &with.fates[record]
+		for _, m := range o.steps[i].moves {
+			if r.isAt(m[0]) || r.isAt(m[1]) || r.kind == fsm.TypeResource && lawWithin(m[0], r.on) != lawWithin(m[1], r.on) {
+				must, may = must || f.changed.after(i) != 0 && f.want != o.steps[i].before[record] && f.selected == 0, may || f.standing.after(i) != 0
+				may, isPending = may || with.changedAfter(record, i), isPending || f.selected.has(i) && f.want != o.have[record] && (r.isAt(m[0]) || r.isAt(m[1]))
+			}
+		}
+		for _, one := range []*lawOracle{with, all} {
+			may = may || one.fates[record].selected.has(i) && (one.fates[record].later != 0 || one.obstacle(record) != "" || one.mayStay(record))
+		}
+	}
+	for j := i + 1; j < len(o.steps); j++ {
+		may = may || with.isFollowed(j) // the moves of a theme all share an end
+	}
+	return must && isPending, may
+}
+
+// interruptionViolation is violation for the state after a part. The result is known to be right.
+func (o *lawOracle) interruptionViolation(s lawSnapshot) (law, detail string) {
+	for i, r := range o.records {
+		if s[i] != o.have[i] && s[i] != o.got[i] {
+			return "law 3: a part invents a value", fmt.Sprintf("%v is %v", r, s[i])
+		}
+		for j, other := range o.records {
+			if r.kind == fsm.TypeLink && other.kind == r.kind && other.on == r.on && o.got[i].until > o.have[i].until &&
+				o.got[j] != o.have[j] && (s[i] == o.got[i]) != (s[j] == o.got[j]) {
+				return "law 3: a part has only some links of a resource", o.difference(o.have, s)
+			}
+		}
+	}
+	if on := o.gainedOn(s, o.have, o.got); on != "" {
+		return "law 3: a part gives access without its restriction", "on " + on + " with " + o.difference(o.have, s)
+	}
+	return "", ""
+}
+
+// step returns the undo as a step of a longer history.
+func (o *lawOracle) step(revision uint64) *lawStep {
+	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got, undoes: o.asked &^ o.listed &^ o.undone}
+	for i, f := range o.fates {
+		reverted := f.named &^ o.listed // such as no-ops
+		if o.got[i] != o.have[i] {
+			reverted = f.named
+		}
+		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later)
+		if o.got[i] == o.have[i] {
+			s.skipped[i] |= f.moved
+		}
+	}
+	for i, undone := range o.steps {
+		for _, m := range undone.moves {
+			if o.selected.has(i) && !o.undone.has(i) {
+				s.undoes |= 1 << i
+				s.moves = append(s.moves, [2]string{m[1], m[0]})
+			}
+		}
+	}
+	return s
+}

@@ -1,0 +1,222 @@
+package server
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"os"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/scripts/testsize"
+)
+
+// lawThemes are tiny projects, each with commands that collide. Every undo that a history allows is a command too.
+var lawThemes = []lawTheme{
+	{
+		name: "moves", principals: []string{lawUser}, paths: []string{"/a", "/b"}, roles: 1,
+		start: []lawCommand{lawGrant(lawUser, "/a", lawSoon)},
+		commands: []lawCommand{
+			lawGrant(lawUser, "/a", lawNever), lawGrant(lawUser, "/b", lawLater), lawRevoke(lawUser, "/a"), lawRevoke(lawUser, "/b"),
+			lawMove("/a", "/b"), lawMove("/b", "/a"), lawRemove("/a"), lawDeleteRole("r"), lawExpire(),
+		},
+	},
+	{
+		name: "closed", principals: []string{lawUser}, paths: []string{"/a", "/a/x", "/b"}, roles: 1,
+		start: []lawCommand{lawGrant(lawUser, "/a", lawNever), lawClose("/a/x")},
+		commands: []lawCommand{
+			lawClose("/a/x"), lawOpen("/a/x"), lawClose("/a"), lawOpen("/b"), lawGrant(lawUser, "/a/x", lawNever), lawRemove("/a"),
+			lawMove("/a/x", "/b"), lawMove("/b", "/a/x"),
+		},
+	},
+	{
+		name: "links", principals: []string{lawUser}, paths: []string{"/a", "/b", "/d"}, roles: 1,
+		start: []lawCommand{lawGrant(lawUser, "/a", lawNever), lawLink("/d", "/a"), lawClose("/d")},
+		commands: []lawCommand{
+			lawLink("/d", "/a"), lawLink("/d", "/b"), lawLink("/a", "/d"), lawUnlink("/d", "/a"), lawReparent("/d", "/a", "/b"),
+			lawRemove("/b"), lawMove("/a", "/b"), lawOpen("/d"),
+		},
+	},
+	{
+		name: "roles", principals: []string{lawUser}, paths: []string{"/a"}, roles: 5,
+		start: []lawCommand{lawGrant(lawUser, "/a", lawNever), lawCondition("r", true)},
+		commands: []lawCommand{
+			lawPutRole("r", "read"), lawPutRole("r", "write"), lawPutRole("s", "write", "r"), lawCondition("r", true), lawCondition("r", false),
+			lawDeleteRole("r"), lawGrant(lawUser, "/a", lawNever), lawRemoveUser(),
+		},
+	},
+	{
+		name: "groups", principals: []string{lawGroup, lawUser}, paths: []string{"/a", "/b"}, roles: 1,
+		start: []lawCommand{lawPutGroup("old"), lawJoin(), lawGrant(lawGroup, "/a", lawNever), lawGrant(lawUser, "/a", lawNever)},
+		commands: []lawCommand{
+			lawPutGroup("old"), lawPutGroup("new"), lawDeleteGroup(), lawJoin(), lawRemoveUser(), lawGrant(lawGroup, "/a", lawNever),
+			lawMove("/a", "/b"), lawDeleteRole("r"),
+		},
+	},
+}
+
+// TestUndoLaws_Long undoes every selection from every history of up to two commands, or four in a nightly run. REMIT_UNDO_COMMANDS sets
+// another length. The laws are:
+//
+//  1. Exact. Undoing the latest changes gives the stored state before them.
+//  2. Independent of size. The result and the conflicts are the same in one part or many, and all are found before anything is written.
+//  3. Nothing is invented. Even after an interruption, a record has its value from before the undo or from before the selected changes,
+//     and no access returns without its restriction.
+//  4. Later decisions stand.
+//  5. Success means complete. What is not reverted is listed as a conflict, and nothing else is.
+func TestUndoLaws_Long(t *testing.T) {
+	computesLong(t)
+	t.Parallel()
+	length, _ := strconv.Atoi(os.Getenv("REMIT_UNDO_COMMANDS"))
+	length = min(cmp.Or(length, testsize.Of(2, 4)), 4)
+	for _, theme := range lawThemes {
+		t.Run(theme.name, func(t *testing.T) {
+			search := &lawSearch{length: length, violations: map[string][]string{}}
+			var workers sync.WaitGroup
+			for range min(runtime.GOMAXPROCS(0), length*length/2+1) {
+				w := &lawWorker{lawSearch: search, lawNode: newLawNode(t, theme)}
+				workers.Go(func() { w.extend(w.empty) })
+			}
+			workers.Wait()
+			t.Logf("%d histories of up to %d commands, %d selections, %d undos", search.histories.Load(), length, search.selections.Load(), search.undos.Load())
+			for i, c := range theme.commands {
+				if _, ok := search.accepted.Load(i); !ok && length > 1 {
+					t.Errorf("no history has the command %q", c.name)
+				}
+			}
+			for _, law := range slices.Sorted(maps.Keys(search.violations)) {
+				all := search.violations[law]
+				slices.SortFunc(all, func(a, b string) int {
+					return cmp.Or(strings.Count(a, ";")-strings.Count(b, ";"), len(a)-len(b), strings.Compare(a, b))
+				})
+				t.Errorf("%s, in %d cases such as:\n%s", law, len(all), strings.Join(all[:min(len(all), 5)], "\n"))
+			}
+		})
+	}
+}
+
+// A lawSearch is what the workers of one theme share.
+type lawSearch struct {
+	length                       int
+	claimed                      sync.Map // the histories of two commands that a worker has taken, and those of one that it has checked
+	accepted                     sync.Map // the commands that some history has, by index
+	histories, selections, undos atomic.Int64
+
+	mu         sync.Mutex
+	violations map[string][]string // by law
+}
+
+type lawWorker struct {
+	*lawSearch
+	*lawNode
+}
+
+// extend visits the histories that have one more command, other than an undo.
+func (w *lawWorker) extend(h *lawHistory) {
+	for i := range w.commands {
+		if next := w.run(h, &w.commands[i]); next != nil {
+			w.accepted.Store(i, true)
+			w.visit(next)
+		}
+	}
+}
+
+// visit checks every selection from a history, and goes on to the longer ones.
+func (w *lawWorker) visit(h *lawHistory) {
+	isTaken, last := false, h.steps[len(h.steps)-1]
+	if len(h.steps) <= 2 {
+		if _, isTaken = w.claimed.LoadOrStore(h.String(), true); isTaken && len(h.steps) == 2 {
+			return
+		}
+	}
+	// After a redundant command, the history is as it was before. So it has no continuations of its own.
+	goesOn := len(h.steps) < w.length && (last.revision != 0 || last.expires)
+	if !isTaken {
+		w.histories.Add(1)
+	}
+	for selected := lawSteps(1); selected < 1<<len(h.steps); selected++ {
+		if slices.Contains(h.revisions(selected), 0) || isTaken {
+			continue
+		}
+		w.selections.Add(1)
+		if next := w.check(h, selected); next != nil && goesOn {
+			w.visit(next)
+		}
+	}
+	if goesOn {
+		w.extend(h)
+	}
+}
+
+// check undoes a selection in all ways. It returns the history that ends with the undo, unless that wrote nothing or broke a law.
+func (w *lawWorker) check(h *lawHistory, selected lawSteps) *lawHistory {
+	undo := func(from *fsm.State, req *changesv1.UndoRequest) lawOutcome {
+		w.undos.Add(1)
+		req.Revisions = h.revisions(selected)
+		return w.undo(h, from, req)
+	}
+	whole := undo(h.state, &changesv1.UndoRequest{SkipConflicts: true})
+	after := w.snapshot(h, whole.state)
+	fail := func(law, format string, values ...any) *lawHistory {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.violations[law] = append(w.violations[law], fmt.Sprintf("%v => undo %v: %s\n\tchanged %s, conflicts %q",
+			h, selected, fmt.Sprintf(format, values...), w.difference(h.now(), after), h.describe(whole.conflicts)))
+		return nil
+	}
+	if whole.err != nil {
+		return fail("law 5: the undo fails", "%v", whole.err)
+	}
+	oracle := newLawOracle(w.lawProject, h, selected, whole.conflicts, after)
+	if law, detail := oracle.violation(); law != "" {
+		return fail(law, "%s", detail)
+	}
+
+	hasConflicts, conflicts := len(whole.conflicts) > 0, h.describe(whole.conflicts)
+	dry := undo(h.state, &changesv1.UndoRequest{DryRun: true, SkipEffect: true, InParts: true})
+	if got := h.describe(dry.conflicts); dry.err != nil || dry.state != h.state || !slices.Equal(got, conflicts) {
+		return fail("law 2: the dry run differs", "%q, error %v", got, dry.err)
+	}
+	if hasConflicts {
+		if strict := undo(h.state, &changesv1.UndoRequest{InParts: true}); reason.Of(strict.err) != "UNDO_CONFLICT" || strict.state != h.state {
+			return fail("law 2: a conflict does not stop the undo", "error %v", strict.err)
+		}
+	}
+
+	w.changes.UndoScansAll = true // so that it also differs if the index of the history misses an entry
+	parts := undo(h.state, &changesv1.UndoRequest{InParts: true, SkipConflicts: hasConflicts})
+	w.changes.UndoScansAll = false
+	if got, end := h.describe(parts.conflicts), w.snapshot(h, parts.state); parts.err != nil || !slices.Equal(end, after) || !slices.Equal(got, conflicts) {
+		return fail("law 2: the undo in parts differs", "%s, conflicts %q, error %v", w.difference(after, end), got, parts.err)
+	}
+	for i, state := range parts.interrupted {
+		if law, detail := oracle.interruptionViolation(w.snapshot(h, state)); law != "" {
+			return fail(law, "after part %d: %s", i+1, detail)
+		}
+		again := undo(state, &changesv1.UndoRequest{SkipConflicts: hasConflicts})
+		if end := w.snapshot(h, again.state); again.err != nil || !slices.Equal(end, after) {
+			return fail("law 5: an interrupted undo ends differently", "after part %d: %s, conflicts %q, error %v",
+				i+1, w.difference(after, end), h.describe(again.conflicts), again.err)
+		}
+	}
+
+	if whole.state == h.state {
+		return nil
+	}
+	ends := []*fsm.State{whole.state, parts.state}
+	for _, state := range ends[:min(len(parts.interrupted)+1, 2)] {
+		again := undo(state, &changesv1.UndoRequest{SkipConflicts: hasConflicts})
+		if end := w.snapshot(h, again.state); again.err != nil || !slices.Equal(end, after) {
+			return fail("law 5: a repeated undo does something", "%s, error %v", w.difference(after, end), again.err)
+		}
+	}
+	return h.with(oracle.step(whole.state.Revision), whole.state)
+}
