@@ -175,8 +175,8 @@ func (c *DeleteGroup) apply(b *batch) Result {
 	}
 	group, ok := p.Group(c.Name)
 	if !ok { // there may still be grants to it, for those whom callers say are in it
+		b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})
 		if grants, _ := take(keysOf(p.builder.Held(c.Name)), 1); len(grants) == 0 || p.isDeletedGroup(c.Name) {
-			b.noOp(p.ID, Record{Type: TypeGroup, On: c.Name})
 			return Result{}
 		}
 		group = &Group{Name: c.Name}

@@ -137,6 +137,8 @@ func (x *entryIndexer) Index(record history.Record, to *history.Parts) {
 			for hash := range (&Entry{noOps: text}).NoOps() {
 				x.keys = append(x.keys, x.salt.numberKey(keyNoOp, hash))
 			}
+		case entryHidden:
+			x.keys = append(x.keys, x.salt.numberKey(keyNoOp, anyHidden))
 		case entryChange:
 			x.addChange(text)
 		case entryTable:

@@ -8,7 +8,6 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
-	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
 // entriesOf tells a story, and returns how many entries that adds to the history.
@@ -50,12 +49,7 @@ func TestNoOpsAreNoEvents(t *testing.T) {
 
 func TestRedundantNoOpsDoNotGrowTheHistory(t *testing.T) {
 	s := newStory(t, fsm.MaxLevel)
-	id, owner := s.organisation("acme")
-	s.apiClient = s.as(owner)
-	do(s.apiClient, s.CreateProject, &organisationv1.CreateProjectRequest{OrganisationId: id, Name: project})
-	s.permission("read")
-	s.role("reader", "read")
-	s.tell("create-group; grant anna /docs; grant ben /docs; grant anna /docs/other; add anna")
+	s.tell("grant anna /docs; grant ben /docs; grant anna /docs/other; add anna")
 	for _, c := range []struct {
 		line string // # is a counter
 		want int
@@ -63,6 +57,7 @@ func TestRedundantNoOpsDoNotGrowTheHistory(t *testing.T) {
 		{"grant anna /docs", 1}, // an undo of the first grant has to conflict with it
 		{"grant anna /docs; grant ben /docs", 1},
 		{"add anna", 1},
+		{"drop user#", 0},
 		{"revoke cleo /docs", 0},
 		{"revoke anna /docs/#", 0},
 		{"remove /docs/#", 0},

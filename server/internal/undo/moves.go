@@ -101,11 +101,17 @@ func (p *Plan) follow(m *move) {
 	if m.Causes[m.cause].More {
 		return
 	}
+	at := positionOf(m.Revision, m.cause)
 	for _, end := range []string{m.To, m.From} {
 		for _, t := range p.under[end] {
-			if other, ok := m.otherEnd(t.Record); p.Budget.Spend(1) && ok && t.since <= m.Revision {
-				if p.track(other, t.since); end == m.From {
-					m.carried = append(m.carried, t)
+			other, ok := m.otherEnd(t.Record)
+			if !p.Budget.Spend(1) || !ok || t.since > m.Revision {
+				continue
+			} else if end == m.To && at < t.until {
+				p.track(other, reach{t.since, never, at})
+			} else if end == m.From {
+				if m.carried = append(m.carried, t); t.from <= at {
+					p.track(other, reach{t.since, at + 1, never})
 				}
 			}
 		}
@@ -125,11 +131,15 @@ func (p *Plan) relocate(m *move) {
 	}
 	for _, source := range m.carried {
 		r, _ := m.otherEnd(source.Record)
-		target := p.track(r, source.since)
+		target, _ := p.find(r)
 		source.copied = nil
 		carried := valueOf(source)
-		if done[source] || source.head == nil && !carried.exists() {
+		if target == nil || done[source] || source.head == nil && !carried.exists() {
+			source.head = nil
 			continue
+		}
+		if p.merged[source] || source.head != nil && target.head != nil {
+			p.merged[target] = true
 		}
 		p.pushRemovals(source, m.Revision+1)
 		p.pushRemovals(target, m.Revision)

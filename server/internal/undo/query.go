@@ -68,6 +68,7 @@ func IsRedundant(dryRun *fsm.Trial, organisation *fsm.Organisation, sender *fsm.
 		q.add(n.Record)
 		hashes = append(hashes, n.Hash(n.Project))
 	}
+	isOfGroup := len(causes) > 0 || slices.ContainsFunc(noOps, func(n fsm.NoOp) bool { return n.Type == fsm.TypeGroup })
 	for _, c := range causes {
 		q.Within(c.From).CausesNear(c.From)
 	}
@@ -76,8 +77,10 @@ func IsRedundant(dryRun *fsm.Trial, organisation *fsm.Organisation, sender *fsm.
 			continue
 		}
 		e := stored.Read()
-		for range e.Edits() {
-			return false
+		for c := range e.Edits() { // a search also finds the creation of the cluster, and of a membership's group
+			if e.Call != fsm.KindInit && (c.Type != fsm.TypeGroup || c.Action == fsm.Deleted || isOfGroup) {
+				return false
+			}
 		}
 		if e.Key == sender.Key && e.Operation+sender.Operation == "" && slices.Equal(e.Causes, causes) && slices.Equal(slices.Collect(e.NoOps()), hashes) {
 			undos, _ := dryRun.Before.SearchAfter(q.New().Undos(e.Revision), e.Epoch, e.Revision, budget)

@@ -19,8 +19,10 @@ type pass struct {
 	zones       zones
 	behind      map[uint64][]Move   // caches movesBehind
 	under       map[string][]*trail // by the ends of the moves that stand
+	merged      map[*trail]bool     // that have the versions of several records
 	removals    map[owner][]*entry  // the oldest first
 	roles       map[fsm.ID][]roleEdit
+	hasGrown    bool     // a record's reach
 	timeline    []func() // builds the versions, once all changes of their records are known
 }
 
@@ -50,7 +52,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	p.pass = pass{
 		entries: map[uint64]*entry{}, children: map[string]uint64{}, created: map[fsm.Record]uint64{}, definitions: map[fsm.ID]bool{},
 		isRole: map[fsm.ID]bool{}, zones: zones{}, behind: map[uint64][]Move{}, under: map[string][]*trail{}, removals: map[owner][]*entry{},
-		roles: map[fsm.ID][]roleEdit{},
+		roles: map[fsm.ID][]roleEdit{}, merged: map[*trail]bool{},
 	}
 	for _, e := range related {
 		p.entries[e.Revision] = e
@@ -72,7 +74,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		}
 	}
 	for _, t := range p.all {
-		*t = trail{Record: t.Record, since: t.since}
+		*t = trail{Record: t.Record, reach: t.reach}
 		p.index(t)
 	}
 	for _, e := range related {
@@ -234,10 +236,11 @@ func (p *Plan) relevant(r fsm.Record, c *fsm.Change, e *entry, by *move) *trail 
 		t, _ := p.find(r)
 		return is || t != nil && t.since <= e.Revision || len(p.zones.around(r)) > 0
 	}
+	far := reach{e.Revision, positionOf(e.Revision, 0), never}
 	if other, ok := by.otherEnd(r); ok && (matters(r) || matters(other)) { // both ends matter, or neither
-		p.track(other, e.Revision)
+		p.track(other, far)
 	} else if !e.isSelected && !matters(r) {
 		return nil
 	}
-	return p.track(r, e.Revision)
+	return p.track(r, far)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm"
 )
@@ -15,6 +16,7 @@ type unit struct {
 	seen       *version // the head of the trail when the plan was made
 	named      *trail   // where the newest selected change found it, which the caller may see
 	entries    []*entry // that it reverts, the newest first
+	created    uint64   // the revision of the oldest of them that has created the record
 	with       []*unit  // that are written together with it
 	phase      phase
 	isDead     bool // it is a grant whose role or permission is deleted when it is written
@@ -54,7 +56,8 @@ func (u *unit) all() []*unit { return append([]*unit{u}, u.with...) }
 func (p *Plan) keep(first *unit, reason string, later uint64, format string, values ...any) {
 	if format != "" {
 		what := describe(first.named.Record, cmp.Or(first.want.definition().name, first.have.definition().name))
-		p.conflict(first.entries[0], reason, later, "%s "+format, append([]any{what}, values...)...)
+		overtaken := max(slices.IndexFunc(first.entries, func(e *entry) bool { return e.Revision < later }), 0)
+		p.conflict(first.entries[overtaken], reason, later, "%s "+format, append([]any{what}, values...)...)
 	}
 	for _, u := range first.all() {
 		for _, e := range u.entries {
@@ -123,11 +126,17 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 	taken, blockers, another := w.taken, w.blockers, slices.IndexFunc(w.blockers, isNewGroup)
 	for _, v := range taken {
 		v.isTaken, u.isReplaced = true, u.isReplaced || another >= 0 || isNewGroup(v) && !v.isUndo()
+		if !v.before.exists() {
+			u.created = v.Revision
+		}
 	}
 	// If the selected changes since the last decision of others lead to the same value, that decision has reverted the earlier ones.
 	latest := walk{Plan: p, stops: true}
 	if len(blockers) > 0 && u.have != want && another < 0 && p.live(latest.rewind(t.head).after) == want && len(latest.taken) > 0 {
 		taken, blockers = latest.taken, nil
+	}
+	if !want.exists() && len(blockers) == 0 {
+		u.have = p.overdueOrStored(t)
 	}
 	u.entries = slices.Compact(slices.SortedFunc(slices.Values(mapped(taken, func(v *version) *entry { return v.entry })), newestFirst))
 	switch isBack := u.have == want && !u.isReplaced; {
@@ -137,9 +146,9 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 		p.keep(u, changedSince, 0, "")
 	case another >= 0:
 		p.keep(u, changedSince, blockers[another].Revision, "was created again at revision %d", blockers[another].Revision)
-	case isBack && (len(blockers) > 0 || t.head.carried == nil && (len(taken) == 1 || taken[0].isUndo())):
+	case isBack && (len(taken) == 1 || taken[0].isUndo()) && (len(blockers) > 0 || t.head.carried == nil):
 		return nil
-	case len(blockers) > 0:
+	case len(blockers) > 0 && !isBack:
 		p.keepFor(u, blockers...)
 	case t.On != u.named.On && !p.maySee(t.On):
 		p.keep(u, notVisible, 0, "was moved to a resource that you are not allowed to see")
@@ -159,21 +168,22 @@ func (p *Plan) definitionOf(used fsm.Record) *unit {
 
 // keepUsedBy keeps the roles, permissions and groups that the undo would delete, but that a record has come to use.
 func (p *Plan) keepUsedBy(t *trail) {
-	before, after, later := p.live(origin(t.head)), p.stored(t), t.changedAt()
-	if t.unit != nil && !t.unit.stays {
-		after = t.unit.want
+	after, since, later := p.stored(t), uint64(never), t.changedAt()
+	if u := t.unit; u != nil && !u.stays {
+		after, since = u.want, u.entries[len(u.entries)-1].Revision
 	}
-	var named []fsm.Record
-	if after.until > before.until {
-		named = uses(t.Record, &fsm.Change{})
-	}
-	for _, text := range (after.definition().permissions + " " + after.definition().roles).without(before.definition().permissions + before.definition().roles) {
+	named := uses(t.Record, &fsm.Change{})
+	for _, text := range (after.definition().permissions + " " + after.definition().roles).ids() {
 		id, _ := fsm.ParseID(text)
 		named = append(named, fsm.Record{ID: id})
 	}
+	isNew := func(u *unit) bool {
+		before := p.live(p.valueBefore(t.head, min(since, u.created)))
+		return after.until > before.until || t.Type == fsm.TypeRole && !strings.Contains(string(before.definition().permissions+before.definition().roles), u.ID.String())
+	}
 	for _, used := range slices.DeleteFunc(named, func(used fsm.Record) bool { return p.created[used] == 0 }) {
 		switch u := p.definitionOf(used); {
-		case u == nil || u.want.exists() && !u.isReplaced:
+		case u == nil || !u.have.exists() || u.want.exists() && !u.isReplaced || !isNew(u):
 		case u.Type != fsm.TypeGroup:
 			p.keep(u, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
 			p.keepUsedBy(u.trail)
@@ -200,8 +210,14 @@ func (p *Plan) joinLinks(byOthers map[*trail][]*version) {
 		}
 		var stuck *unit
 		var linked, unlinked uint64 // the revisions at which others have changed its parents
+		oldest := uint64(never)     // at which it lost one that it gets back
 		for _, sibling := range byChild[t.On] {
-			since := slices.DeleteFunc(byOthers[sibling], func(v *version) bool { return v.Revision < u.entries[len(u.entries)-1].Revision })
+			if other := sibling.unit; other != nil && other.gives() {
+				oldest = min(oldest, other.entries[len(other.entries)-1].Revision)
+			}
+		}
+		for _, sibling := range byChild[t.On] {
+			since := slices.DeleteFunc(byOthers[sibling], func(v *version) bool { return v.Revision < oldest })
 			if n := len(since); n > 0 && since[0].after != since[n-1].before && since[0].after.exists() {
 				linked = since[0].Revision
 			} else if n > 0 && since[0].after != since[n-1].before {

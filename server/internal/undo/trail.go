@@ -9,7 +9,7 @@ import (
 // A trail is the history of one record.
 type trail struct {
 	fsm.Record
-	since         uint64   // the revision from which on it is read
+	reach
 	pending, last *version // the first change that replay has not reached, and the last of all
 	head          *version
 	checked       uint64   // the revision before which head has the removals
@@ -17,6 +17,18 @@ type trail struct {
 	isUnknown     bool     // the history lacks a change
 	unit          *unit    // that undoes it, if any
 }
+
+// A reach says what of a record's history is read. Moves from one position on lead to where the record goes, and those before another to
+// where it came from. Without these bounds, two moves into each other's subtrees would lead to ever longer paths.
+type reach struct {
+	since       uint64 // a revision
+	from, until position
+}
+
+// A position orders the moves of all entries.
+type position uint64
+
+func positionOf(revision uint64, cause int) position { return position(revision<<20) + position(cause) }
 
 // path returns the resource of a record, if it has one.
 func (t *trail) path() string {
@@ -57,15 +69,17 @@ func (p *Plan) find(r fsm.Record) (t *trail, place uint64) {
 	}
 }
 
-// track makes sure that the changes of a record are read from a revision on.
-func (p *Plan) track(r fsm.Record, since uint64) *trail {
+// track makes sure that the history of a record is read at least so far.
+func (p *Plan) track(r fsm.Record, far reach) *trail {
 	t, place := p.find(r)
 	if t == nil {
-		t = &trail{Record: r, since: since}
+		t = &trail{Record: r, reach: reach{never, never, 0}}
 		p.trails[place], p.all = t, append(p.all, t)
 		p.index(t)
 	}
-	t.since = min(t.since, since)
+	if far = (reach{min(t.since, far.since), min(t.from, far.from), max(t.until, far.until)}); far != t.reach {
+		t.reach, p.hasGrown = far, true
+	}
 	return t
 }
 
@@ -77,6 +91,7 @@ type version struct {
 	before, after value
 	prev, next    *version // next is for trail.pending
 	restored      *version // to which an undo has returned
+	reverted      uint64   // the oldest revision that this undo has taken back
 	carried       *version // that a move has brought here; prev is what it found
 	removal       string   // the reason of a conflict, if it removed or moved what the record belongs to
 	isFinal       bool     // it is selected, but cannot be undone
@@ -112,10 +127,23 @@ func (v *version) replay(p *Plan) func() {
 	}
 }
 
+// pushNoOps adds the decisions of an entry that changed no value. Where two records have merged, an undo can revert one that the other hides.
 func (p *Plan) pushNoOps(e *entry) {
-	for hash := range e.NoOps() {
-		if t := p.trails[hash]; t != nil && t.head != nil && !e.isUndo() {
+	push := func(t *trail) bool {
+		if t != nil && t.head != nil {
 			p.push(&version{entry: e, trail: t, before: t.head.after, after: t.head.after})
+		}
+		return t != nil && t.head != nil
+	}
+	if !e.isUndo() {
+		for hash := range e.NoOps() {
+			push(p.trails[hash])
+		}
+		return
+	}
+	for t := range p.merged {
+		if p.Budget.Spend(1) && push(t) && t.head.restored == nil {
+			t.head = t.head.prev
 		}
 	}
 }
@@ -131,7 +159,7 @@ func (p *Plan) push(v *version) {
 		// The undo has rewound the record as this plan would have. At the start of the trail, it may have gone further.
 		w := walk{Plan: p, undo: v.entry, stops: true}
 		if back := w.rewind(v.prev); len(w.taken) > 0 && (p.live(back.after) == p.live(v.after) || back.prev == nil && back.entry == nil) {
-			v.restored = marked(back, v.after)
+			v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
 		}
 	}
 }
@@ -160,40 +188,41 @@ func (w *walk) isUndone(v *version) bool {
 }
 
 // rewind returns the version from before those that it takes.
-func (w *walk) rewind(head *version) (result *version) {
+func (w *walk) rewind(head *version) *version { return w.rewindFrom(head, never) }
+
+// rewindFrom is rewind below versions of which the oldest that is reverted has a revision.
+func (w *walk) rewindFrom(head *version, reverted uint64) (result *version) {
 	result = head
-	passed, takesUndone := len(w.standing), true // standing[passed:] came after the next version that is taken
+	passed := len(w.standing) // standing[passed:] came after the next version that is taken
 	for v := head; v != nil && w.Budget.Spend(1); v = v.prev {
 		for v.restored != nil && !w.selects(v) && !v.isSelected && !w.isUndone(v) {
-			v = v.restored
+			v, reverted = v.restored, min(reverted, v.reverted)
 		}
 		switch {
 		case v.entry == nil:
 		case v.carried != nil:
-			return w.rewindMove(v, result, slices.Clone(w.standing[passed:]))
+			return w.rewindMove(v, result, slices.Clone(w.standing[passed:]), reverted)
 		case v.before == v.after && (w.selects(v) || v.undoneAt != 0 || v.isUndo()):
-		case w.selects(v) && (len(w.standing) == 0 || !w.isUndone(v)):
+		// An undo had nothing to write for this record. The version is in effect again if what had overwritten it then is reverted.
+		case w.isUndone(v) && (!w.selects(v) || reverted > v.undoneAt):
+		case w.selects(v):
 			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
-			result, passed, takesUndone = marked(v.prev, v.before), len(w.standing), w.isUndone(v)
-		case w.isUndone(v): // by an undo that had nothing to write for this record
-			if takesUndone {
-				result = marked(v.prev, v.before)
-			}
+			result, passed, reverted = marked(v.prev, v.before), len(w.standing), v.Revision
 		case w.stops:
 			return result
 		default:
-			w.standing, takesUndone = append(w.standing, v), false
+			w.standing = append(w.standing, v)
 		}
 	}
 	return result
 }
 
 // rewindMove rewinds both records that a move has joined. For the one that it found, a move that brings an unselected one is a later change.
-func (w *walk) rewindMove(v, otherwise *version, above []*version) *version {
+func (w *walk) rewindMove(v, otherwise *version, above []*version, reverted uint64) *version {
 	none := len(w.taken)
-	found := w.rewind(v.prev)
+	found := w.rewindFrom(v.prev, reverted)
 	ofFound := len(w.taken)
-	carried := w.rewind(v.carried)
+	carried := w.rewindFrom(v.carried, reverted)
 	isOverridden := len(w.taken) == ofFound && w.live(carried.after).exists()
 	if len(w.taken) == none || isOverridden && w.stops {
 		w.taken = w.taken[:none]
@@ -206,15 +235,19 @@ func (w *walk) rewindMove(v, otherwise *version, above []*version) *version {
 	return joined(v.entry, carried, found)
 }
 
-// origin returns the value from before all versions.
-func origin(v *version) value {
-	for v.prev != nil && v.carried == nil {
-		v = v.prev
+// valueBefore returns the value from before a revision. What an earlier attempt at this undo has restored counts as if it had always been so.
+func (p *Plan) valueBefore(v *version, revision uint64) (found value) {
+	for found = v.after; v != nil && (v.entry == nil || v.Revision >= revision); v = v.prev {
+		switch {
+		case v.carried != nil:
+			return joined(nil, marked(nil, p.valueBefore(v.carried, revision)), marked(nil, p.valueBefore(v.prev, revision))).after
+		case v.restored != nil && p.selected[v.reverted]:
+			return p.valueBefore(v.restored, revision)
+		case v.entry == nil:
+			found = v.after
+		default:
+			found = v.before
+		}
 	}
-	if v.carried != nil {
-		return joined(nil, marked(nil, origin(v.carried)), marked(nil, origin(v.prev))).after
-	} else if v.entry == nil {
-		return v.after
-	}
-	return v.before
+	return found
 }

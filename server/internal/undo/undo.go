@@ -87,10 +87,10 @@ func (r *Request) Plan() (*Plan, error) {
 	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
 	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
 	incomplete := p.selectEntries(q.HistoryQuery)
-	for read, followed, blocked := -1, 0, 0; r.Budget.Err() == nil; {
+	for read, blocked := -1, 0; r.Budget.Err() == nil; {
 		related, bytes := p.search(q)
-		if bytes != read || len(p.under) > 0 && len(p.all) > followed || len(p.blocked) > blocked {
-			read, followed, blocked = bytes, len(p.all), len(p.blocked)
+		if bytes != read || len(p.under) > 0 && p.hasGrown || len(p.blocked) > blocked {
+			read, blocked = bytes, len(p.blocked)
 			p.Conflicts, p.listed, p.limits = slices.Clone(incomplete), map[string]bool{}, limits{}
 			if err := p.read(related, q); err != nil {
 				return nil, err

@@ -118,7 +118,10 @@ func transition(c *fsm.Change) (before, after value, ok bool) {
 }
 
 // stored returns the value that a record has now.
-func (p *Plan) stored(t *trail) (v value) {
+func (p *Plan) stored(t *trail) value { return p.live(p.overdueOrStored(t)) }
+
+// overdueOrStored also returns a value that has expired, if the log does not say so yet.
+func (p *Plan) overdueOrStored(t *trail) (v value) {
 	switch project := p.Project; {
 	case t.Type == fsm.TypeGrant:
 		v = present(project.GrantItem(t.Record))
@@ -131,7 +134,7 @@ func (p *Plan) stored(t *trail) (v value) {
 	case t.last != nil: // links and definitions do not move, and all their changes are in the history
 		v = t.last.after
 	}
-	return p.live(v)
+	return v
 }
 
 // exists reports whether a permission or role exists now.

@@ -88,6 +88,8 @@ func (s *Service) undoJob(ctx context.Context, c *rpc.Call, u *undoCall) *undoJo
 			js.all = append(slices.Delete(js.all, i, i+1), j)
 			j.timer.Reset(undoJobTime)
 			return j
+		} else if len(j.free) == 0 && j.records.Load() <= largeUndoRecords {
+			j.key = "" // another call waits for it, which would cancel this one's in turn
 		}
 	}
 	j := &undoJob{key: key, request: c.Origin.Request, revision: c.State.Revision, free: make(chan struct{}, 1)}
