@@ -21,7 +21,7 @@ type modelChange struct {
 	revision      uint64
 	time          time.Time
 	isBots        bool // it was made with the second key
-	isUndo        bool
+	operation     string
 	before, after model.State
 }
 
@@ -37,8 +37,8 @@ func (r *modelRun) change(name string, action model.Action, next model.State, fo
 	if changes {
 		r.cover(name)
 		r.record(action, next)
-	} else if action.Verb == model.RemovedPrincipal || action.Verb == model.RemovedPrincipalFrom { // it counts although it found nothing
-		r.recordFinal(action, next)
+	} else {
+		r.recordFinal(action, next) // it counts although it found nothing
 	}
 	return got
 }
@@ -62,13 +62,19 @@ func (r *modelRun) noteChange(number int, before model.State) {
 		r.failf("the history has no event for the last command")
 	}
 	r.log[len(r.log)-1] += fmt.Sprint("  # revision ", event.Revision)
-	r.changes = append(r.changes, modelChange{number, event.Revision, event.Time.AsTime(), event.KeyName == modelBot, len(event.Undoes) > 0, before, r.project.State})
+	r.changes = append(r.changes, modelChange{number, event.Revision, event.Time.AsTime(), event.KeyName == modelBot, event.Operation, before, r.project.State})
 }
 
 // edit is change for a command that only edits items.
 func (r *modelRun) edit(name string, next model.State, format string, args ...any) outcome {
 	r.t.Helper()
 	return r.change(name, model.Action{}, next, format, args...)
+}
+
+// set is change for a command that names an item, and gives it a value.
+func (r *modelRun) set(name string, i model.Item, value model.Expiry, format string, args ...any) {
+	r.t.Helper()
+	r.change(name, model.Action{Names: []model.Item{i}}, r.project.State.Set(i, value), format, args...)
 }
 
 // rejected runs a command that has to fail, and change nothing.
@@ -99,7 +105,7 @@ func expiryFlag(flag string, expiry model.Expiry) string {
 func (r *modelRun) grant() {
 	s := r.project.State
 	g, expiry := r.someGrant(s), oneOf(r, modelExpiries)
-	r.edit("grant", s.Add(model.State{g: expiry}), "grant %s%s", grantArgs(g), expiryFlag("--until", expiry))
+	r.set("grant", g, max(s[g], expiry), "grant %s%s", grantArgs(g), expiryFlag("--until", expiry))
 }
 
 func (r *modelRun) revoke() {
@@ -112,9 +118,9 @@ func (r *modelRun) revoke() {
 		next := s.Without(func(i model.Item) bool { return i.Who == g.Who && model.GrantsBelow(path)(i) })
 		r.edit("revoke --below", next, "revoke %s --on %s --below --yes", holderArg(g.Who), path)
 	case expiry != model.Never && r.oneIn(2):
-		r.edit("revoke --at", s.Set(g, min(s[g], expiry)), "revoke %s --at %v --yes", grantArgs(g), expiry)
+		r.set("revoke --at", g, min(s[g], expiry), "revoke %s --at %v --yes", grantArgs(g), expiry)
 	default:
-		r.edit("revoke", s.Set(g, model.Absent), "revoke %s --yes", grantArgs(g))
+		r.set("revoke", g, model.Absent, "revoke %s --yes", grantArgs(g))
 	}
 }
 
@@ -135,7 +141,7 @@ func (r *modelRun) editGroup() {
 		if expiry == model.Never {
 			expiry = model.Absent
 		}
-		r.edit("group remove", s.Set(old, min(s[old], expiry)), "group remove %s %s --yes%s", r.inScope(old.What), old.Who, expiryFlag("--at", expiry))
+		r.set("group remove", old, min(s[old], expiry), "group remove %s %s --yes%s", r.inScope(old.What), old.Who, expiryFlag("--at", expiry))
 	default:
 		r.addMember()
 	}
@@ -144,29 +150,18 @@ func (r *modelRun) editGroup() {
 func (r *modelRun) addMember() {
 	s, expiry := r.project.State, oneOf(r, modelExpiries)
 	if m, ok := r.someMember(s); ok {
-		r.edit("group add", s.Add(model.State{m: expiry}), "group add %s %s%s", r.inScope(m.What), m.Who, expiryFlag("--until", expiry))
+		r.set("group add", m, max(s[m], expiry), "group add %s %s%s", r.inScope(m.What), m.Who, expiryFlag("--until", expiry))
 	}
-}
-
-// newRole returns a role with a name that none has had: one that is created again under its name is another role.
-func (r *modelRun) newRole() model.Item {
-	return model.Item{Kind: model.Role, What: fmt.Sprint("reader-", r.nextNumber())}
-}
-
-func (r *modelRun) createRole() {
-	role := r.newRole()
-	r.edit("role create", r.project.State.Set(role, model.Never), "role create %s --permission read", role.What)
 }
 
 func (r *modelRun) stopOrStart() {
 	s := r.project.State
-	if stops := s.Items(model.Stop); len(stops) > r.IntN(3) {
-		stop := oneOf(r, stops)
-		r.edit("start", s.Set(stop, model.Absent), "start %s", stop.Who)
+	if stop, ok := r.recent(model.Stop); ok && len(s.Items(model.Stop)) >= r.IntN(3) {
+		r.set("start", stop, model.Absent, "start %s", stop.Who)
 		return
 	}
 	stop := model.Item{Kind: model.Stop, Who: r.someOf(modelPeople)}
-	r.edit("stop", s.Set(stop, model.Never), "stop %s --yes", stop.Who)
+	r.set("stop", stop, model.Never, "stop %s --yes", stop.Who)
 }
 
 func (r *modelRun) move() {
@@ -195,9 +190,9 @@ func (r *modelRun) moveBetween(from, to string) {
 
 func (r *modelRun) close() {
 	s, path := r.project.State, r.someResource()
-	next := s.Set(model.Item{Kind: model.Closed, Path: path}, model.Never)
+	mark := model.Item{Kind: model.Closed, Path: path}
 	if r.oneIn(3) {
-		r.edit("resource close", next, "resource close %s --yes", path)
+		r.set("resource close", mark, model.Never, "resource close %s --yes", path)
 		return
 	}
 	who := r.someOf(slices.Concat(modelPeople, r.groups()))
@@ -206,13 +201,14 @@ func (r *modelRun) close() {
 		r.rejected("resource close %s --keep %s --yes", path, who)
 		return
 	}
-	r.edit("resource close --keep", next.Add(kept), "resource close %s --keep %s --yes", path, who)
+	kept[mark] = model.Never
+	r.change("resource close --keep", model.Action{Names: kept.Items()}, s.Add(kept), "resource close %s --keep %s --yes", path, who)
 	r.compareChecks(modelProject, s, slices.DeleteFunc(modelChecks(s), func(c model.Check) bool { return c.Who != who || c.Actor != "" }))
 }
 
 func (r *modelRun) open() {
 	if mark, ok := r.recent(model.Closed); ok {
-		r.edit("resource open", r.project.State.Set(mark, model.Absent), "resource open %s --yes", mark.Path)
+		r.set("resource open", mark, model.Absent, "resource open %s --yes", mark.Path)
 	}
 }
 
@@ -299,7 +295,7 @@ func (r *modelRun) expire() {
 		r.run(cli.ExitOK, "revoke %s --yes", grantArgs(g))
 		// On a busy machine the expiry comes first. An undo has nothing to give back either way.
 		number, before := r.nextNumber(), r.project.State
-		if r.project.Record(number, model.Action{}, before.Set(g, model.Absent)); r.lastEvent().Revision != r.changes[len(r.changes)-1].revision {
+		if r.project.Record(number, model.Action{Names: []model.Item{g}}, before.Set(g, model.Absent)); r.lastEvent().Revision != r.changes[len(r.changes)-1].revision {
 			r.noteChange(number, before)
 		}
 	}

@@ -47,7 +47,7 @@ func (r *modelRun) importRows() {
 	s := r.project.State
 	rows := r.edited(model.State{r.someGrant(s): oneOf(r, modelExpiries)}, "/", s).Add(model.State{r.someGrant(s): model.Never})
 	if r.isNewImport(rows, "") {
-		r.edit("import", s.Add(rows), "import %s", r.writeTable(rows))
+		r.change("import", model.Action{Names: rows.Items()}, s.Add(rows), "import %s", r.writeTable(rows))
 	}
 }
 
@@ -106,7 +106,7 @@ func (r *modelRun) applyPolicy() {
 	extras := items.Where(func(i model.Item) bool {
 		return i.Kind == model.Group || i.Kind == model.Role && strings.Contains(i.What, "-")
 	}).Items()
-	switch mark := (model.Item{Kind: model.Closed, Path: r.someResource()}); r.IntN(6) {
+	switch mark := (model.Item{Kind: model.Closed, Path: r.someResource()}); r.IntN(7) {
 	case 0:
 		items = items.Set(r.newRole(), model.Never)
 	case 1:
@@ -120,6 +120,10 @@ func (r *modelRun) applyPolicy() {
 	case 3:
 		if model.Below(mark.Path, owns) {
 			items = items.Set(mark, model.Never-items[mark])
+		}
+	case 4:
+		if role, ok := r.someRole(items); ok {
+			items = items.Set(role, items[role]^model.Expiry(1+r.IntN(3)))
 		}
 	}
 	if r.links {
@@ -312,7 +316,7 @@ func (r *modelRun) writePolicy(file model.Policy) string {
 	for _, i := range file.Items.Items() {
 		switch {
 		case i.Kind == model.Role:
-			d := model.Define(i.What)
+			d := model.Define(i.What, file.Items[i])
 			role := object{"permissions": append([]string{}, d.Permissions...), "includes": append([]string{}, d.Includes...)}
 			if define("roles", roles, i.What, role); d.Limit != 0 {
 				role["if"] = []string{fmt.Sprint("amount <= ", d.Limit)}

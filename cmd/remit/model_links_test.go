@@ -26,20 +26,20 @@ func (r *modelRun) anyLink() model.Item {
 	return model.Item{Kind: model.Link, Path: oneOf(r, modelResources), What: r.someResource()}
 }
 
-// relink runs a command that has to lead to a state, or fail if that has a cycle.
-func (r *modelRun) relink(name string, next model.State, format string, args ...any) {
+// relink runs a command that names a link, and has to lead to a state or fail if that has a cycle.
+func (r *modelRun) relink(name string, named []model.Item, next model.State, format string, args ...any) {
 	r.t.Helper()
 	if next.HasCycle() {
 		r.rejected(format, args...)
 		r.cover("link cycle")
 		return
 	}
-	r.edit(name, next, format, args...)
+	r.change(name, model.Action{Names: named}, next, format, args...)
 }
 
 func (r *modelRun) link() {
 	l := r.anyLink()
-	r.relink("resource link", r.project.State.Set(l, model.Never), "resource link %s --to %s", l.Path, l.What)
+	r.relink("resource link", []model.Item{l}, r.project.State.Set(l, model.Never), "resource link %s --to %s", l.Path, l.What)
 }
 
 func (r *modelRun) moveToParent() {
@@ -54,12 +54,12 @@ func (r *modelRun) moveToParent() {
 		r.cover("move from no parent")
 		return
 	}
-	r.relink("resource link --from", s.Set(old, model.Absent).Set(l, model.Never), "%s", command)
+	r.relink("resource link --from", []model.Item{l}, s.Set(old, model.Absent).Set(l, model.Never), "%s", command)
 }
 
 func (r *modelRun) unlink() {
 	if l, ok := r.recent(model.Link); ok {
-		r.edit("resource unlink", r.project.State.Set(l, model.Absent), "resource unlink %s --from %s --yes", l.Path, l.What)
+		r.set("resource unlink", l, model.Absent, "resource unlink %s --from %s --yes", l.Path, l.What)
 	}
 }
 
@@ -87,7 +87,7 @@ func (r *modelRun) importLinks() {
 		s, flags = s.Without(func(i model.Item) bool { return i.Kind == model.Link && model.Below(i.Path, l.Path) }), "--yes --replace-below "+l.Path
 	}
 	if rows := (model.State{l: model.Never}); r.isNewImport(rows, flags) {
-		r.relink("import --links", s.Add(rows), "import %s --links %s", r.write("csv", "resource,parent\n"+l.Path+","+l.What+"\n"), flags)
+		r.relink("import --links", nil, s.Add(rows), "import %s --links %s", r.write("csv", "resource,parent\n"+l.Path+","+l.What+"\n"), flags)
 	}
 }
 

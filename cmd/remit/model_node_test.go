@@ -170,16 +170,26 @@ func (r *modelRun) stored(project string) model.State {
 	return s
 }
 
-// readDefinitions notes which roles exist. The checks show whether they give what they should.
+// readDefinitions notes which roles exist, and how they were edited. The checks show whether they give what they should.
 func (r *modelRun) readDefinitions(s model.State, d *changesv1.Definitions) {
+	addRole := func(role *permissionsv1.CreateRoleRequest, conditions []string) {
+		value, unedited := model.Never, model.Define(role.Name, model.Never)
+		if slices.Contains(role.Permissions, "write") != slices.Contains(unedited.Permissions, "write") {
+			value ^= model.ToggledWrite
+		}
+		if (len(conditions) > 0) != (unedited.Limit != 0) {
+			value ^= model.ToggledLimit
+		}
+		s[model.Item{Kind: model.Role, What: role.Name}] = value
+	}
 	for _, role := range d.GetRoles() {
-		s[model.Item{Kind: model.Role, What: role.Name}] = model.Never
+		addRole(role, nil)
 	}
 	for _, conditional := range d.GetConditionalRoles() {
-		s[model.Item{Kind: model.Role, What: conditional.Role.Name}] = model.Never
+		addRole(conditional.Role, conditional.Conditions)
 	}
 	for _, scoped := range d.GetScopedRoles() {
-		s[model.Item{Kind: model.Role, What: scoped.Role.Name}] = model.Never
+		addRole(scoped.Role, scoped.Conditions)
 	}
 	for _, scoped := range d.GetScopedGroups() {
 		s[model.Item{Kind: model.Group, Who: scoped.Group.Name}] = model.Never

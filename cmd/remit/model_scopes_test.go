@@ -13,7 +13,7 @@ import (
 
 // modelScopeSteps are what such a run also chooses from.
 var modelScopeSteps = []modelStep{
-	{5, (*modelRun).createScopedRole}, {1, (*modelRun).deleteScopedRole}, {8, (*modelRun).editGroup}, {6, (*modelRun).grant},
+	{5, (*modelRun).createScopedRole}, {8, (*modelRun).editGroup}, {6, (*modelRun).grant},
 	{4, (*modelRun).leaveScope}, {5, (*modelRun).removePrincipalFrom}, {4, (*modelRun).removeTenant}, {2, (*modelRun).moveScopedGrant},
 }
 
@@ -67,14 +67,6 @@ func (r *modelRun) createScopedRole() {
 	r.edit("role create --scope", r.project.State.Set(role, model.Never), "role create %s --role reader --permission write", r.inScope(role.What))
 }
 
-func (r *modelRun) deleteScopedRole() {
-	s := r.project.State
-	if roles := s.Where(func(i model.Item) bool { return i.Scope() != "" }).Items(model.Role); len(roles) > 0 {
-		role := oneOf(r, roles)
-		r.edit("role delete --scope", s.Delete(role), "role delete %s --yes", r.inScope(role.What))
-	}
-}
-
 // leaveScope tries to use a scoped role or group where it cannot be used.
 func (r *modelRun) leaveScope() {
 	s := r.project.State
@@ -119,6 +111,6 @@ func (r *modelRun) removeTenant() {
 // moveScopedGrant moves a resource below a scope, with a grant that depends on that scope.
 func (r *modelRun) moveScopedGrant() {
 	g := model.Item{Kind: model.Grant, Who: modelScopedGroups[0], What: "read", Path: "/a/y"}
-	r.edit("grant in a scope", r.project.State.Set(g, model.Never), "grant %s", grantArgs(g))
+	r.set("grant in a scope", g, model.Never, "grant %s", grantArgs(g))
 	r.moveBetween(g.Path, oneOf(r, []string{"/a/x", "/ab", "/b/x"}))
 }

@@ -21,7 +21,8 @@ type modelStep struct {
 
 // modelSteps are what a run chooses from, by weight.
 var modelSteps = []modelStep{
-	{10, (*modelRun).grant}, {9, (*modelRun).revoke}, {7, (*modelRun).editGroup}, {1, (*modelRun).createRole}, {3, (*modelRun).stopOrStart},
+	{10, (*modelRun).grant}, {9, (*modelRun).revoke}, {7, (*modelRun).editGroup}, {3, (*modelRun).stopOrStart}, {2, (*modelRun).operate},
+	{2, (*modelRun).createRole}, {4, (*modelRun).editRole}, {3, (*modelRun).deleteRole},
 	{5, (*modelRun).move}, {5, (*modelRun).close}, {2, (*modelRun).open}, {2, (*modelRun).removeResource}, {3, (*modelRun).removePrincipal},
 	{9, (*modelRun).provision}, {1, (*modelRun).expire}, {1, (*modelRun).saveSnapshot}, {1, (*modelRun).restore},
 	{3, (*modelRun).importRows}, {3, (*modelRun).replace}, {2, (*modelRun).replaceFromBackup}, {4, (*modelRun).copyProject},
@@ -31,13 +32,14 @@ var modelSteps = []modelStep{
 
 // modelCoverage is what the runs have to exercise between them, besides all outcomes of undo.
 var modelCoverage = []string{
-	"grant", "revoke", "revoke --at", "revoke --below", "group create", "group add", "group remove", "group delete", "role create", "stop", "start",
+	"grant", "revoke", "revoke --at", "revoke --below", "group create", "group add", "group remove", "group delete", "stop", "start",
+	"role create", "role update", "role update --add-if", "role delete", "operation", "undo of an operation",
 	"resource move", "resource close", "resource close --keep", "resource open", "resource remove", "principal remove",
 	"SCIM create", "SCIM members", "SCIM rename", "SCIM deactivate", "SCIM delete", "expiry",
 	"snapshot save", "snapshot restore", "restore keeps a stop", "import", "import --replace-below", "replace finds no drift", "replace from a backup",
 	"copy as csv", "copy as jsonl", "copy as yaml", "copy of a part", "copy from a backup", "copy drops closed", "copy drops stop",
 	"apply", "apply --prune", "diff is empty", "diff is not empty", "diff finds drift",
-	"undo", "undo --by", "undo --skip-conflicts", "undo fails", "rewind",
+	"undo", "undo --by", "undo --skip-conflicts", "undo fails", "rewind", "rewind at once",
 }
 
 // TestModel_Long runs random commands against a real node, and after each compares what is stored and all checks with a naive model.

@@ -14,10 +14,25 @@ type Definition struct {
 	Limit                 int // the role has the condition "amount <= Limit", unless this is 0
 }
 
-// Define returns the definition of a role. Its name decides, up to a hyphen: reader-2 is another role like reader.
-func Define(role string) Definition {
+// These bits of a role's value differ from Never if an edit has added or removed the permission to write, or the limit.
+const (
+	ToggledWrite Expiry = 1 << iota
+	ToggledLimit
+)
+
+// Define returns the definition of a role with a value. Its name decides, up to a hyphen: reader-2 starts as another role like reader.
+func Define(role string, value Expiry) Definition {
 	kind, _, _ := strings.Cut(role, "-")
-	return definitions[kind]
+	d := definitions[kind]
+	if others, found := slices.BinarySearch(d.Permissions, "write"); value&ToggledWrite == 0 && found {
+		d.Permissions = d.Permissions[:others]
+	} else if value&ToggledWrite == 0 {
+		d.Permissions = slices.Concat(d.Permissions, []string{"write"})
+	}
+	if value&ToggledLimit == 0 {
+		d.Limit = 500 - d.Limit
+	}
+	return d
 }
 
 var definitions = map[string]Definition{
@@ -41,7 +56,7 @@ func (s State) Allowed(checks []Check) []bool {
 			grants[who] = s.grantsOf(who).Items()
 		}
 		return !s.isBlocked(who) && slices.ContainsFunc(ancestors(c.Path, links, closed), func(path string) bool {
-			return slices.ContainsFunc(grants[who], func(g Item) bool { return gives(g.What, c) && counts(g.Path, path, closed) })
+			return slices.ContainsFunc(grants[who], func(g Item) bool { return s.gives(g.What, c) && counts(g.Path, path, closed) })
 		})
 	}
 	allowed := make([]bool, len(checks))
@@ -71,15 +86,15 @@ func (s State) grantsOf(who string) State {
 }
 
 // gives reports whether a role or permission has the permission of a check, and the check meets its condition.
-func gives(what string, c Check) bool {
+func (s State) gives(what string, c Check) bool {
 	if slices.Contains(Permissions, what) {
 		return what == c.Permission
 	}
-	role := Define(what)
+	role := Define(what, s[Item{Kind: Role, What: what}])
 	if role.Limit != 0 && (c.Amount == 0 || c.Amount > role.Limit) {
 		return false
 	}
-	return slices.ContainsFunc(slices.Concat(role.Permissions, role.Includes), func(part string) bool { return gives(part, c) })
+	return slices.ContainsFunc(slices.Concat(role.Permissions, role.Includes), func(part string) bool { return s.gives(part, c) })
 }
 
 // counts reports whether a grant on a pattern counts on a path: it covers the path, and is inside each closed resource around it.

@@ -121,7 +121,7 @@ type Policy struct {
 // Apply is remit apply.
 func (s State) Apply(file Policy, prune bool, now Expiry) State {
 	named := func(i Item) bool {
-		return i.Kind == Member && file.Items.Has(Item{Kind: Group, Who: i.What}) ||
+		return i.Kind == Role && file.Items.Has(i) || i.Kind == Member && file.Items.Has(Item{Kind: Group, Who: i.What}) ||
 			i.Kind == Link && slices.ContainsFunc(file.Items.Items(Link), func(l Item) bool { return l.Path == i.Path }) ||
 			i.Kind == Grant && slices.ContainsFunc(file.Items.Items(Grant), func(g Item) bool { return g.Who == i.Who && g.Path == i.Path })
 	}

@@ -1,7 +1,7 @@
 package model
 
 import (
-	"maps"
+	"math"
 	"slices"
 )
 
@@ -40,62 +40,37 @@ const (
 	EndIsGone  Outcome = "conflict: an end of the link was moved or removed"
 )
 
-// link undoes a link, an unlink, or one half of a move between parents.
-func (u *Undo) link(place int, s step, start State) {
-	item := s.item
-	isSibling := func(i Item) bool { return i.Kind == Link && i.Path == item.Path }
-	before, after := s.before.Where(isSibling), s.after.Where(isSibling)
-	removed, added := before.Without(after.Has).Items(), after.Without(before.Has).Items()
-	isMove := len(removed) > 0 && len(added) > 0
-	reparented := !maps.Equal(after, start.Where(isSibling))
-	var changed, displaced bool
-	for _, n := range u.after(place) {
-		later := u.steps[n]
-		if later.change == s.change {
+// joinLinks makes one edit of all changes to the parents of a resource that gets one back. It stays if others have taken a parent away, or
+// have added one beside which this one would be a second.
+func (u *Undo) joinLinks(walks map[Item]*walk) {
+	joined := map[string]bool{}
+	for _, e := range u.edits {
+		if e.item.Kind != Link || !e.gives() || joined[e.item.Path] {
 			continue
 		}
-		displaces := func(l Item) bool {
-			if later.inverts != nil { // the undo of a move only takes back what that had carried, which is never a link
-				return false
+		oldest := math.MaxInt
+		for _, other := range u.edits {
+			if other.item.Kind == Link && other.item.Path == e.item.Path && other.gives() {
+				oldest = min(oldest, other.reverts[len(other.reverts)-1].number)
 			}
-			return (later.Verb == Moved || later.Verb == RemovedResource) && l.isOn(later.From) || later.Verb == Moved && l.isOn(later.To)
 		}
-		changed = changed || later.change != u.change && (later.item == item || isMove && slices.Contains(slices.Concat(removed, added), later.item))
-		displaced = displaced || displaces(item) || isMove && slices.ContainsFunc(removed, displaces)
-	}
-	isEntangled := slices.ContainsFunc(u.steps, func(other step) bool {
-		return isSibling(other.item) && other.change != s.change && slices.Contains(u.undone, other.change)
-	})
-	switch isQuiet := !changed && !displaced && !reparented; {
-	case isEntangled:
-		u.Unspecified = true
-	case isMove && isQuiet:
-		u.note(MovedAgain)
-		u.invert(place, step{item: item}, u.State.Set(item, s.before[item]))
-	case isMove && len(s.before.Differing(s.after)) == 2 && !start.Has(added[0]) && !start.Has(removed[0]):
-		u.conflict(Reparented, item)
-	case isMove:
-		u.Unspecified = true
-	case u.State[item] == s.before[item]:
-		u.note(NothingToDo)
-	case changed:
-		u.conflict(ChangedAgain, item)
-	case displaced && before.Has(item):
-		u.conflict(EndIsGone, item)
-	case reparented && before.Has(item):
-		u.Unspecified = u.Unspecified || len(removed) > 1
-		u.conflict(Reparented, item)
-	default:
-		u.note(Relinked)
-		u.invert(place, step{item: item}, u.State.Set(item, s.before[item]))
-	}
-}
-
-// joinLinks makes the inverses of an undo's links atomic, as a move is, so that a redo recognizes both halves.
-func (u *Undo) joinLinks(first int, start State) {
-	for n := first; n < len(u.steps); n++ {
-		if s := &u.steps[n]; s.item.Kind == Link {
-			s.before, s.after = start, u.State
+		var isStuck, linked, unlinked, isMove bool
+		for i, w := range walks {
+			if i.Kind != Link || i.Path != e.item.Path {
+				continue
+			}
+			since := slices.DeleteFunc(slices.Clone(w.standing), func(v *version) bool { return v.removal != "" || v.number < oldest })
+			if n := len(since); n > 0 {
+				linked, unlinked = linked || since[0].after > since[n-1].before, unlinked || since[0].after < since[n-1].before
+			}
+			if other := u.editOf(i); other != nil && other.stays {
+				isStuck = true
+			} else if other != nil && other != e && other.have != other.want {
+				e.with, isMove = append(e.with, other), isMove || !other.gives()
+			}
+		}
+		if joined[e.item.Path] = true; isStuck || unlinked || linked && !isMove {
+			u.keep(e, Reparented)
 		}
 	}
 }

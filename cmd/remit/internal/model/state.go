@@ -52,7 +52,7 @@ func (i Item) uses(definition Item) bool {
 	return (i.Kind == Grant || i.Kind == Member) && (i.Who == name || i.What == name)
 }
 
-// An Expiry is a time in Unix milliseconds. Of two, the greater one gives more.
+// An Expiry is a time in Unix milliseconds. Of two, the greater one gives more. That of a role says how it was edited: see Define.
 type Expiry int64
 
 // The expiries of an item that does not exist, and of one that does not expire.
@@ -67,6 +67,8 @@ func (e Expiry) String() string {
 		return "absent"
 	case Never:
 		return "never"
+	case Never ^ ToggledWrite, Never ^ ToggledLimit, Never ^ ToggledWrite ^ ToggledLimit:
+		return fmt.Sprintf("edited (%02b)", int64(e^Never))
 	}
 	return time.UnixMilli(int64(e)).UTC().Format(time.RFC3339Nano)
 }
@@ -90,9 +92,11 @@ func (s State) Items(kinds ...Kind) []Item {
 	if len(kinds) > 0 {
 		s = s.Only(kinds...)
 	}
-	return slices.SortedFunc(maps.Keys(s), func(a, b Item) int {
-		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Who, b.Who), cmp.Compare(a.What, b.What), cmp.Compare(a.Path, b.Path))
-	})
+	return slices.SortedFunc(maps.Keys(s), compareItems)
+}
+
+func compareItems(a, b Item) int {
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Who, b.Who), cmp.Compare(a.What, b.What), cmp.Compare(a.Path, b.Path))
 }
 
 // Where keeps the items that match.

@@ -9,20 +9,17 @@ import (
 // revisions has the revision of each command that can be undone, by number.
 func (p *Project) Trace(revisions map[int]uint64) string {
 	var lines []string
-	for _, s := range p.steps {
-		prefix := fmt.Sprint("@", revisions[s.change])
-		if s.inverts != nil {
-			prefix += fmt.Sprint(" undoes @", revisions[p.steps[*s.inverts].change])
+	for _, c := range p.commands {
+		prefix := fmt.Sprintf("#%d @%d", c.number, revisions[c.number])
+		if c.Verb != "" {
+			lines = append(lines, fmt.Sprintf("%s: %s %s %s %v", prefix, c.Verb, c.From, c.To, c.undoes))
 		}
-		if s.partial {
-			prefix += " in part"
+		for _, i := range c.changed {
+			lines = append(lines, fmt.Sprintf("%s: %v: %v -> %v", prefix, i, c.before[i], c.after[i]))
 		}
-		if !s.isEdit() {
-			lines = append(lines, fmt.Sprintf("%s: %s %s %s", prefix, s.Verb, s.From, s.To))
-		}
-		for _, i := range s.before.Differing(s.after) {
-			if i == s.item || s.Verb == Moved || s.Verb == Renamed {
-				lines = append(lines, fmt.Sprintf("%s: %v: %v -> %v", prefix, i, s.before[i], s.after[i]))
+		for _, i := range c.Names {
+			if c.before[i] == c.after[i] {
+				lines = append(lines, fmt.Sprintf("%s: %v: stays %v", prefix, i, c.after[i]))
 			}
 		}
 	}

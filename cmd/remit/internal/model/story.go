@@ -1,0 +1,223 @@
+package model
+
+import (
+	"math"
+	"slices"
+)
+
+// A version is a value of an item, and the command that decided on it. The versions before it are the item's story.
+type version struct {
+	*command      // nil if the version only notes a value
+	item          Item
+	before, after Expiry
+	prev          *version
+	carried       *version // the story that a move or a rename has brought here. prev is what it found
+	restored      *version // where an undo has gone back to. What lies between does not count any more
+	reverted      int      // the oldest command that it has taken back
+	removal       Outcome  // set if the command has removed what the item belongs to
+}
+
+// noted returns a story that ends with a value.
+func noted(story *version, value Expiry) *version {
+	if story != nil && story.after == value {
+		return story
+	}
+	return &version{after: value, prev: story}
+}
+
+func merged(move *command, carried, found *version) *version {
+	return &version{command: move, after: max(carried.after, found.after), prev: found, carried: carried}
+}
+
+// stands reports whether a command is neither undone nor about to be.
+func (u *Undo) stands(c *command) bool { return !u.selected[c.number] && u.undoneBy[c.number] == 0 }
+
+// findUndone finds the commands that an undo has reverted completely, unless some of that undo is undone in turn, or about to be.
+func (u *Undo) findUndone() {
+	u.undoneBy, u.wasUndone = map[int]int{}, map[int]bool{}
+	reverted := map[int]bool{}
+	for _, undo := range slices.Backward(u.window) {
+		for number, completely := range undo.undoes {
+			u.wasUndone[number], reverted[number] = u.wasUndone[number] || completely, reverted[number] || u.stands(undo)
+			if completely && u.stands(undo) && !reverted[undo.number] {
+				u.undoneBy[number] = undo.number
+			}
+		}
+	}
+}
+
+// tellStories returns the story of each item, under the name that it has now.
+func (u *Undo) tellStories() map[Item]*version {
+	stories := map[Item]*version{}
+	for _, c := range u.window {
+		if u.stands(c) && (c.Verb == Moved || c.Verb == Renamed) {
+			relocate(stories, c)
+		} else {
+			for _, i := range c.changed {
+				stories[i] = u.decided(&version{command: c, item: i, before: c.before[i], after: c.after[i], prev: stories[i]})
+			}
+		}
+		if !u.stands(c) {
+			continue
+		}
+		for i, story := range stories {
+			again := version{command: c, item: i, before: story.after, after: story.after}
+			if story.command != c && slices.Contains(c.Names, i) {
+				again.prev = story
+				story = new(again)
+			}
+			if story.command != c && c.Verb == Undid && isMerged(story) { // it can have reverted one item, which the other hides
+				if again.prev = story; u.decided(&again).restored != nil {
+					story = new(again)
+				}
+			}
+			if again.prev, again.removal = story, removalOf(i, c); again.removal != "" {
+				story = &again
+			}
+			stories[i] = story
+		}
+	}
+	return stories
+}
+
+// removalOf says whether a command has removed what an item belongs to. Links do not follow a move, so for them it is a removal.
+func removalOf(i Item, c *command) Outcome {
+	switch {
+	case i.Kind == Link && c.Verb == Moved && (i.isOn(c.From) || i.isOn(c.To)), i.Kind == Link && c.removes(i):
+		return EndIsGone
+	case i.Kind == Grant && c.deletes(Item{Kind: Role, What: i.What}):
+		return RoleDeleted
+	case c.removes(i):
+		return removals[c.Verb]
+	}
+	return ""
+}
+
+var removals = map[Verb]Outcome{
+	RemovedPrincipal: PrincipalRemoved, RemovedPrincipalFrom: PrincipalRemoved, Deprovisioned: UserDeleted, RemovedResource: ResourceRemoved, "": GroupDeleted,
+}
+
+// relocate takes the stories along with a move or a rename, also those of items that do not exist.
+func relocate(stories map[Item]*version, c *command) {
+	all := c.before.Add(nil)
+	for i := range stories {
+		all[i] = Never
+	}
+	for _, from := range all.Items(Grant, Member, Closed, Stop) {
+		to := from.renamed(c.From, c.To)
+		if c.Verb == Moved {
+			to = from.moved(c.From, c.To)
+		}
+		if to != from {
+			stories[to] = merged(c, noted(stories[from], c.before[from]), noted(stories[to], c.before[to]))
+			delete(stories, from)
+		}
+	}
+}
+
+// decided notes where a version has gone back to, if an undo made it.
+func (u *Undo) decided(v *version) *version {
+	if v.Verb == Undid {
+		w := walk{Undo: u, earlier: v.command, stops: true}
+		back := w.rewind(v.prev, math.MaxInt)
+		if len(w.taken) > 0 && (back.after.at(u.Now) == v.after.at(u.Now) || back.command == nil && back.prev == nil) {
+			v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number
+		}
+	}
+	return v
+}
+
+// A walk goes back through a story, and takes the versions that an undo reverts.
+type walk struct {
+	*Undo
+	earlier *command // that undo, or nil for the one that is being decided
+	stops   bool     // at the first version that stands
+
+	taken    []*version // the newest first, like the next two
+	standing []*version
+	blockers []*version // the standing ones that came after one that was taken
+	skipped  bool       // something that was undone
+	followed Verb       // which has carried a version that was taken
+}
+
+func (w *walk) selects(v *version) bool {
+	if w.earlier == nil {
+		return w.selected[v.number]
+	}
+	_, is := w.earlier.undoes[v.number]
+	return is
+}
+
+func (w *walk) isUndone(v *version) bool {
+	by := w.undoneBy[v.number]
+	return by != 0 && (w.earlier == nil || by < w.earlier.number)
+}
+
+// rewind returns the story as it was before the versions that it takes. reverted is the oldest later command that is taken back.
+func (w *walk) rewind(story *version, reverted int) *version {
+	result, passed := story, len(w.standing)
+	for v := story; v != nil; v = v.prev {
+		for v.restored != nil && !w.selects(v) && !w.selected[v.number] && !w.isUndone(v) {
+			v, reverted, w.skipped = v.restored, min(reverted, v.reverted), true
+		}
+		switch {
+		case v.command == nil:
+		case v.carried != nil:
+			return w.rewindBoth(v, result, slices.Clone(w.standing[passed:]), reverted)
+		case v.before == v.after && w.selects(v):
+		// An undo had nothing to write for this item. The version is in effect again if what had overwritten it then is taken back.
+		case w.isUndone(v) && (!w.selects(v) || reverted > w.undoneBy[v.number]):
+		case w.selects(v):
+			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
+			result, passed, reverted = noted(v.prev, v.before), len(w.standing), v.number
+		case w.stops:
+			return result
+		default:
+			w.standing = append(w.standing, v)
+		}
+	}
+	return result
+}
+
+// rewindBoth rewinds two stories that have merged. An unselected item that was carried onto a selected one is a later change of that.
+func (w *walk) rewindBoth(v, otherwise *version, later []*version, reverted int) *version {
+	none := len(w.taken)
+	found := w.rewind(v.prev, reverted)
+	ofFound := len(w.taken)
+	carried := w.rewind(v.carried, reverted)
+	isOverridden := len(w.taken) == ofFound && carried.after.at(w.Now) != Absent
+	if len(w.taken) == none || isOverridden && w.stops {
+		w.taken = w.taken[:none]
+		return otherwise
+	}
+	if w.blockers = append(w.blockers, later...); isOverridden {
+		w.blockers = append(w.blockers, v)
+		return found
+	}
+	if len(w.taken) > ofFound {
+		w.followed = v.Verb
+	}
+	return merged(v.command, carried, found)
+}
+
+func isMerged(story *version) bool {
+	return story != nil && (story.carried != nil || isMerged(story.prev))
+}
+
+// valueBefore returns what a story says about the time before the command with a number, apart from earlier attempts at this undo.
+func (u *Undo) valueBefore(story *version, number int) (value Expiry) {
+	value = story.after
+	for v := story; v != nil && (v.command == nil || v.number >= number); v = v.prev {
+		switch {
+		case v.carried != nil:
+			return max(u.valueBefore(v.carried, number), u.valueBefore(v.prev, number))
+		case v.restored != nil && u.selected[v.reverted]:
+			return u.valueBefore(v.restored, number)
+		case v.command == nil:
+			value = v.after
+		default:
+			value = v.before
+		}
+	}
+	return value
+}
