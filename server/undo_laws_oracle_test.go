@@ -172,6 +172,7 @@ type lawStep struct {
 	undoes   lawSteps   // that an undo has reverted without a conflict
 	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
 	skipped  []lawSteps // by record: the later steps that had brought it back to its earlier value, so that the undo skipped changes
+	masked   []lawSteps // by record: the moves that it had followed, if the undo did not change it
 }
 
 // A lawHistory never changes.
@@ -248,8 +249,9 @@ type lawFate struct {
 	wantSince     lawValue
 	selectedSince lawSteps
 
-	isRecreated bool     // a later step has created it anew
-	replacedBy  lawSteps // the selected steps that have
+	carriedUntil int64    // of an unselected grant that a move has carried onto a selected one
+	isRecreated  bool     // a later step has created it anew
+	replacedBy   lawSteps // the selected steps that have
 }
 
 // A lawOracle judges the result of an undo by the snapshots around each step. It does not read the stored history.
@@ -261,13 +263,11 @@ type lawOracle struct {
 	undone        lawSteps // by an undo that stands
 	have, got     lawSnapshot
 	fates         []lawFate
-	// A change that an undo has skipped, because later steps had reverted it, counts as undone. But it can be selected together with
-	// those steps, if no other stands in the way.
-	revivesSkipped bool
 }
 
 func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*changesv1.Conflict, got lawSnapshot) *lawOracle {
-	o := &lawOracle{lawProject: p, lawHistory: h, asked: selected, have: h.now(), got: got}
+	o := &lawOracle{lawProject: p, lawHistory: h, asked: selected, have: h.now(), got: slices.Clone(got)}
+	o.dropDisplacedRoles()
 	for _, c := range conflicts {
 		i := h.stepAt(c.Revision)
 		if i < 0 {
@@ -278,6 +278,19 @@ func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*
 		o.listed |= 1 << i
 	}
 	return o.selecting(selected)
+}
+
+// dropDisplacedRoles covers a role that the undo has deleted to give an earlier one its name back. That comes before the edits of those that
+// include it, so they keep it for its return, as after any other deletion.
+func (o *lawOracle) dropDisplacedRoles() {
+	for i, r := range o.records {
+		isDisplaced := slices.ContainsFunc(o.got, func(v lawValue) bool { return v.name == o.have[i].name })
+		for j := range o.got {
+			if r.kind == fsm.TypeRole && o.have[i].exists() && !o.got[i].exists() && isDisplaced && o.got[j] != o.have[j] {
+				o.got[j].includes &^= 1 << r.role
+			}
+		}
+	}
 }
 
 // changesRecordOf reports whether the undo has changed a record that a step had changed. An earlier undo can have a move beside a record
@@ -308,9 +321,8 @@ func (o *lawOracle) selecting(selected lawSteps) *lawOracle {
 		}
 	}
 	for r := range c.fates {
-		c.revivesSkipped = true
-		if c.fates[r] = c.fate(r, len(c.steps)-1, 0, 0); c.fates[r].later != 0 {
-			c.revivesSkipped = false
+		// A change that an undo has skipped counts as undone. It can be selected again, but causes no conflict by itself.
+		if c.fates[r] = c.fate(r, len(c.steps)-1, 0, 0); c.fates[r].later != 0 && c.fates[r].selected&^c.undone == 0 {
 			c.fates[r] = c.fate(r, len(c.steps)-1, c.undone&c.selected, 0)
 		}
 		c.fates[r].want, c.fates[r].wantSince = c.live(c.fates[r].want), c.live(c.fates[r].wantSince)
@@ -353,7 +365,7 @@ func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
 		if s.skipped[record] != 0 && s.before[record] == s.after[record] {
 			skipped |= s.reverted[record]
 		}
-		if by := s.skipped[record]; o.revivesSkipped && by != 0 && by&^(o.selected|cancelled) == 0 {
+		if s.before[record] == s.after[record] && o.isStillSkipped(s, record) {
 			return o.fate(record, i-1, cancelled|s.reverted[record]&^o.selected, skipped)
 		}
 		// An undo and what it reverted cancel, unless a selected change or move of the record lies between them.
@@ -368,6 +380,7 @@ func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
 			if f.selected == 0 {
 				f.want = before
 			}
+			f.want.until = max(f.want.until, f.carriedUntil)
 			if f.selectedSince == 0 {
 				f.wantSince = before
 			}
@@ -389,9 +402,23 @@ func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
 	return f
 }
 
+// isStillSkipped reports whether one of the steps because of which an undo has skipped a record is still in its way. One that did not change
+// the record is not if it is selected, and a move that stands never is.
+func (o *lawOracle) isStillSkipped(undo *lawStep, record int) bool {
+	first := o.firstChange(undo.reverted[record], record)
+	cancelsOut := first == len(o.steps) || o.steps[first].before[record] == undo.before[record]
+	for i, s := range o.steps {
+		if (undo.skipped[record] | undo.masked[record]).has(i) && !o.isFollowed(i) &&
+			(s.before[record] != s.after[record] || !cancelsOut || !o.selected.has(i) && len(s.moves) == 0) {
+			return true
+		}
+	}
+	return false
+}
+
 // isBetween reports whether one of some steps lies between undo i and a change of a record that it reverted.
 func (o *lawOracle) isBetween(steps lawSteps, record, i int) bool {
-	return o.steps[i].skipped[record] == 0 && steps.after(o.firstChange(o.steps[i].reverted[record], record)) != 0
+	return o.steps[i].skipped[record]|o.steps[i].masked[record] == 0 && steps.after(o.firstChange(o.steps[i].reverted[record], record)) != 0
 }
 
 // firstChange returns the first of some steps that changed a record, or the length of the history.
@@ -422,7 +449,8 @@ func (o *lawOracle) followsSelected(i int, r lawRecord, reverted lawSteps) bool 
 func (o *lawOracle) merged(carried, found lawFate, move lawSteps) lawFate {
 	f := lawFate{
 		want: carried.want, selected: carried.selected | found.selected, named: carried.named | found.named, later: carried.later | found.later,
-		standing: carried.standing | found.standing, changed: carried.changed | found.changed, selectedSince: carried.selectedSince | found.selectedSince,
+		carriedUntil: max(carried.carriedUntil, found.carriedUntil),
+		standing:     carried.standing | found.standing, changed: carried.changed | found.changed, selectedSince: carried.selectedSince | found.selectedSince,
 	}
 	if f.selected != 0 {
 		f.moved = carried.moved | found.moved | move
@@ -437,7 +465,7 @@ func (o *lawOracle) merged(carried, found lawFate, move lawSteps) lawFate {
 		f.wantSince.until = max(f.wantSince.until, one.wantSince.until)
 	}
 	if found.selected != 0 && carried.selected == 0 && o.live(carried.want).exists() {
-		f.want, f.later, f.selectedSince = found.want, f.later|move, 0
+		f.want, f.later, f.selectedSince, f.carriedUntil = found.want, f.later|move, 0, carried.want.until
 	}
 	return f
 }
@@ -632,7 +660,7 @@ func (o *lawOracle) mayStay(record int) bool {
 		case r.kind == fsm.TypeRole && other.kind == fsm.TypeRole && want.includes&(1<<other.role) != 0 && !o.got[i].exists():
 			return true
 		case r.kind == fsm.TypeRole && !want.exists() && o.names(i, r.role):
-			if first := o.fates[record].selected.first(); o.fates[i].standing.after(first) != 0 || o.changedAfter(i, first) || o.stays(i) && o.fates[i].selected.after(first) != 0 {
+			if first := o.fates[record].selected.first(); o.fates[i].standing.after(first) != 0 || o.changedAfter(i, first) || o.stays(i) && o.fates[i].selected>>first != 0 {
 				return true
 			}
 		case r.kind == fsm.TypeMembership && gives && i == lawGroupRecord && !o.got[i].exists():
@@ -736,17 +764,42 @@ func (o *lawOracle) interruptionViolation(s lawSnapshot) (law, detail string) {
 	return "", ""
 }
 
+// cancellingOut returns those of some steps that changed a record, if they leave it as it was. A move has carried it away since.
+func (o *lawOracle) cancellingOut(steps lawSteps, record int) (changed lawSteps) {
+	var after lawValue
+	for i, s := range o.steps {
+		if steps.has(i) && s.before[record] != s.after[record] {
+			changed, after = changed|1<<i, s.after[record]
+		}
+	}
+	if changed == 0 || o.steps[changed.first()].before[record] != after {
+		return 0
+	}
+	return changed
+}
+
 // step returns the undo as a step of a longer history.
 func (o *lawOracle) step(revision uint64) *lawStep {
 	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got, undoes: o.asked &^ o.listed &^ o.undone}
+	kept := o.listed
 	for i, f := range o.fates {
-		reverted := f.named &^ o.listed // such as no-ops
+		if o.stays(i) { // one conflict stands for all steps that changed the record
+			kept |= f.selected
+		}
+	}
+	s.undoes &^= kept
+	for i, f := range o.fates {
+		reverted := f.named &^ kept // such as no-ops
 		if o.got[i] != o.have[i] {
 			reverted = f.named
+		} else if f.selected&kept != 0 {
+			reverted &^= f.selected
+		} else if f.named == 0 {
+			reverted = o.cancellingOut(o.selected&^kept, i)
 		}
-		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later)
-		if o.got[i] == o.have[i] {
-			s.skipped[i] |= f.moved
+		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later.after(max(bits.Len(uint(f.selected))-1, 0)))
+		if s.masked = append(s.masked, 0); o.got[i] == o.have[i] {
+			s.masked[i] = f.moved
 		}
 	}
 	for i, undone := range o.steps {

@@ -94,7 +94,7 @@ func (r *modelRun) replaceWith(name, path string, rows model.State, below string
 		r.run(cli.ExitDenied, "%s", dryRun)
 	}
 	if r.isNewImport(rows, below) {
-		r.edit(name, next, "import %s --replace-below %s --yes", path, below)
+		r.change(name, model.Action{Names: rows.Items(model.Member)}, next, "import %s --replace-below %s --yes", path, below)
 	}
 }
 

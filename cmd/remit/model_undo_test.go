@@ -143,6 +143,9 @@ func (r *modelRun) undoChanges(name string, changes []modelChange, args string) 
 	if said := strings.Contains(got.stdout+got.stderr, "not undone"); said != (len(u.Conflicts) > 0) {
 		r.failf("the model finds the conflicts %q, and the command says:\n%s%s", u.Conflicts, got.stdout, got.stderr)
 	}
+	if len(u.Conflicts) > 0 {
+		r.log = append(r.log, "# "+strings.ReplaceAll(strings.TrimSpace(got.stdout), "\n", "\n# "))
+	}
 	r.compare(modelProject, u.State)
 	if r.project = u.Project; maps.Equal(before, u.State) {
 		r.lastFinal = number // it may have changed what no event shows

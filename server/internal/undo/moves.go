@@ -1,6 +1,7 @@
 package undo
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -138,16 +139,13 @@ func (p *Plan) relocate(m *move) {
 			source.head = nil
 			continue
 		}
-		if p.merged[source] || source.head != nil && target.head != nil {
-			p.merged[target] = true
-		}
 		p.pushRemovals(source, m.Revision+1)
 		p.pushRemovals(target, m.Revision)
 		// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
 		isLost := !m.IsExact && r.Type == fsm.TypeGrant && !carried.exists() && source.head.after.until > m.Time && !source.last.isPassive
 		target.isUnknown, source.isUnknown, done[source] = target.isUnknown || source.isUnknown || isLost, false, true
 		target.head = joined(m.entry, marked(source.head, carried), marked(target.head, valueOf(target)))
-		target.copied, source.head = nil, nil
+		target.copied, source.head, source.movedTo = nil, nil, append(source.movedTo, target)
 	}
 }
 
@@ -228,29 +226,55 @@ func (z zones) around(r fsm.Record) (moves []*selectedMove) {
 // checkMoves notes what the walk through a record's versions means for the selected moves.
 func (p *Plan) checkMoves(t *trail, w *walk) {
 	for _, m := range p.zones.around(t.Record) {
-		for _, v := range w.standing {
-			if p.Budget.Spend(1) && v.removal == "" && v.Revision > m.entries[0].Revision && (v.before != v.after || len(w.taken) > 0) {
+		moved := m.entries[0].Revision
+		for _, v := range slices.Concat(w.standing, w.undos) {
+			isLater := v.removal == "" && v.Revision > moved && (v.before != v.after || len(w.taken) > 0)
+			if p.Budget.Spend(1) && isLater && !slices.Contains(v.Undoes, moved) && (v.restored == nil || v.reverted < moved && !p.isAttempt(v)) {
 				m.blockedBy = max(m.blockedBy, v.Revision)
 			}
 		}
 	}
-	for _, v := range w.taken {
+	if len(p.zones) == 0 {
+		return
+	}
+	// After an interruption, it has to come to the same conclusion as before.
+	head, have := t.head, p.stored(t)
+	for ; head.prev != nil && p.isAttempt(head); head = head.prev {
+		have = p.live(head.before)
+	}
+	first, want := p.decide(head, have)
+	for _, v := range first.taken {
 		for _, m := range p.zones.around(v.trail.Record) {
-			if !p.Budget.Spend(1) || len(v.moves) == 0 || !slices.Contains(m.entries, v.entry) {
+			if !p.Budget.Spend(1) || len(v.moves) == 0 || v.undoneAt != 0 || !slices.Contains(m.entries, v.entry) {
 				continue
 			}
-			if m.isPending = m.isPending || t.unit != nil && t.unit.have != t.unit.want; t.unit != nil && t.unit.stays {
-				m.blockedBy = max(m.blockedBy, t.unit.later, 1)
-			} else if v == w.taken[0] && v.trail == t && !t.last.isPassive && p.live(v.after) != p.stored(t) {
-				m.blockedBy = max(m.blockedBy, t.last.Revision) // which was undone together with a change from before the move
+			if m.isPending = m.isPending || have != want; have != want && len(first.blockers) > 0 {
+				m.blockedBy = max(m.blockedBy, first.blockers[0].Revision)
+			} else if t.unit != nil && t.unit.stays && t.unit.later == 0 {
+				m.blockedBy = max(m.blockedBy, 1)
 			}
 		}
 	}
 }
 
-// blockMoves takes the entries of the moves that conflict out of the selection. So do those at or near whose ends a later entry has
-// moved or removed a resource.
-func (p *Plan) blockMoves() {
+// isAttempt reports whether an undo has made a version that reverted only selected entries.
+func (p *Plan) isAttempt(v *version) bool {
+	return v.entry != nil && v.isUndo() && !p.selected[v.Revision] && p.Budget.Spend(len(v.Undoes)/16) &&
+		!slices.ContainsFunc(v.Undoes, func(revision uint64) bool { return !p.selected[revision] })
+}
+
+// keepMovesOf notes that the moves cannot be undone which have changed the record of a unit that stays.
+func (p *Plan) keepMovesOf(u *unit) {
+	for _, m := range p.zones.around(u.Record) {
+		if slices.ContainsFunc(u.entries, func(e *entry) bool { return slices.Contains(m.entries, e) }) {
+			m.isPending, m.blockedBy = true, max(m.blockedBy, cmp.Or(u.later, u.entries[0].Revision))
+		}
+	}
+}
+
+// blockMoves takes the entries of the moves that conflict out of the selection, and reports whether there are any. A move also conflicts
+// if a later entry has moved or removed a resource at or near its ends.
+func (p *Plan) blockMoves() (found bool) {
 	for o, removals := range p.removals {
 		for _, m := range append(p.zones.around(fsm.Record{On: o.on}), p.zones[zone{o.on, true}]...) {
 			if last := removals[len(removals)-1].Revision; p.Budget.Spend(1) && o.who == "" && last > m.entries[0].Revision {
@@ -274,9 +298,10 @@ func (p *Plan) blockMoves() {
 					conflict = &changesv1.Conflict{}
 				}
 				if other := p.blocked[e.Revision]; other == nil || other.Message < conflict.Message {
-					p.blocked[e.Revision] = conflict
+					p.blocked[e.Revision], found = conflict, true
 				}
 			}
 		}
 	}
+	return found
 }

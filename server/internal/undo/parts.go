@@ -167,7 +167,7 @@ func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 		if inPart[e] < e.units || e.isPartial && len(e.moves) == 0 { // whether a move is undone says where its records are
 			part.Undo.Partial = append(part.Undo.Partial, e.Revision)
 		}
-		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent {
+		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent && !e.isSilent {
 			part.Events = append(part.Events, e.stored)
 		}
 		for _, m := range slices.Backward(e.moves) {

@@ -19,14 +19,13 @@ type pass struct {
 	zones       zones
 	behind      map[uint64][]Move   // caches movesBehind
 	under       map[string][]*trail // by the ends of the moves that stand
-	merged      map[*trail]bool     // that have the versions of several records
 	removals    map[owner][]*entry  // the oldest first
 	roles       map[fsm.ID][]roleEdit
 	hasGrown    bool     // a record's reach
 	timeline    []func() // builds the versions, once all changes of their records are known
 }
 
-// search returns the entries that a query finds from the oldest selected one on, and their size.
+// search returns the entries that a query finds from the earliest one on, and their size.
 func (p *Plan) search(q *recordQuery) (related []*entry, bytes int) {
 	for ; q.records < len(p.all) && !q.FindsEverything(); q.records++ {
 		q.addWithOwners(p.all[q.records].Record)
@@ -34,7 +33,7 @@ func (p *Plan) search(q *recordQuery) (related []*entry, bytes int) {
 	if p.ScanAll {
 		q.Everything()
 	}
-	entries, _ := p.State.SearchAfter(q.HistoryQuery, p.State.Epoch, p.oldest-1, p.Budget) // which has the selected ones
+	entries, _ := p.State.SearchAfter(q.HistoryQuery, p.State.Epoch, p.earliest-1, p.Budget)
 	for stored := range entries {
 		if p.Budget.Spend(1) && stored.Organisation() == p.Viewer.Organisation.ID && p.Budget.Spend(headerSteps) {
 			e := &entry{Entry: header(stored), stored: stored}
@@ -52,7 +51,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	p.pass = pass{
 		entries: map[uint64]*entry{}, children: map[string]uint64{}, created: map[fsm.Record]uint64{}, definitions: map[fsm.ID]bool{},
 		isRole: map[fsm.ID]bool{}, zones: zones{}, behind: map[uint64][]Move{}, under: map[string][]*trail{}, removals: map[owner][]*entry{},
-		roles: map[fsm.ID][]roleEdit{}, merged: map[*trail]bool{},
+		roles: map[fsm.ID][]roleEdit{},
 	}
 	for _, e := range related {
 		p.entries[e.Revision] = e
@@ -61,8 +60,9 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	reverted := map[*entry]bool{} // an undo does not count if some of it is undone itself, or is to be
 	for _, e := range slices.Backward(related) {
 		for _, revision := range e.Undoes {
-			_, partly := slices.BinarySearch(e.UndoesPartly, revision)
+			partly := e.undoesPartly(revision)
 			if undone := p.entries[revision]; undone != nil && p.isOfProject(e) {
+				undone.isListed = true
 				stands := !e.isSelected && e.undoneAt == 0
 				if undone.wasUndone, reverted[undone] = undone.wasUndone || !partly, reverted[undone] || stands; stands && !partly && !reverted[e] {
 					undone.undoneAt = e.Revision
@@ -125,7 +125,8 @@ func (p *Plan) readEntry(e *entry) {
 	if p.selected[e.Revision] {
 		p.readSelected(e, all, shows)
 	}
-	if e.undoneAt == 0 && !e.isSelected {
+	stands := e.undoneAt == 0 && !e.isSelected
+	if stands && !e.isUndo() {
 		p.noteRemovals(e, all)
 		p.timeline = append(p.timeline, func() { p.pushNoOps(e) })
 	}
@@ -148,6 +149,9 @@ func (p *Plan) readEntry(e *entry) {
 			if t.add(v); r.Type == fsm.TypeRole {
 				p.roles[r.ID] = append(p.roles[r.ID], roleEdit{v, *c})
 			}
+			if e.isListed {
+				e.changed = append(e.changed, t)
+			}
 			if e.isSelected {
 				p.noteSelected(v, c)
 			} else if by != nil && by.isAt(r, by.From) && !after.exists() {
@@ -159,6 +163,9 @@ func (p *Plan) readEntry(e *entry) {
 	}
 	for _, m := range moves { // a rename may have changed nothing in this project
 		p.follow(m)
+	}
+	if stands && e.isUndo() {
+		p.timeline = append(p.timeline, func() { p.pushIdle(e) })
 	}
 }
 
@@ -188,7 +195,7 @@ func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bo
 	} else if isHidden {
 		p.conflict(e, notVisible, 0, "it contains changes that you are not allowed to see: undo it with a key that can see them")
 	}
-	if c := p.blocked[e.Revision]; c != nil && c.Reason != "" {
+	if c := p.blocked[e.Revision]; c != nil && c.Reason != "" && e.undoneAt == 0 {
 		p.Conflicts = append(p.Conflicts, c)
 	} else if e.isSelected {
 		p.addZones(e)

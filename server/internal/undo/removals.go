@@ -17,7 +17,7 @@ type owner struct {
 	isMoved bool // or renamed, and not removed
 }
 
-// noteRemovals notes what an entry has removed or moved.
+// noteRemovals notes what an entry has removed or moved. An undo takes only what it names.
 func (p *Plan) noteRemovals(e *entry, all *fsm.Entry) {
 	add := func(o owner) { p.removals[o] = append(p.removals[o], e) }
 	for _, c := range e.Causes {
@@ -36,7 +36,7 @@ func (p *Plan) noteRemovals(e *entry, all *fsm.Entry) {
 	}
 	for i := range all.Changes {
 		switch c := &all.Changes[i]; {
-		case c.Action != fsm.Deleted || e.isUndo(): // an undo takes only what it names
+		case c.Action != fsm.Deleted:
 		case c.Type == fsm.TypeProvider:
 			add(owner{who: c.Name + "/"})
 		case c.Type.IsOfProvider(), c.Type == fsm.TypeGroup && c.Project == p.Project.ID:

@@ -56,8 +56,7 @@ func (u *unit) all() []*unit { return append([]*unit{u}, u.with...) }
 func (p *Plan) keep(first *unit, reason string, later uint64, format string, values ...any) {
 	if format != "" {
 		what := describe(first.named.Record, cmp.Or(first.want.definition().name, first.have.definition().name))
-		overtaken := max(slices.IndexFunc(first.entries, func(e *entry) bool { return e.Revision < later }), 0)
-		p.conflict(first.entries[overtaken], reason, later, "%s "+format, append([]any{what}, values...)...)
+		p.conflict(first.entries[0], reason, later, "%s "+format, append([]any{what}, values...)...)
 	}
 	for _, u := range first.all() {
 		for _, e := range u.entries {
@@ -88,15 +87,20 @@ func (p *Plan) resolve() {
 		if p.pushRemovals(t, p.Revision+1); t.head == nil || !p.Budget.Spend(recordSteps) {
 			continue
 		}
-		w := &walk{Plan: p}
-		if back := w.rewind(t.head); len(w.taken) > 0 {
-			t.unit = p.fold(t, w, p.live(back.after))
+		if p.selected[t.head.reverted] { // by an earlier attempt
+			t.rewoundTo = t.head.reverted
+		}
+		w, want := p.decide(t.head, p.stored(t))
+		if len(w.taken) > 0 {
+			t.unit = p.fold(t, w, want)
 		}
 		if p.checkMoves(t, w); t.Type == fsm.TypeLink && len(w.standing) > 0 {
 			byOthers[t] = slices.DeleteFunc(w.standing, func(v *version) bool { return v.removal != "" })
 		}
 	}
-	p.blockMoves()
+	if p.hasGrown || p.blockMoves() {
+		return
+	}
 	p.joinLinks(byOthers)
 	if len(p.created) > 0 {
 		users := slices.DeleteFunc(slices.Clone(p.all), func(t *trail) bool { return t.head == nil })
@@ -114,15 +118,35 @@ func (p *Plan) resolve() {
 	slices.SortStableFunc(p.units, func(a, b *unit) int {
 		return cmp.Or(cmp.Compare(a.phase, b.phase), a.rank()-b.rank(), newestFirst(a.entries[0], b.entries[0]))
 	})
+	for _, u := range p.units {
+		if p.isHeldBack(u) {
+			p.keepMovesOf(u)
+		}
+	}
+	p.blockMoves()
 	p.markIdle()
 }
 
-// fold returns the unit that takes a record back to a value, or nil if a later change or an expiry has done that.
+// decide walks back from a version with a value, and returns the value from before the selected changes. If those since the last decision
+// of others lead to the same, that decision has reverted the earlier ones, and is not in the way.
+func (p *Plan) decide(head *version, have value) (*walk, value) {
+	w, latest := &walk{Plan: p}, walk{Plan: p, stops: true}
+	want := p.live(w.rewind(head).after)
+	if len(w.blockers) > 0 && have != want && !(want.exists() && slices.ContainsFunc(w.blockers, (*version).createsGroup)) &&
+		p.live(latest.rewind(head).after) == want && len(latest.taken) > 0 {
+		w.blockers = nil
+	}
+	return w, want
+}
+
+func (v *version) createsGroup() bool {
+	return v.trail != nil && v.trail.Type == fsm.TypeGroup && !v.before.exists() && v.after.exists()
+}
+
+// fold returns the unit that takes a record back to a value, or nil if it has that.
 func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 	u := &unit{trail: t, have: p.stored(t), want: want, seen: t.head, named: w.taken[0].trail}
-	isNewGroup := func(v *version) bool {
-		return t.Type == fsm.TypeGroup && want.exists() && !v.before.exists() && v.after.exists()
-	}
+	isNewGroup := func(v *version) bool { return want.exists() && v.createsGroup() }
 	taken, blockers, another := w.taken, w.blockers, slices.IndexFunc(w.blockers, isNewGroup)
 	for _, v := range taken {
 		v.isTaken, u.isReplaced = true, u.isReplaced || another >= 0 || isNewGroup(v) && !v.isUndo()
@@ -130,12 +154,13 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 			u.created = v.Revision
 		}
 	}
-	// If the selected changes since the last decision of others lead to the same value, that decision has reverted the earlier ones.
-	latest := walk{Plan: p, stops: true}
-	if len(blockers) > 0 && u.have != want && another < 0 && p.live(latest.rewind(t.head).after) == want && len(latest.taken) > 0 {
-		taken, blockers = latest.taken, nil
+	if slices.ContainsFunc(blockers, func(v *version) bool { return v.carried != nil }) {
+		p.readFrom(t, 0) // what a move has carried onto it may have been undone
 	}
-	if !want.exists() && len(blockers) == 0 {
+	if len(blockers) == 0 || u.have == want && blockers[0].Revision < taken[0].Revision {
+		t.rewoundTo = taken[len(taken)-1].Revision
+	}
+	if len(blockers) == 0 && !want.exists() {
 		u.have = p.overdueOrStored(t)
 	}
 	u.entries = slices.Compact(slices.SortedFunc(slices.Values(mapped(taken, func(v *version) *entry { return v.entry })), newestFirst))
@@ -144,11 +169,18 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 		p.keep(u, historyIncomplete, 0, "was moved while its role or permission was deleted, which was not recorded then: revoke it manually")
 	case slices.ContainsFunc(taken, func(v *version) bool { return v.isFinal }):
 		p.keep(u, changedSince, 0, "")
+	case len(blockers) > 0 && !slices.ContainsFunc(taken, func(v *version) bool { return v.undoneAt == 0 }):
+		return nil // an earlier undo has skipped it
 	case another >= 0:
 		p.keep(u, changedSince, blockers[another].Revision, "was created again at revision %d", blockers[another].Revision)
-	case isBack && (len(taken) == 1 || taken[0].isUndo()) && (len(blockers) > 0 || t.head.carried == nil):
+	case isBack:
+		// It is worth recording if the selected changes cancel out or have expired, so that they do not conflict with earlier ones.
+		isIdle := len(taken) > 1 || len(blockers) == 0
+		for _, e := range u.entries {
+			e.isIdle, e.isDenied = e.isIdle || isIdle && (!taken[0].isUndo() || t.head.carried != nil), e.isDenied || !p.mayCancel(e, t.path())
+		}
 		return nil
-	case len(blockers) > 0 && !isBack:
+	case len(blockers) > 0:
 		p.keepFor(u, blockers...)
 	case t.On != u.named.On && !p.maySee(t.On):
 		p.keep(u, notVisible, 0, "was moved to a resource that you are not allowed to see")
@@ -168,22 +200,23 @@ func (p *Plan) definitionOf(used fsm.Record) *unit {
 
 // keepUsedBy keeps the roles, permissions and groups that the undo would delete, but that a record has come to use.
 func (p *Plan) keepUsedBy(t *trail) {
-	after, since, later := p.stored(t), uint64(never), t.changedAt()
-	if u := t.unit; u != nil && !u.stays {
-		after, since = u.want, u.entries[len(u.entries)-1].Revision
+	after, later := p.stored(t), t.changedAt()
+	if t.unit != nil && !t.unit.stays {
+		after = t.unit.want
 	}
 	named := uses(t.Record, &fsm.Change{})
 	for _, text := range (after.definition().permissions + " " + after.definition().roles).ids() {
 		id, _ := fsm.ParseID(text)
 		named = append(named, fsm.Record{ID: id})
 	}
-	isNew := func(u *unit) bool {
-		before := p.live(p.valueBefore(t.head, min(since, u.created)))
+	isNewSince := func(u *unit, revision uint64) bool {
+		before := p.live(valueBefore(t.head, min(revision, cmp.Or(t.rewoundTo, never))))
 		return after.until > before.until || t.Type == fsm.TypeRole && !strings.Contains(string(before.definition().permissions+before.definition().roles), u.ID.String())
 	}
 	for _, used := range slices.DeleteFunc(named, func(used fsm.Record) bool { return p.created[used] == 0 }) {
 		switch u := p.definitionOf(used); {
-		case u == nil || !u.have.exists() || u.want.exists() && !u.isReplaced || !isNew(u):
+		case u == nil || !u.have.exists() || u.want.exists() && !u.isReplaced || !isNewSince(u, u.created):
+		case u.isReplaced && !isNewSince(u, u.entries[len(u.entries)-1].Revision): // the earlier group had it too
 		case u.Type != fsm.TypeGroup:
 			p.keep(u, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
 			p.keepUsedBy(u.trail)
@@ -247,8 +280,8 @@ var phases = map[fsm.RecordType][2]phase{
 
 // schedule gives a unit its phase. It returns false if there is nothing to write.
 func (p *Plan) schedule(u *unit) bool {
-	for i, e := range u.entries {
-		e.isIdle = e.isIdle || u.have == u.want && !e.wasUndone && p.mayCancel(e, u.path()) || i >= maxUnitEntries
+	for _, e := range u.entries {
+		e.isIdle = e.isIdle || u.have == u.want || len(u.entries) > maxUnitEntries
 	}
 	if u.entries, u.phase = u.entries[:min(len(u.entries), maxUnitEntries)], phases[u.Type][0]; u.gives() {
 		u.phase = phases[u.Type][1]
@@ -284,16 +317,25 @@ func (u *unit) rank() int {
 	return rank
 }
 
-// markIdle adds units for the selected entries that have nothing to write, such as no-ops. They would conflict with the undo of earlier
-// ones otherwise. If that is all, and none of them is an event, there is nothing to undo.
+// markIdle adds units for the other selected entries, such as no-ops, which would conflict with the undo of earlier ones otherwise. If that
+// is all, and none of them is worth it, there is nothing to undo.
 func (p *Plan) markIdle() {
-	hasWork := len(p.units) > 0
-	for _, e := range slices.SortedFunc(maps.Values(p.entries), newestFirst) {
-		isNoOp := e.isSelected && !e.isTaken && !e.wasUndone && !e.isPartial && !e.isUndo() && e.Call != fsm.KindEndAccess && (e.isEvent || e.isEmpty)
-		if e.isIdle || isNoOp && p.mayCancel(e, p.pathOf(e)) {
-			p.units = append(p.units, &unit{trail: &trail{}, entries: []*entry{e}, phase: marking})
-			hasWork = hasWork || e.isEvent && p.State.HasExactHistory()
+	hasWork, isWritten, idle := len(p.units) > 0, map[*entry]bool{}, []*entry(nil)
+	for _, u := range p.units {
+		for _, e := range u.allEntries() {
+			isWritten[e] = true
 		}
+	}
+	for _, e := range slices.SortedFunc(maps.Values(p.entries), newestFirst) {
+		if !e.isSelected || isWritten[e] || e.isPartial || e.isDenied || e.undoneAt != 0 || e.Call == fsm.KindEndAccess {
+			continue
+		} else if e.isTaken || (e.isEvent || e.isEmpty) && p.mayCancel(e, p.pathOf(e)) {
+			e.isSilent = !e.isEvent || e.wasUndone || !e.isIdle && (e.isTaken || e.isUndo())
+			idle, hasWork = append(idle, e), hasWork || !e.isSilent && p.State.HasExactHistory()
+		}
+	}
+	for entries := range slices.Chunk(idle, maxUnitEntries) {
+		p.units = append(p.units, &unit{trail: &trail{}, entries: entries, phase: marking})
 	}
 	if !hasWork {
 		p.units = nil

@@ -15,7 +15,10 @@ type trail struct {
 	checked       uint64   // the revision before which head has the removals
 	copied        *version // with which a move has copied a restriction here that it takes along in a later command
 	isUnknown     bool     // the history lacks a change
-	unit          *unit    // that undoes it, if any
+	movedTo       []*trail // where moves have taken its versions
+	visitedBy     *entry
+	rewoundTo     uint64 // the revision from before which it has its value after the undo, if nothing stands in the way
+	unit          *unit  // that undoes it, if any
 }
 
 // A reach says what of a record's history is read. Moves from one position on lead to where the record goes, and those before another to
@@ -78,7 +81,7 @@ func (p *Plan) track(r fsm.Record, far reach) *trail {
 		p.index(t)
 	}
 	if far = (reach{min(t.since, far.since), min(t.from, far.from), max(t.until, far.until)}); far != t.reach {
-		t.reach, p.hasGrown = far, true
+		t.reach, p.hasGrown = far, p.hasGrown || len(p.under) > 0
 	}
 	return t
 }
@@ -127,23 +130,31 @@ func (v *version) replay(p *Plan) func() {
 	}
 }
 
-// pushNoOps adds the decisions of an entry that changed no value. Where two records have merged, an undo can revert one that the other hides.
 func (p *Plan) pushNoOps(e *entry) {
-	push := func(t *trail) bool {
-		if t != nil && t.head != nil {
+	for hash := range e.NoOps() {
+		if t := p.trails[hash]; t != nil && t.head != nil {
 			p.push(&version{entry: e, trail: t, before: t.head.after, after: t.head.after})
 		}
-		return t != nil && t.head != nil
 	}
-	if !e.isUndo() {
-		for hash := range e.NoOps() {
-			push(p.trails[hash])
+}
+
+// pushIdle adds an undo to the records for which it had nothing to write, because their changes cancelled out or a merge hid them.
+func (p *Plan) pushIdle(undo *entry) {
+	var todo []*trail
+	for i, revision := range undo.Undoes { // not for each part of one large entry
+		if e := p.entries[revision]; e != nil && (i > 0 || !undo.undoesPartly(revision)) {
+			todo = append(todo, e.changed...)
 		}
-		return
 	}
-	for t := range p.merged {
-		if p.Budget.Spend(1) && push(t) && t.head.restored == nil {
-			t.head = t.head.prev
+	for i := 0; i < len(todo) && p.Budget.Spend(1); i++ {
+		t := todo[i]
+		if t.visitedBy == undo {
+			continue
+		}
+		if t.visitedBy, todo = undo, append(todo, t.movedTo...); t.head != nil && t.head.entry != undo {
+			if p.push(&version{entry: undo, trail: t, before: t.head.after, after: t.head.after}); t.head.restored == nil {
+				t.head = t.head.prev
+			}
 		}
 	}
 }
@@ -155,12 +166,33 @@ func (p *Plan) push(v *version) {
 	if v.prev = t.head; v.prev != nil && v.prev.entry == v.entry && v.prev.carried == nil && t.Type != fsm.TypeGroup {
 		v = &version{entry: v.entry, trail: t, before: v.prev.before, after: v.after, prev: v.prev.prev, isFinal: v.isFinal || v.prev.isFinal}
 	}
-	if t.head, t.copied = v, nil; v.isUndo() {
-		// The undo has rewound the record as this plan would have. At the start of the trail, it may have gone further.
-		w := walk{Plan: p, undo: v.entry, stops: true}
-		if back := w.rewind(v.prev); len(w.taken) > 0 && (p.live(back.after) == p.live(v.after) || back.prev == nil && back.entry == nil) {
-			v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
+	if t.head, t.copied = v, nil; v.isUndo() && !v.isSelected {
+		p.restore(v)
+	}
+}
+
+// restore finds the version to which an undo has returned. It has rewound the record as this plan would have.
+func (p *Plan) restore(v *version) {
+	w := walk{Plan: p, undo: v.entry, stops: v.before != v.after}
+	back := w.rewind(v.prev)
+	_, start := p.State.HistoryStart()
+	isLost := v.Undoes[0] <= start && back.prev == nil && back.entry == nil // it went further than the history does
+	switch isTaken := len(w.taken) > 0 && (len(w.blockers) == 0 || w.blockers[0].Revision < w.taken[0].Revision); {
+	case isTaken && (p.live(back.after) == p.live(v.after) || isLost):
+		v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
+		for _, between := range slices.Backward(w.blockers) { // they remain as decisions
+			v.restored = &version{entry: between.entry, trail: v.trail, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
 		}
+	case isTaken || v.before != v.after: // it may have reverted changes that were not read
+		p.readFrom(v.trail, v.Undoes[0])
+	}
+}
+
+// readFrom has the next pass read a record's history from a revision on.
+func (p *Plan) readFrom(t *trail, revision uint64) {
+	_, start := p.State.HistoryStart()
+	if revision = max(revision, start+1); revision < t.since {
+		t.since, p.earliest, p.hasGrown = revision, min(p.earliest, revision), true
 	}
 }
 
@@ -170,9 +202,10 @@ type walk struct {
 	undo  *entry // an earlier undo, or nil for the planned one
 	stops bool   // at the first version that stands
 
-	taken    []*version // the newest first, like the next two
+	taken    []*version // the newest first, like the next three
 	standing []*version // the decisions that are neither selected nor undone
-	blockers []*version // those of them that came after a version that was taken
+	undos    []*version // that stand, and cancel out with what they have reverted
+	blockers []*version // the standing ones that came after a version that was taken
 }
 
 func (w *walk) selects(v *version) bool {
@@ -183,31 +216,23 @@ func (w *walk) selects(v *version) bool {
 	return found
 }
 
-func (w *walk) isUndone(v *version) bool {
-	return v.undoneAt != 0 && (w.undo == nil || v.undoneAt < w.undo.Revision)
-}
-
 // rewind returns the version from before those that it takes.
-func (w *walk) rewind(head *version) *version { return w.rewindFrom(head, never) }
-
-// rewindFrom is rewind below versions of which the oldest that is reverted has a revision.
-func (w *walk) rewindFrom(head *version, reverted uint64) (result *version) {
+func (w *walk) rewind(head *version) (result *version) {
 	result = head
 	passed := len(w.standing) // standing[passed:] came after the next version that is taken
 	for v := head; v != nil && w.Budget.Spend(1); v = v.prev {
-		for v.restored != nil && !w.selects(v) && !v.isSelected && !w.isUndone(v) {
-			v, reverted = v.restored, min(reverted, v.reverted)
+		for v.restored != nil && !w.selects(v) {
+			w.undos, v = append(w.undos, v), v.restored
 		}
 		switch {
 		case v.entry == nil:
 		case v.carried != nil:
-			return w.rewindMove(v, result, slices.Clone(w.standing[passed:]), reverted)
+			return w.rewindMove(v, result, slices.Clone(w.standing[passed:]))
 		case v.before == v.after && (w.selects(v) || v.undoneAt != 0 || v.isUndo()):
-		// An undo had nothing to write for this record. The version is in effect again if what had overwritten it then is reverted.
-		case w.isUndone(v) && (!w.selects(v) || reverted > v.undoneAt):
 		case w.selects(v):
 			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
-			result, passed, reverted = marked(v.prev, v.before), len(w.standing), v.Revision
+			result, passed = marked(v.prev, v.before), len(w.standing)
+		case v.undoneAt != 0 && (w.undo == nil || v.undoneAt < w.undo.Revision): // by an undo that found it overwritten
 		case w.stops:
 			return result
 		default:
@@ -218,35 +243,31 @@ func (w *walk) rewindFrom(head *version, reverted uint64) (result *version) {
 }
 
 // rewindMove rewinds both records that a move has joined. For the one that it found, a move that brings an unselected one is a later change.
-func (w *walk) rewindMove(v, otherwise *version, above []*version, reverted uint64) *version {
+func (w *walk) rewindMove(v, otherwise *version, above []*version) *version {
 	none := len(w.taken)
-	found := w.rewindFrom(v.prev, reverted)
+	found := w.rewind(v.prev)
 	ofFound := len(w.taken)
-	carried := w.rewindFrom(v.carried, reverted)
+	carried := w.rewind(v.carried)
 	isOverridden := len(w.taken) == ofFound && w.live(carried.after).exists()
 	if len(w.taken) == none || isOverridden && w.stops {
 		w.taken = w.taken[:none]
 		return otherwise
 	}
 	if w.blockers = append(w.blockers, above...); isOverridden {
-		w.blockers = append(w.blockers, v)
-		return found
+		if w.blockers = append(w.blockers, v); none == 0 { // otherwise it would look as if the undo of the later change lost nothing
+			return found
+		}
 	}
 	return joined(v.entry, carried, found)
 }
 
-// valueBefore returns the value from before a revision. What an earlier attempt at this undo has restored counts as if it had always been so.
-func (p *Plan) valueBefore(v *version, revision uint64) (found value) {
+// valueBefore returns the value from before a revision.
+func valueBefore(v *version, revision uint64) (found value) {
 	for found = v.after; v != nil && (v.entry == nil || v.Revision >= revision); v = v.prev {
-		switch {
-		case v.carried != nil:
-			return joined(nil, marked(nil, p.valueBefore(v.carried, revision)), marked(nil, p.valueBefore(v.prev, revision))).after
-		case v.restored != nil && p.selected[v.reverted]:
-			return p.valueBefore(v.restored, revision)
-		case v.entry == nil:
+		if v.carried != nil {
+			return joined(nil, marked(nil, valueBefore(v.carried, revision)), marked(nil, valueBefore(v.prev, revision))).after
+		} else if found = v.before; v.entry == nil {
 			found = v.after
-		default:
-			found = v.before
 		}
 	}
 	return found

@@ -44,8 +44,8 @@ type Plan struct {
 	OtherProjects []string
 	Revision      uint64 // at which it was made
 
-	selected map[uint64]bool
-	oldest   uint64
+	selected         map[uint64]bool
+	oldest, earliest uint64 // the first revision that is selected, and the first that is read
 	// blocked are the selected entries whose moves cannot be undone. They stay, and so they are later changes for the others.
 	blocked map[uint64]*changesv1.Conflict
 	trails  map[uint64]*trail // by the hash of the record, or the next free number
@@ -68,14 +68,23 @@ type entry struct {
 	// undoneAt is the revision of the undo that has reverted it completely, if that stands. wasUndone also counts those that do not.
 	undoneAt  uint64
 	wasUndone bool
-	moves     []Move // that a selected entry made
-	isTaken   bool   // it has a change that is in effect
-	isIdle    bool   // its undo has nothing to write, but has to be recorded
-	isPartial bool   // some of it stays
-	units     int    // that revert it, and are not written yet
+	moves     []Move   // that a selected entry made
+	isListed  bool     // an undo has reverted some of it
+	changed   []*trail // if it is listed
+	isTaken   bool     // it has a change that is in effect
+	isIdle    bool     // its undo has nothing to write for some record, but is worth recording
+	isSilent  bool     // it is only marked as undone, and the response does not list it
+	isDenied  bool     // the caller may not record that
+	isPartial bool     // some of it stays
+	units     int      // that revert it, and are not written yet
 }
 
 func (e *entry) isUndo() bool { return len(e.Undoes) > 0 }
+
+func (e *entry) undoesPartly(revision uint64) bool {
+	_, found := slices.BinarySearch(e.UndoesPartly, revision)
+	return found
+}
 
 func newestFirst(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) }
 
@@ -87,15 +96,16 @@ func (r *Request) Plan() (*Plan, error) {
 	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
 	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
 	incomplete := p.selectEntries(q.HistoryQuery)
+	p.earliest = p.oldest
 	for read, blocked := -1, 0; r.Budget.Err() == nil; {
 		related, bytes := p.search(q)
-		if bytes != read || len(p.under) > 0 && p.hasGrown || len(p.blocked) > blocked {
+		if bytes != read || p.hasGrown || len(p.blocked) > blocked {
 			read, blocked = bytes, len(p.blocked)
 			p.Conflicts, p.listed, p.limits = slices.Clone(incomplete), map[string]bool{}, limits{}
 			if err := p.read(related, q); err != nil {
 				return nil, err
 			}
-		} else if p.resolve(); len(p.blocked) == blocked {
+		} else if p.resolve(); len(p.blocked) == blocked && !p.hasGrown {
 			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}

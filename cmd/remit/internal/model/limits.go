@@ -2,6 +2,22 @@ package model
 
 import "slices"
 
+// holdBack keeps the edits that would give access whose limit stays lifted. It returns the moves that could only be undone in part then.
+func (u *Undo) holdBack() (blocked []*command) {
+	for _, e := range slices.SortedStableFunc(slices.Values(u.edits), func(a, b *edit) int { return int(a.phase() - b.phase()) }) {
+		if e.stays || e.have == e.want || !u.isHeldBack(e) {
+			continue
+		}
+		u.keep(e, HeldBack)
+		for _, c := range e.reverts {
+			if slices.ContainsFunc(c.moves, func(m move) bool { return m.concerns(e.item) }) {
+				blocked = append(blocked, c)
+			}
+		}
+	}
+	return blocked
+}
+
 // isHeldBack reports whether an edit would give access whose limit stays lifted.
 func (u *Undo) isHeldBack(e *edit) bool {
 	gives := e.phase() >= linking || e.item.Kind == Role && widens(e.item.What, e.want, e.have)

@@ -1,13 +1,16 @@
 package model
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 type move struct{ from, to string }
 
 // blockedMoves returns the selected commands with a move that cannot be undone. Its inverse carries back only what it carried, so a later
 // change at either end would be left behind, or fall on the wrong resource.
 func (u *Undo) blockedMoves(walks map[Item]*walk) (blocked []*command) {
-	for _, c := range u.window {
+	for _, c := range u.commands {
 		if u.selected[c.number] && slices.ContainsFunc(c.moves, func(m move) bool { return u.isBlocked(c, m, walks) }) {
 			blocked = append(blocked, c)
 		}
@@ -16,25 +19,35 @@ func (u *Undo) blockedMoves(walks map[Item]*walk) (blocked []*command) {
 }
 
 func (u *Undo) isBlocked(c *command, m move, walks map[Item]*walk) bool {
-	isBlocked := slices.ContainsFunc(u.window, func(later *command) bool {
+	isBlocked := slices.ContainsFunc(u.commands, func(later *command) bool {
 		overlaps := func(path string) bool { return Overlap(path, m.from) || Overlap(path, m.to) }
 		return later.number > c.number && u.stands(later) &&
 			(later.Verb == RemovedResource && overlaps(later.From) || later.Verb == Moved && (overlaps(later.From) || overlaps(later.To)))
 	})
 	isPending := false
 	for i, w := range walks {
-		isBlocked = isBlocked || m.concerns(i) && slices.ContainsFunc(w.standing, func(v *version) bool {
-			return v.removal == "" && v.number > c.number && (v.before != v.after || len(w.taken) > 0)
+		isBlocked = isBlocked || m.concerns(i) && slices.ContainsFunc(slices.Concat(w.standing, w.undos), func(v *version) bool {
+			_, isOwn := v.undoes[c.number]
+			cancelsOut := v.restored != nil && (v.reverted > c.number || u.isAttempt(v))
+			return v.removal == "" && v.number > c.number && (v.before != v.after || len(w.taken) > 0) && !isOwn && !cancelsOut
 		})
-		n, e := slices.IndexFunc(w.taken, func(v *version) bool { return v.command == c && m.concerns(v.item) }), u.editOf(i)
-		if n < 0 {
-			continue
+		// A second attempt comes to the same conclusion as the first.
+		story, have := u.stories[i], u.now[i]
+		for ; story.prev != nil && u.isAttempt(story); story = story.prev {
+			have = story.before.at(u.Now)
 		}
-		isPending = isPending || e != nil && e.have != e.want
-		// An undo can have taken the item back further, together with a change from before the move.
-		isBlocked = isBlocked || e != nil && e.stays || n == 0 && w.taken[0].item == i && w.taken[0].after.at(u.Now) != u.now[i]
+		first := u.decide(story, have)
+		if have != first.want && slices.ContainsFunc(first.taken, func(v *version) bool { return v.command == c && m.concerns(v.item) }) {
+			isPending, isBlocked = true, isBlocked || len(first.blockers) > 0
+		}
 	}
-	return isBlocked && isPending
+	return isBlocked && isPending && u.undoneBy[c.number] == 0
+}
+
+// isAttempt reports whether an undo has made a version that reverted only selected commands.
+func (u *Undo) isAttempt(v *version) bool {
+	return v.command != nil && v.Verb == Undid && !u.asked[v.number] &&
+		!slices.ContainsFunc(slices.Collect(maps.Keys(v.undoes)), func(number int) bool { return !u.asked[number] })
 }
 
 // concerns reports whether an item is at an end of a move, or is a closed resource that the move has entered or left.

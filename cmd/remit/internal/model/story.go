@@ -1,9 +1,6 @@
 package model
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // A version is a value of an item, and the command that decided on it. The versions before it are the item's story.
 type version struct {
@@ -36,7 +33,7 @@ func (u *Undo) stands(c *command) bool { return !u.selected[c.number] && u.undon
 func (u *Undo) findUndone() {
 	u.undoneBy, u.wasUndone = map[int]int{}, map[int]bool{}
 	reverted := map[int]bool{}
-	for _, undo := range slices.Backward(u.window) {
+	for _, undo := range slices.Backward(u.commands) {
 		for number, completely := range undo.undoes {
 			u.wasUndone[number], reverted[number] = u.wasUndone[number] || completely, reverted[number] || u.stands(undo)
 			if completely && u.stands(undo) && !reverted[undo.number] {
@@ -49,7 +46,7 @@ func (u *Undo) findUndone() {
 // tellStories returns the story of each item, under the name that it has now.
 func (u *Undo) tellStories() map[Item]*version {
 	stories := map[Item]*version{}
-	for _, c := range u.window {
+	for _, c := range u.commands {
 		if u.stands(c) && (c.Verb == Moved || c.Verb == Renamed) {
 			relocate(stories, c)
 		} else {
@@ -66,7 +63,7 @@ func (u *Undo) tellStories() map[Item]*version {
 				again.prev = story
 				story = new(again)
 			}
-			if story.command != c && c.Verb == Undid && isMerged(story) { // it can have reverted one item, which the other hides
+			if story.command != c && c.Verb == Undid { // the changes of the item can have cancelled out, or a merge hid them
 				if again.prev = story; u.decided(&again).restored != nil {
 					story = new(again)
 				}
@@ -117,11 +114,14 @@ func relocate(stories map[Item]*version, c *command) {
 
 // decided notes where a version has gone back to, if an undo made it.
 func (u *Undo) decided(v *version) *version {
-	if v.Verb == Undid {
-		w := walk{Undo: u, earlier: v.command, stops: true}
-		back := w.rewind(v.prev, math.MaxInt)
-		if len(w.taken) > 0 && (back.after.at(u.Now) == v.after.at(u.Now) || back.command == nil && back.prev == nil) {
-			v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number
+	if v.Verb != Undid || u.selected[v.number] {
+		return v
+	}
+	w := walk{Undo: u, earlier: v.command, stops: v.before != v.after}
+	if back := w.rewind(v.prev); w.takesLatest() && back.after.at(u.Now) == v.after.at(u.Now) {
+		v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number
+		for _, between := range slices.Backward(w.blockers) { // they remain as decisions
+			v.restored = &version{command: between.command, item: v.item, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
 		}
 	}
 	return v
@@ -133,11 +133,13 @@ type walk struct {
 	earlier *command // that undo, or nil for the one that is being decided
 	stops   bool     // at the first version that stands
 
-	taken    []*version // the newest first, like the next two
-	standing []*version
-	blockers []*version // the standing ones that came after one that was taken
-	skipped  bool       // something that was undone
-	followed Verb       // which has carried a version that was taken
+	taken     []*version // the newest first, like the next two
+	standing  []*version
+	blockers  []*version // the standing ones that came after one that was taken
+	want      Expiry     // what it comes to
+	rewoundTo int        // the command from before which the item gets its value, if nothing stands in the way
+	undos     []*version // that cancel out with what they have reverted
+	followed  Verb       // which has carried a version that was taken
 }
 
 func (w *walk) selects(v *version) bool {
@@ -148,28 +150,32 @@ func (w *walk) selects(v *version) bool {
 	return is
 }
 
+// takesLatest reports whether the latest decision about an item is among those that the walk has taken.
+func (w *walk) takesLatest() bool {
+	return len(w.taken) > 0 && (len(w.blockers) == 0 || w.blockers[0].number < w.taken[0].number)
+}
+
 func (w *walk) isUndone(v *version) bool {
 	by := w.undoneBy[v.number]
 	return by != 0 && (w.earlier == nil || by < w.earlier.number)
 }
 
-// rewind returns the story as it was before the versions that it takes. reverted is the oldest later command that is taken back.
-func (w *walk) rewind(story *version, reverted int) *version {
+// rewind returns the story as it was before the versions that it takes.
+func (w *walk) rewind(story *version) *version {
 	result, passed := story, len(w.standing)
 	for v := story; v != nil; v = v.prev {
-		for v.restored != nil && !w.selects(v) && !w.selected[v.number] && !w.isUndone(v) {
-			v, reverted, w.skipped = v.restored, min(reverted, v.reverted), true
+		for v.restored != nil && !w.selects(v) {
+			w.undos, v = append(w.undos, v), v.restored
 		}
 		switch {
 		case v.command == nil:
 		case v.carried != nil:
-			return w.rewindBoth(v, result, slices.Clone(w.standing[passed:]), reverted)
+			return w.rewindBoth(v, result, slices.Clone(w.standing[passed:]))
 		case v.before == v.after && w.selects(v):
-		// An undo had nothing to write for this item. The version is in effect again if what had overwritten it then is taken back.
-		case w.isUndone(v) && (!w.selects(v) || reverted > w.undoneBy[v.number]):
 		case w.selects(v):
 			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
-			result, passed, reverted = noted(v.prev, v.before), len(w.standing), v.number
+			result, passed = noted(v.prev, v.before), len(w.standing)
+		case w.isUndone(v): // by an undo that found it overwritten
 		case w.stops:
 			return result
 		default:
@@ -180,19 +186,20 @@ func (w *walk) rewind(story *version, reverted int) *version {
 }
 
 // rewindBoth rewinds two stories that have merged. An unselected item that was carried onto a selected one is a later change of that.
-func (w *walk) rewindBoth(v, otherwise *version, later []*version, reverted int) *version {
+func (w *walk) rewindBoth(v, otherwise *version, later []*version) *version {
 	none := len(w.taken)
-	found := w.rewind(v.prev, reverted)
+	found := w.rewind(v.prev)
 	ofFound := len(w.taken)
-	carried := w.rewind(v.carried, reverted)
+	carried := w.rewind(v.carried)
 	isOverridden := len(w.taken) == ofFound && carried.after.at(w.Now) != Absent
 	if len(w.taken) == none || isOverridden && w.stops {
 		w.taken = w.taken[:none]
 		return otherwise
 	}
 	if w.blockers = append(w.blockers, later...); isOverridden {
-		w.blockers = append(w.blockers, v)
-		return found
+		if w.blockers = append(w.blockers, v); none == 0 {
+			return found
+		}
 	}
 	if len(w.taken) > ofFound {
 		w.followed = v.Verb
@@ -200,23 +207,14 @@ func (w *walk) rewindBoth(v, otherwise *version, later []*version, reverted int)
 	return merged(v.command, carried, found)
 }
 
-func isMerged(story *version) bool {
-	return story != nil && (story.carried != nil || isMerged(story.prev))
-}
-
-// valueBefore returns what a story says about the time before the command with a number, apart from earlier attempts at this undo.
-func (u *Undo) valueBefore(story *version, number int) (value Expiry) {
+// valueBefore returns what a story says about the time before the command with a number.
+func valueBefore(story *version, number int) (value Expiry) {
 	value = story.after
 	for v := story; v != nil && (v.command == nil || v.number >= number); v = v.prev {
-		switch {
-		case v.carried != nil:
-			return max(u.valueBefore(v.carried, number), u.valueBefore(v.prev, number))
-		case v.restored != nil && u.selected[v.reverted]:
-			return u.valueBefore(v.restored, number)
-		case v.command == nil:
+		if v.carried != nil {
+			return max(valueBefore(v.carried, number), valueBefore(v.prev, number))
+		} else if value = v.before; v.command == nil {
 			value = v.after
-		default:
-			value = v.before
 		}
 	}
 	return value

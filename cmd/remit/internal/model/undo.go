@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 )
 
@@ -55,20 +54,20 @@ type Undo struct {
 	Outcomes  []Outcome
 	Conflicts []string
 
-	now       State      // before the undo, with the dormant grants
-	window    []*command // from the oldest selected one on
-	selected  map[int]bool
-	undoneBy  map[int]int
-	wasUndone map[int]bool // at some time
-	stories   map[Item]*version
-	edits     []*edit // the newest first
+	now             State        // before the undo, with the dormant grants
+	asked, selected map[int]bool // the second lacks the moves that stay
+	undoneBy        map[int]int
+	wasUndone       map[int]bool // at some time
+	stories         map[Item]*version
+	edits           []*edit    // the newest first
+	idle            []*command // whose changes have cancelled out or expired. That is worth recording, or they would conflict with earlier ones
 }
 
 // An edit is what an undo has to do for one item.
 type edit struct {
 	*walk
 	item       Item
-	have, want Expiry
+	have       Expiry
 	reverts    []*command // the newest first
 	with       []*edit    // which are made together with it, or not at all
 	isReplaced bool       // it is a group, and its name has had another one since
@@ -82,27 +81,31 @@ func (e *edit) gives() bool {
 // Undo undoes the commands with some numbers, as the command with another number. The project stays as it is.
 func (p *Project) Undo(number int, undone []int) *Undo {
 	u := &Undo{Project: *p, now: p.stored(), selected: map[int]bool{}}
-	for _, c := range p.commands {
-		if u.selected[c.number] = slices.Contains(undone, c.number); u.selected[c.number] || u.window != nil {
-			u.window = append(u.window, c)
-		}
+	for _, n := range undone {
+		u.selected[n] = true
 	}
+	u.asked = maps.Clone(u.selected)
 	var blocked []*command // they stay, and so they are later changes for the others
 	for {
-		u.Outcomes, u.Conflicts, u.edits = nil, nil, nil
+		u.Outcomes, u.Conflicts, u.edits, u.idle = nil, nil, nil, nil
 		u.findUndone()
 		u.stories = u.tellStories()
 		walks := map[Item]*walk{}
 		for _, i := range slices.SortedFunc(maps.Keys(u.stories), compareItems) {
-			walks[i] = &walk{Undo: u}
-			if back := walks[i].rewind(u.stories[i], math.MaxInt); len(walks[i].taken) > 0 {
-				u.fold(i, walks[i], back.after.at(u.Now))
+			if walks[i] = u.decide(u.stories[i], u.now[i]); u.asked[u.stories[i].reverted] { // by an earlier attempt
+				walks[i].rewoundTo = u.stories[i].reverted
+			}
+			if len(walks[i].taken) > 0 {
+				u.fold(i, walks[i])
 			}
 		}
 		more := u.blockedMoves(walks)
-		if blocked = append(blocked, more...); len(more) == 0 {
+		if len(more) == 0 {
 			u.joinLinks(walks)
-			u.keepUsed()
+			u.keepUsed(walks)
+			more = u.holdBack()
+		}
+		if blocked = append(blocked, more...); len(more) == 0 {
 			u.write(number, walks)
 			break
 		}
@@ -111,7 +114,9 @@ func (p *Project) Undo(number int, undone []int) *Undo {
 		}
 	}
 	for _, c := range blocked {
-		u.conflict(MoveOverlapped, c.moves)
+		if u.undoneBy[c.number] == 0 {
+			u.conflict(MoveOverlapped, c.moves)
+		}
 	}
 	return u
 }
@@ -143,16 +148,28 @@ func (u *Undo) editOf(i Item) *edit {
 	return nil
 }
 
+// decide walks back through the story of an item with a value. If the selected changes since the last decision of others lead to the same
+// value as all of them, that decision has reverted the earlier ones, and is not in the way.
+func (u *Undo) decide(story *version, have Expiry) *walk {
+	w, latest := &walk{Undo: u}, walk{Undo: u, stops: true}
+	w.want = w.rewind(story).after.at(u.Now)
+	isAnotherGroup := w.want != Absent && slices.ContainsFunc(w.blockers, (*version).createsGroup)
+	if latest.rewind(story).after.at(u.Now) == w.want && len(latest.taken) > 0 && have != w.want && !isAnotherGroup {
+		w.blockers = nil
+	}
+	return w
+}
+
+func (v *version) createsGroup() bool { return v.item.Kind == Group && v.before < v.after }
+
 // fold adds the edit that gives an item the value from before the versions that a walk has taken.
-func (u *Undo) fold(i Item, w *walk, want Expiry) {
-	e, taken, blockers := &edit{walk: w, item: i, have: u.now[i], want: want}, w.taken, w.blockers
-	isNewGroup := func(v *version) bool { return i.Kind == Group && want != Absent && v.before < v.after }
+func (u *Undo) fold(i Item, w *walk) {
+	e, want, taken, blockers := &edit{walk: w, item: i, have: u.now[i]}, w.want, w.taken, w.blockers
+	isNewGroup := func(v *version) bool { return want != Absent && v.createsGroup() }
 	isAnother := slices.ContainsFunc(blockers, isNewGroup)
 	e.isReplaced = isAnother || slices.ContainsFunc(taken, func(v *version) bool { return isNewGroup(v) && v.Verb != Undid })
-	// If the selected changes since the last decision of others lead to the same value, that decision has reverted the earlier ones.
-	latest := walk{Undo: u, stops: true}
-	if back := latest.rewind(u.stories[i], math.MaxInt); back.after.at(u.Now) == want && want != e.have && !isAnother && len(blockers) > 0 && len(latest.taken) > 0 {
-		taken, blockers = latest.taken, nil
+	if len(blockers) == 0 || e.have == want && w.takesLatest() {
+		w.rewoundTo = taken[len(taken)-1].number
 	}
 	for _, v := range taken {
 		e.reverts = append(e.reverts, v.command)
@@ -162,11 +179,15 @@ func (u *Undo) fold(i Item, w *walk, want Expiry) {
 	u.note(NothingToDo, isBack)
 	u.note(LeftExpired, isBack && want == Absent && taken[len(taken)-1].before != Absent)
 	switch removal := slices.IndexFunc(blockers, func(v *version) bool { return v.removal != "" }); {
+	case len(blockers) > 0 && !slices.ContainsFunc(taken, func(v *version) bool { return u.undoneBy[v.number] == 0 }):
+		return // an earlier undo has skipped it
 	case isAnother:
 		u.keep(e, GroupReplaced)
-	case isBack && (len(taken) == 1 || taken[0].Verb == Undid) && (len(blockers) > 0 || u.stories[i].carried == nil):
-		return // something else has brought it back, and not the selected commands between them
 	case isBack:
+		if (len(taken) > 1 || len(blockers) == 0) && (taken[0].Verb != Undid || u.stories[i].carried != nil) {
+			u.idle = append(u.idle, e.reverts...)
+		}
+		return
 	case removal >= 0:
 		u.keep(e, blockers[removal].removal)
 	case len(blockers) > 0 && blockers[0].before == blockers[0].after:
@@ -180,7 +201,7 @@ func (u *Undo) fold(i Item, w *walk, want Expiry) {
 
 // keepUsed keeps a role that the undo would delete, if it was granted since and that stays. Likewise a group that has got members. The
 // grants to its name do not need a group, but must not go to the members of another one.
-func (u *Undo) keepUsed() {
+func (u *Undo) keepUsed(walks map[Item]*walk) {
 	for _, definition := range u.edits {
 		if kind := definition.item.Kind; kind != Role && kind != Group || definition.have == Absent || definition.want != Absent && !definition.isReplaced {
 			continue
@@ -192,12 +213,15 @@ func (u *Undo) keepUsed() {
 			}
 		}
 		for i, story := range u.stories {
-			since, after := created, u.now[i]
+			after, before := u.now[i], valueBefore(story, min(created, cmp.Or(walks[i].rewoundTo, created)))
 			if e := u.editOf(i); e != nil && !e.stays {
-				since, after = min(since, e.reverts[len(e.reverts)-1].number), e.want
+				after = e.want
+			}
+			if definition.isReplaced {
+				before = max(before, valueBefore(story, definition.reverts[len(definition.reverts)-1].number))
 			}
 			matters := definition.item.Kind == Role || i.Kind == Member || definition.isReplaced
-			if !definition.stays && matters && i.uses(definition.item) && after > u.valueBefore(story, since).at(u.Now) {
+			if !definition.stays && matters && i.uses(definition.item) && after > before.at(u.Now) {
 				u.keep(definition, StillUsed)
 			}
 		}
@@ -236,11 +260,7 @@ func (u *Undo) write(number int, walks map[Item]*walk) {
 	for _, e := range u.edits {
 		isJoined := slices.ContainsFunc(u.edits, func(other *edit) bool { return slices.Contains(other.with, e) })
 		if !e.stays && e.have == e.want {
-			for _, c := range e.reverts {
-				if !u.wasUndone[c.number] {
-					undo.undoes[c.number] = true // its changes and others cancel out
-				}
-			}
+			u.idle = append(u.idle, e.reverts...)
 		} else if !e.stays && !isJoined {
 			todo = append(todo, e)
 		}
@@ -300,32 +320,34 @@ func (u *Undo) noteMade(e *edit, next State) {
 	u.note(Redone, e.reverts[0].Verb == Undid)
 	u.note(FollowedMove, e.followed == Moved)
 	u.note(FollowedRename, e.followed == Renamed)
-	u.note(PassedUndone, e.skipped)
+	u.note(PassedUndone, len(e.undos) > 0)
 	u.note(ChangedDormant, e.item.Kind == Grant && !next.Defines(State{e.item: Never}) && !u.now.Defines(State{e.item: Never}))
 	u.note(Relinked, e.item.Kind == Link)
 	u.note(MovedAgain, len(e.with) > 0)
 }
 
-// finish says which commands an undo has reverted, and how far, and records it unless there are none.
+// finish says which commands an undo has reverted, and how far, and records it unless there was nothing to do.
 func (u *Undo) finish(undo *command, walks map[Item]*walk) {
-	for _, c := range slices.Backward(u.window) {
-		isTaken := slices.ContainsFunc(slices.Collect(maps.Values(walks)), func(w *walk) bool {
-			return slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c })
-		})
-		if u.selected[c.number] && !isTaken && !u.wasUndone[c.number] && c.Verb != Undid {
-			undo.undoes[c.number] = true // what it did is gone, but it would still conflict with the undo of an earlier command
-		}
+	hasWork := len(undo.undoes) > 0
+	for _, c := range slices.Backward(u.commands) {
+		isPartial := slices.ContainsFunc(u.edits, func(e *edit) bool { return e.stays && slices.Contains(e.reverts, c) })
 		if !undo.undoes[c.number] {
-			continue
+			if !u.selected[c.number] || isPartial || u.undoneBy[c.number] != 0 {
+				continue
+			}
+			isTaken := slices.ContainsFunc(slices.Collect(maps.Values(walks)), func(w *walk) bool {
+				return slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c })
+			})
+			hasWork = hasWork || !u.wasUndone[c.number] && (slices.Contains(u.idle, c) || !isTaken && c.Verb != Undid)
 		}
+		undo.undoes[c.number] = !isPartial || c.moves != nil
 		for _, m := range c.moves {
 			if back := (move{m.to, m.from}); !slices.Contains(undo.moves, back) {
 				undo.moves = append(undo.moves, back)
 			}
 		}
-		undo.undoes[c.number] = c.moves != nil || !slices.ContainsFunc(u.edits, func(e *edit) bool { return e.stays && slices.Contains(e.reverts, c) })
 	}
-	if len(undo.undoes) > 0 {
+	if hasWork {
 		u.add(undo)
 	}
 }
