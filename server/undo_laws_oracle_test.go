@@ -172,6 +172,7 @@ type lawStep struct {
 	undoes   lawSteps   // that an undo has reverted without a conflict
 	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
 	skipped  []lawSteps // by record: the later steps that had brought it back to its earlier value, so that the undo skipped changes
+	passed   []lawSteps // by record: the steps between those that it reverted, whose effect is gone with them
 	masked   []lawSteps // by record: the moves that it had followed, if the undo did not change it
 }
 
@@ -267,7 +268,6 @@ type lawOracle struct {
 
 func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*changesv1.Conflict, got lawSnapshot) *lawOracle {
 	o := &lawOracle{lawProject: p, lawHistory: h, asked: selected, have: h.now(), got: slices.Clone(got)}
-	o.dropDisplacedRoles()
 	for _, c := range conflicts {
 		i := h.stepAt(c.Revision)
 		if i < 0 {
@@ -277,17 +277,19 @@ func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*
 		}
 		o.listed |= 1 << i
 	}
-	return o.selecting(selected)
+	o = o.selecting(selected)
+	o.ignoreDisplacedRoles()
+	return o
 }
 
-// dropDisplacedRoles covers a role that the undo has deleted to give an earlier one its name back. That comes before the edits of those that
-// include it, so they keep it for its return, as after any other deletion.
-func (o *lawOracle) dropDisplacedRoles() {
+// ignoreDisplacedRoles covers a role that the undo has deleted to give another one its name back. That comes before the edits of other
+// roles, and no command can add a deleted role to those or remove it.
+func (o *lawOracle) ignoreDisplacedRoles() {
 	for i, r := range o.records {
 		isDisplaced := slices.ContainsFunc(o.got, func(v lawValue) bool { return v.name == o.have[i].name })
-		for j := range o.got {
-			if r.kind == fsm.TypeRole && o.have[i].exists() && !o.got[i].exists() && isDisplaced && o.got[j] != o.have[j] {
-				o.got[j].includes &^= 1 << r.role
+		for j, f := range o.fates {
+			if r.kind == fsm.TypeRole && o.have[i].exists() && !o.got[i].exists() && isDisplaced && f.selected != 0 && f.later == 0 && o.got[j].exists() {
+				o.got[j].includes ^= (o.got[j].includes ^ f.want.includes) & (1 << r.role)
 			}
 		}
 	}
@@ -362,11 +364,16 @@ func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
 		return f
 	}
 	if s.reverted != nil && !o.selected.has(i) {
+		cancelled |= s.passed[record] & o.selected
 		if s.skipped[record] != 0 && s.before[record] == s.after[record] {
 			skipped |= s.reverted[record]
 		}
 		if s.before[record] == s.after[record] && o.isStillSkipped(s, record) {
-			return o.fate(record, i-1, cancelled|s.reverted[record]&^o.selected, skipped)
+			f := o.fate(record, i-1, cancelled|s.reverted[record]&^o.selected, skipped)
+			if first := o.firstChange(s.reverted[record], record); f.selected != 0 && s.reverted[record].has(f.selected.first()) && first < f.selected.first() {
+				f.want = o.steps[first].before[record] // what was undone together goes together
+			}
+			return f
 		}
 		// An undo and what it reverted cancel, unless a selected change or move of the record lies between them.
 		f := o.fate(record, i-1, cancelled|s.reverted[record], skipped)
@@ -533,15 +540,19 @@ func (o *lawOracle) violation() (law, detail string) {
 			return law, fmt.Sprintf("%v is %v, and was %v before steps %v, with later steps %v", r, got, f.want, f.selected, f.later)
 		}
 	}
+	var moves lawSteps
+	var anyMayStay bool // then it is in the way of the others: the moves of a theme all share an end
 	for i, s := range o.steps {
 		if len(s.moves) == 0 || !o.asked.has(i) {
 			continue
 		}
-		if must, may := o.moveObstacles(i); o.listed.has(i) && may {
-			caused |= 1 << i
-		} else if must && !o.listed.has(i) {
+		must, may := o.moveObstacles(i)
+		if moves, anyMayStay = moves|1<<i, anyMayStay || may; must && !o.listed.has(i) {
 			return "law 4: a move is undone although its ends have changed", fmt.Sprint("step ", i+1)
 		}
+	}
+	if anyMayStay {
+		caused |= moves
 	}
 	if o.listed&^caused != 0 {
 		return "law 5: a conflict has no cause", fmt.Sprint("steps ", o.listed&^caused)
@@ -798,6 +809,9 @@ func (o *lawOracle) step(revision uint64) *lawStep {
 			reverted = o.cancellingOut(o.selected&^kept, i)
 		}
 		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later.after(max(bits.Len(uint(f.selected))-1, 0)))
+		if s.passed = append(s.passed, 0); o.got[i] == f.want && s.skipped[i] == 0 {
+			s.passed[i] = f.later
+		}
 		if s.masked = append(s.masked, 0); o.got[i] == o.have[i] {
 			s.masked[i] = f.moved
 		}

@@ -19,7 +19,7 @@ type place struct {
 	*unit
 }
 
-// maxPlaces is how many places are told apart.
+// maxPlaces is how many places are told apart. Any more stand for the whole project.
 const maxPlaces = 100
 
 func (p *Plan) addLimit(u *unit) {
@@ -40,16 +40,12 @@ func (p *Plan) addLimit(u *unit) {
 		names, uris = []string{u.ID.String()}, []string{p.Project.ScopeOf(u.have.definition().name)}
 	}
 	for _, name := range names {
-		if p.byName == nil {
-			p.byName = map[string]*unit{}
-		}
 		p.byName[name] = u
 	}
 	for _, uri := range uris {
-		if len(p.byPlace) >= maxPlaces {
-			p.byPlace, uri = p.byPlace[:maxPlaces], ""
+		if len(p.byPlace) <= maxPlaces {
+			p.byPlace = append(p.byPlace, place{uri, u})
 		}
-		p.byPlace = append(p.byPlace, place{uri, u})
 	}
 }
 
@@ -85,6 +81,9 @@ func (p *Plan) limitOf(u *unit) *unit {
 			_, included := p.Project.OwnOf(id)
 			seen[names[i]], names = true, append(names, mapped(included, fsm.ID.String)...)
 		}
+	}
+	if len(p.byPlace) > maxPlaces {
+		return p.byPlace[maxPlaces].unit
 	}
 	for _, at := range p.byPlace {
 		isInside := at.Type == fsm.TypeResource && isWithin(reach, at.On) && (reach != at.On || u.phase != linking)

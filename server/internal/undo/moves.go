@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -223,8 +222,21 @@ func (z zones) around(r fsm.Record) (moves []*selectedMove) {
 	return moves
 }
 
-// checkMoves notes what the walk through a record's versions means for the selected moves.
-func (p *Plan) checkMoves(t *trail, w *walk) {
+// checkMoves notes what the walk through a record's versions means for the selected moves. After an interruption, it has to come to the
+// same conclusion as before, so it also looks at the record as the first attempt found it.
+func (p *Plan) checkMoves(t *trail, w *walk, want value) {
+	p.checkMovesAt(t, w, p.stored(t) != want)
+	head, have := t.head, value{}
+	for ; head.prev != nil && p.isAttempt(head); head = head.prev {
+		have = p.live(head.before)
+	}
+	if head != t.head {
+		w, want = p.decide(head, have)
+		p.checkMovesAt(t, w, have != want)
+	}
+}
+
+func (p *Plan) checkMovesAt(t *trail, w *walk, differs bool) {
 	for _, m := range p.zones.around(t.Record) {
 		moved := m.entries[0].Revision
 		for _, v := range slices.Concat(w.standing, w.undos) {
@@ -234,24 +246,12 @@ func (p *Plan) checkMoves(t *trail, w *walk) {
 			}
 		}
 	}
-	if len(p.zones) == 0 {
-		return
-	}
-	// After an interruption, it has to come to the same conclusion as before.
-	head, have := t.head, p.stored(t)
-	for ; head.prev != nil && p.isAttempt(head); head = head.prev {
-		have = p.live(head.before)
-	}
-	first, want := p.decide(head, have)
-	for _, v := range first.taken {
+	for _, v := range w.taken {
 		for _, m := range p.zones.around(v.trail.Record) {
-			if !p.Budget.Spend(1) || len(v.moves) == 0 || v.undoneAt != 0 || !slices.Contains(m.entries, v.entry) {
-				continue
-			}
-			if m.isPending = m.isPending || have != want; have != want && len(first.blockers) > 0 {
-				m.blockedBy = max(m.blockedBy, first.blockers[0].Revision)
-			} else if t.unit != nil && t.unit.stays && t.unit.later == 0 {
-				m.blockedBy = max(m.blockedBy, 1)
+			if p.Budget.Spend(1) && differs && len(v.moves) > 0 && v.undoneAt == 0 && slices.Contains(m.entries, v.entry) {
+				if m.isPending = true; len(w.blockers) > 0 {
+					m.blockedBy = max(m.blockedBy, w.blockers[0].Revision)
+				}
 			}
 		}
 	}
@@ -266,8 +266,8 @@ func (p *Plan) isAttempt(v *version) bool {
 // keepMovesOf notes that the moves cannot be undone which have changed the record of a unit that stays.
 func (p *Plan) keepMovesOf(u *unit) {
 	for _, m := range p.zones.around(u.Record) {
-		if slices.ContainsFunc(u.entries, func(e *entry) bool { return slices.Contains(m.entries, e) }) {
-			m.isPending, m.blockedBy = true, max(m.blockedBy, cmp.Or(u.later, u.entries[0].Revision))
+		if slices.ContainsFunc(u.entries, func(e *entry) bool { return e.undoneAt == 0 && slices.Contains(m.entries, e) }) {
+			m.isPending, m.blockedBy = true, max(m.blockedBy, u.later, 1)
 		}
 	}
 }
@@ -277,7 +277,7 @@ func (p *Plan) keepMovesOf(u *unit) {
 func (p *Plan) blockMoves() (found bool) {
 	for o, removals := range p.removals {
 		for _, m := range append(p.zones.around(fsm.Record{On: o.on}), p.zones[zone{o.on, true}]...) {
-			if last := removals[len(removals)-1].Revision; p.Budget.Spend(1) && o.who == "" && last > m.entries[0].Revision {
+			if last := removals[len(removals)-1].Revision; p.Budget.Spend(1) && o.who == "" && o.on != "" && last > m.entries[0].Revision {
 				m.blockedBy = max(m.blockedBy, last)
 			}
 		}

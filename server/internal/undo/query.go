@@ -51,6 +51,9 @@ func (q *recordQuery) addWithOwners(r fsm.Record) {
 	for _, path := range homes(q.project, r) {
 		q.CausesNear(path)
 	}
+	for _, hash := range groupHashes(q.project, r) {
+		q.NoOps(hash)
+	}
 	q.Unscoped(fsm.TypeProvider)
 }
 

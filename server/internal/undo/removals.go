@@ -14,7 +14,8 @@ import (
 type owner struct {
 	who, on string
 	id      fsm.ID
-	isMoved bool // or renamed, and not removed
+	group   uint64 // the hash of one whose deletion found nothing
+	isMoved bool   // or renamed, and not removed
 }
 
 // noteRemovals notes what an entry has removed or moved. An undo takes only what it names.
@@ -32,6 +33,11 @@ func (p *Plan) noteRemovals(e *entry, all *fsm.Entry) {
 			add(owner{who: c.From, isMoved: true})
 		default:
 			add(owner{who: c.From, on: c.To})
+		}
+	}
+	for hash := range e.NoOps() {
+		if e.Call == fsm.KindDeleteGroup {
+			add(owner{group: hash})
 		}
 	}
 	for i := range all.Changes {
@@ -66,6 +72,16 @@ func homes(project *fsm.Project, r fsm.Record) []string {
 	return slices.DeleteFunc(paths, func(path string) bool { return path == "" })
 }
 
+// groupHashes returns those of the groups that a grant or membership names.
+func groupHashes(project *fsm.Project, r fsm.Record) (hashes []uint64) {
+	for _, name := range []string{r.Who, r.On} {
+		if r.Type != fsm.TypeGroup && strings.HasPrefix(name, fsm.GroupPrefix) {
+			hashes = append(hashes, fsm.Record{Type: fsm.TypeGroup, On: name}.Hash(project.ID))
+		}
+	}
+	return hashes
+}
+
 // pushRemovals adds to a trail the removals of its owners before a revision. A move counts too if the record cannot follow it: if it is a
 // link, or the plan was made before.
 func (p *Plan) pushRemovals(t *trail, before uint64) {
@@ -76,15 +92,18 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 	var found []*version
 	add := func(o owner, reason string, from uint64) {
 		all := p.removals[o]
-		i, _ := slices.BinarySearchFunc(all, from, func(e *entry, from uint64) int { return cmp.Compare(e.Revision, from) })
-		for ; p.Budget.Spend(1) && i < len(all) && all[i].Revision < before; i++ {
-			found = append(found, &version{entry: all[i], trail: t, before: t.head.after, after: t.head.after, removal: reason})
+		i, _ := slices.BinarySearchFunc(all, before, func(e *entry, before uint64) int { return cmp.Compare(e.Revision, before) })
+		if p.Budget.Spend(1) && i > 0 && all[i-1].Revision >= from { // the last one stands for all
+			found = append(found, &version{entry: all[i-1], trail: t, before: t.head.after, after: t.head.after, removal: reason})
 		}
 	}
 	owners := []owner{}
 	if t.Type == fsm.TypeGrant || t.Type == fsm.TypeMembership {
 		name := strings.TrimPrefix(t.Who, fsm.GroupPrefix)
 		owners = []owner{{who: t.Who}, {who: name[:strings.IndexByte(name, '/')+1]}, {id: t.ID}, {who: strings.TrimPrefix(t.On, t.path())}}
+	}
+	for _, hash := range groupHashes(p.Project, t.Record) {
+		owners = append(owners, owner{group: hash})
 	}
 	for _, home := range homes(p.Project, t.Record) {
 		for path := range pathsUp(home) {
@@ -104,10 +123,9 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 	slices.SortStableFunc(found, func(a, b *version) int { return newestFirst(b.entry, a.entry) })
 	for _, v := range found {
 		// A provider deletes a user in several commands, and the last does not conflict with the undo of the others.
-		if h := t.head; h.entry != nil && h.isSelected && h.Call == v.Call && (v.Call == fsm.KindDeletePushed || v.Call == fsm.KindDeleteProvider) {
-			v.entry = nil
+		if h := t.head; h.entry == nil || !h.isSelected || h.Call != v.Call || v.Call != fsm.KindDeletePushed && v.Call != fsm.KindDeleteProvider {
+			v.prev, t.head = h, v
 		}
-		v.prev, t.head = t.head, v
 	}
 }
 

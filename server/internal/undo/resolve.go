@@ -17,6 +17,7 @@ type unit struct {
 	named      *trail   // where the newest selected change found it, which the caller may see
 	entries    []*entry // that it reverts, the newest first
 	created    uint64   // the revision of the oldest of them that has created the record
+	older      []*entry // those beyond maxUnitEntries
 	with       []*unit  // that are written together with it
 	phase      phase
 	isDead     bool // it is a grant whose role or permission is deleted when it is written
@@ -59,7 +60,7 @@ func (p *Plan) keep(first *unit, reason string, later uint64, format string, val
 		p.conflict(first.entries[0], reason, later, "%s "+format, append([]any{what}, values...)...)
 	}
 	for _, u := range first.all() {
-		for _, e := range u.entries {
+		for _, e := range slices.Concat(u.entries, u.older) {
 			e.isPartial = true
 		}
 		u.stays, u.reason, u.later = true, reason, later
@@ -94,7 +95,10 @@ func (p *Plan) resolve() {
 		if len(w.taken) > 0 {
 			t.unit = p.fold(t, w, want)
 		}
-		if p.checkMoves(t, w); t.Type == fsm.TypeLink && len(w.standing) > 0 {
+		if len(p.zones) > 0 {
+			p.checkMoves(t, w, want)
+		}
+		if t.Type == fsm.TypeLink && len(w.standing) > 0 {
 			byOthers[t] = slices.DeleteFunc(w.standing, func(v *version) bool { return v.removal != "" })
 		}
 	}
@@ -119,8 +123,11 @@ func (p *Plan) resolve() {
 		return cmp.Or(cmp.Compare(a.phase, b.phase), a.rank()-b.rank(), newestFirst(a.entries[0], b.entries[0]))
 	})
 	for _, u := range p.units {
-		if p.isHeldBack(u) {
-			p.keepMovesOf(u)
+		p.isHeldBack(u)
+	}
+	for _, t := range p.all {
+		if t.unit != nil && t.unit.stays {
+			p.keepMovesOf(t.unit)
 		}
 	}
 	p.blockMoves()
@@ -157,7 +164,7 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 	if slices.ContainsFunc(blockers, func(v *version) bool { return v.carried != nil }) {
 		p.readFrom(t, 0) // what a move has carried onto it may have been undone
 	}
-	if len(blockers) == 0 || u.have == want && blockers[0].Revision < taken[0].Revision {
+	if len(blockers) == 0 || u.have == want && w.takesLatest() {
 		t.rewoundTo = taken[len(taken)-1].Revision
 	}
 	if len(blockers) == 0 && !want.exists() {
@@ -165,10 +172,10 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 	}
 	u.entries = slices.Compact(slices.SortedFunc(slices.Values(mapped(taken, func(v *version) *entry { return v.entry })), newestFirst))
 	switch isBack := u.have == want && !u.isReplaced; {
-	case t.isUnknown:
-		p.keep(u, historyIncomplete, 0, "was moved while its role or permission was deleted, which was not recorded then: revoke it manually")
 	case slices.ContainsFunc(taken, func(v *version) bool { return v.isFinal }):
 		p.keep(u, changedSince, 0, "")
+	case t.isUnknown:
+		p.keep(u, historyIncomplete, 0, "was moved while its role or permission was deleted, which was not recorded then: revoke it manually")
 	case len(blockers) > 0 && !slices.ContainsFunc(taken, func(v *version) bool { return v.undoneAt == 0 }):
 		return nil // an earlier undo has skipped it
 	case another >= 0:
@@ -177,7 +184,7 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 		// It is worth recording if the selected changes cancel out or have expired, so that they do not conflict with earlier ones.
 		isIdle := len(taken) > 1 || len(blockers) == 0
 		for _, e := range u.entries {
-			e.isIdle, e.isDenied = e.isIdle || isIdle && (!taken[0].isUndo() || t.head.carried != nil), e.isDenied || !p.mayCancel(e, t.path())
+			e.isIdle, e.isDenied = e.isIdle || isIdle && (!taken[0].isUndo() || t.head.carried != nil), e.isDenied || !p.mayCancel(e, t.Record)
 		}
 		return nil
 	case len(blockers) > 0:
@@ -281,9 +288,10 @@ var phases = map[fsm.RecordType][2]phase{
 // schedule gives a unit its phase. It returns false if there is nothing to write.
 func (p *Plan) schedule(u *unit) bool {
 	for _, e := range u.entries {
-		e.isIdle = e.isIdle || u.have == u.want || len(u.entries) > maxUnitEntries
+		e.isIdle, e.isDenied = e.isIdle || u.have == u.want || len(u.entries) > maxUnitEntries, e.isDenied || u.have == u.want && !p.mayCancel(e, u.Record)
 	}
-	if u.entries, u.phase = u.entries[:min(len(u.entries), maxUnitEntries)], phases[u.Type][0]; u.gives() {
+	n := min(len(u.entries), maxUnitEntries)
+	if u.entries, u.older, u.phase = u.entries[:n], u.entries[n:], phases[u.Type][0]; u.gives() {
 		u.phase = phases[u.Type][1]
 	}
 	if u.phase == defining && u.ID != (fsm.ID{}) && u.gives() && p.lastInexact >= u.last.Revision && !slices.ContainsFunc(u.last.Causes, func(c fsm.Cause) bool {
@@ -298,8 +306,10 @@ func (p *Plan) schedule(u *unit) bool {
 	_, isKept := p.State.Deletion(p.Project, u.ID)
 	exists := p.exists(u.ID)
 	existsLater := exists
-	if _, isSelected := p.definitions[u.ID]; isSelected && p.definitionOf(fsm.Record{ID: u.ID}) != nil {
-		existsLater = p.definitionOf(fsm.Record{ID: u.ID}).want.exists()
+	if _, isSelected := p.definitions[u.ID]; isSelected { // the search takes longer
+		if definition := p.definitionOf(fsm.Record{ID: u.ID}); definition != nil {
+			existsLater = definition.want.exists()
+		}
 	}
 	if u.isDead = u.gives() && !existsLater || !u.gives() && !exists; u.isDead && !u.gives() && !p.State.HasExactHistory() {
 		u.phase, u.isDead = revokingRestored, false
@@ -327,9 +337,12 @@ func (p *Plan) markIdle() {
 		}
 	}
 	for _, e := range slices.SortedFunc(maps.Values(p.entries), newestFirst) {
-		if !e.isSelected || isWritten[e] || e.isPartial || e.isDenied || e.undoneAt != 0 || e.Call == fsm.KindEndAccess {
-			continue
-		} else if e.isTaken || (e.isEvent || e.isEmpty) && p.mayCancel(e, p.pathOf(e)) {
+		hasMore := len(e.Causes) > 0 || len(slices.Collect(e.NoOps())) > 0 // than its changes
+		if e.isSelected && (hasMore && !e.isUndo() || !e.isTaken) && !p.mayCancel(e, p.subjectOf(e).Record) {
+			e.isPartial = true
+		}
+		isNoOp := e.undoneAt == 0 && e.Call != fsm.KindEndAccess && (e.isEvent || e.isEmpty)
+		if e.isSelected && !isWritten[e] && !e.isPartial && !e.isDenied && (e.isTaken || isNoOp) {
 			e.isSilent = !e.isEvent || e.wasUndone || !e.isIdle && (e.isTaken || e.isUndo())
 			idle, hasWork = append(idle, e), hasWork || !e.isSilent && p.State.HasExactHistory()
 		}

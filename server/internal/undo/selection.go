@@ -87,24 +87,23 @@ func (p *Plan) isKeyNewer(than int64) bool {
 // requireEvents fails if the caller has named a revision that it cannot see. That of a no-op is no event, but a conflict can name it.
 func (p *Plan) requireEvents() error {
 	for _, revision := range p.Revisions {
-		if e := p.entries[revision]; e == nil || !p.selected[revision] || !e.isEvent && (!e.isEmpty || !p.maySee(p.pathOf(e))) {
+		if e := p.entries[revision]; e == nil || !p.selected[revision] || !e.isEvent && (!e.isEmpty || !p.maySee(p.subjectOf(e).path())) {
 			return problem.EventNotFound.With(revision)
 		}
 	}
 	return nil
 }
 
-// pathOf returns the resource that an entry without changes is about, if that is known.
-func (p *Plan) pathOf(e *entry) string {
-	for hash := range e.NoOps() {
-		if t := p.trails[hash]; t != nil {
-			return t.path()
-		}
+// subjectOf returns what an entry has decided about beside its changes: one record or resource, or else the whole project.
+func (p *Plan) subjectOf(e *entry) *trail {
+	noOps := slices.Collect(e.NoOps())
+	switch isOneCommand := e.Call != fsm.KindTransaction && e.Call != fsm.KindChangeGrants; {
+	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes) == 0 && p.trails[noOps[0]] != nil:
+		return p.trails[noOps[0]]
+	case len(noOps) > 0 || len(e.Causes) != 1:
+		return &trail{Record: fsm.Record{Type: fsm.TypeProject}}
+	case e.Causes[0].Kind == fsm.ResourceRemoved:
+		return &trail{Record: fsm.Record{On: e.Causes[0].From}}
 	}
-	if len(e.Causes) == 1 && e.Causes[0].Kind == fsm.ResourceRemoved {
-		return e.Causes[0].From
-	} else if len(e.Causes) == 1 {
-		return e.Causes[0].To
-	}
-	return ""
+	return &trail{Record: fsm.Record{On: e.Causes[0].To}}
 }

@@ -173,25 +173,27 @@ func (p *Plan) push(v *version) {
 
 // restore finds the version to which an undo has returned. It has rewound the record as this plan would have.
 func (p *Plan) restore(v *version) {
-	w := walk{Plan: p, undo: v.entry, stops: v.before != v.after}
-	back := w.rewind(v.prev)
-	_, start := p.State.HistoryStart()
-	isLost := v.Undoes[0] <= start && back.prev == nil && back.entry == nil // it went further than the history does
-	switch isTaken := len(w.taken) > 0 && (len(w.blockers) == 0 || w.blockers[0].Revision < w.taken[0].Revision); {
-	case isTaken && (p.live(back.after) == p.live(v.after) || isLost):
-		v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
-		for _, between := range slices.Backward(w.blockers) { // they remain as decisions
-			v.restored = &version{entry: between.entry, trail: v.trail, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
+	for _, stops := range []bool{false, true} {
+		w := walk{Plan: p, undo: v.entry, stops: stops}
+		back := w.rewind(v.prev)
+		if len(w.taken) > 0 || v.before != v.after {
+			p.readFrom(v.trail, v.Undoes[0])
 		}
-	case isTaken || v.before != v.after: // it may have reverted changes that were not read
-		p.readFrom(v.trail, v.Undoes[0])
+		if w.takesLatest() && (p.live(back.after) == p.live(v.after) || v.Undoes[0] <= p.start && back.prev == nil && back.entry == nil) { // or the rest is lost
+			v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
+			for _, between := range slices.Backward(w.blockers) { // they remain as decisions
+				v.restored = &version{entry: between.entry, trail: v.trail, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
+			}
+		}
+		if v.restored != nil || v.before == v.after {
+			return
+		}
 	}
 }
 
 // readFrom has the next pass read a record's history from a revision on.
 func (p *Plan) readFrom(t *trail, revision uint64) {
-	_, start := p.State.HistoryStart()
-	if revision = max(revision, start+1); revision < t.since {
+	if revision = max(revision, p.start+1); revision < t.since {
 		t.since, p.earliest, p.hasGrown = revision, min(p.earliest, revision), true
 	}
 }
@@ -216,6 +218,15 @@ func (w *walk) selects(v *version) bool {
 	return found
 }
 
+// takesLatest reports whether the latest decision about a record is among those that the walk has taken.
+func (w *walk) takesLatest() bool {
+	return len(w.taken) > 0 && (len(w.blockers) == 0 || w.blockers[0].Revision < w.taken[0].Revision)
+}
+
+func (w *walk) isUndone(v *version) bool {
+	return v.undoneAt != 0 && (w.undo == nil || v.undoneAt < w.undo.Revision)
+}
+
 // rewind returns the version from before those that it takes.
 func (w *walk) rewind(head *version) (result *version) {
 	result = head
@@ -230,9 +241,15 @@ func (w *walk) rewind(head *version) (result *version) {
 			return w.rewindMove(v, result, slices.Clone(w.standing[passed:]))
 		case v.before == v.after && (w.selects(v) || v.undoneAt != 0 || v.isUndo()):
 		case w.selects(v):
+			if w.isUndone(v) {
+				w.readFrom(v.trail, w.entries[v.undoneAt].Undoes[0])
+			}
 			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
 			result, passed = marked(v.prev, v.before), len(w.standing)
-		case v.undoneAt != 0 && (w.undo == nil || v.undoneAt < w.undo.Revision): // by an undo that found it overwritten
+		case w.isUndone(v): // by an undo that found it overwritten. It goes with a later one that is undone again
+			if n := len(w.taken); n > 0 && w.isUndone(w.taken[n-1]) && passed == len(w.standing) {
+				result = marked(v.prev, v.before)
+			}
 		case w.stops:
 			return result
 		default:

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sort"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -31,6 +32,7 @@ type Request struct {
 	Project *fsm.Project
 	Viewer  *events.Viewer
 	Holds   func(permission, uri string) bool // whether the caller has an admin permission on a resource
+	IsAdmin bool                              // whether it may edit all roles
 	Now     func() int64                      // a time that has come, in Unix milliseconds; called only if something expires
 	Budget  *fsm.Budget
 	Reserve func(records int) error // is told how many records the plan has so far
@@ -44,6 +46,7 @@ type Plan struct {
 	OtherProjects []string
 	Revision      uint64 // at which it was made
 
+	start            uint64 // the revision after which the history has all entries of this epoch
 	selected         map[uint64]bool
 	oldest, earliest uint64 // the first revision that is selected, and the first that is read
 	// blocked are the selected entries whose moves cannot be undone. They stay, and so they are later changes for the others.
@@ -96,12 +99,15 @@ func (r *Request) Plan() (*Plan, error) {
 	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
 	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
 	incomplete := p.selectEntries(q.HistoryQuery)
-	p.earliest = p.oldest
+	p.earliest, p.start = p.oldest, uint64(sort.Search(int(p.oldest-1), func(revision int) bool {
+		_, isComplete := p.State.HistoryAfter(p.State.Epoch, uint64(revision))
+		return isComplete
+	}))
 	for read, blocked := -1, 0; r.Budget.Err() == nil; {
 		related, bytes := p.search(q)
 		if bytes != read || p.hasGrown || len(p.blocked) > blocked {
 			read, blocked = bytes, len(p.blocked)
-			p.Conflicts, p.listed, p.limits = slices.Clone(incomplete), map[string]bool{}, limits{}
+			p.Conflicts, p.listed, p.limits = slices.Clone(incomplete), map[string]bool{}, limits{byName: map[string]*unit{}}
 			if err := p.read(related, q); err != nil {
 				return nil, err
 			}
@@ -123,7 +129,9 @@ func (p *Plan) conflict(e *entry, reason string, later uint64, format string, va
 
 func (p *Plan) maySee(uri string) bool { return p.Holds("principal.assignment.get", cmp.Or(uri, "/")) }
 
-// mayCancel reports whether the caller may undo what changed nothing on a resource. That lets earlier changes be undone.
-func (p *Plan) mayCancel(e *entry, uri string) bool {
-	return e.Key == p.Viewer.ID() || p.Holds("principal.assignment.delete", cmp.Or(uri, "/"))
+// mayCancel reports whether the caller may mark a decision about a record as undone, with nothing to write. That lets earlier changes be undone.
+func (p *Plan) mayCancel(e *entry, r fsm.Record) bool {
+	path := cmp.Or((&trail{Record: r}).path(), "/")
+	return e.Key == p.Viewer.ID() || p.Holds("principal.assignment.delete", path) && (r.Type == fsm.TypeGrant || r.Type == "" || p.IsAdmin ||
+		r.Type == fsm.TypeLink || r.Type == fsm.TypeDisplayName)
 }

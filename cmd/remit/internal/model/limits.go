@@ -5,12 +5,13 @@ import "slices"
 // holdBack keeps the edits that would give access whose limit stays lifted. It returns the moves that could only be undone in part then.
 func (u *Undo) holdBack() (blocked []*command) {
 	for _, e := range slices.SortedStableFunc(slices.Values(u.edits), func(a, b *edit) int { return int(a.phase() - b.phase()) }) {
-		if e.stays || e.have == e.want || !u.isHeldBack(e) {
-			continue
+		if !e.stays && e.have != e.want && u.isHeldBack(e) {
+			u.keep(e, HeldBack)
 		}
-		u.keep(e, HeldBack)
+	}
+	for _, e := range u.edits {
 		for _, c := range e.reverts {
-			if slices.ContainsFunc(c.moves, func(m move) bool { return m.concerns(e.item) }) {
+			if e.stays && u.undoneBy[c.number] == 0 && slices.ContainsFunc(c.moves, func(m move) bool { return m.concerns(e.item) }) {
 				blocked = append(blocked, c)
 			}
 		}

@@ -25,21 +25,23 @@ func (u *Undo) isBlocked(c *command, m move, walks map[Item]*walk) bool {
 			(later.Verb == RemovedResource && overlaps(later.From) || later.Verb == Moved && (overlaps(later.From) || overlaps(later.To)))
 	})
 	isPending := false
-	for i, w := range walks {
+	check := func(i Item, w *walk, have Expiry) {
 		isBlocked = isBlocked || m.concerns(i) && slices.ContainsFunc(slices.Concat(w.standing, w.undos), func(v *version) bool {
 			_, isOwn := v.undoes[c.number]
 			cancelsOut := v.restored != nil && (v.reverted > c.number || u.isAttempt(v))
 			return v.removal == "" && v.number > c.number && (v.before != v.after || len(w.taken) > 0) && !isOwn && !cancelsOut
 		})
-		// A second attempt comes to the same conclusion as the first.
+		if have != w.want && slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c && m.concerns(v.item) }) {
+			isPending, isBlocked = true, isBlocked || len(w.blockers) > 0
+		}
+	}
+	for i, w := range walks {
+		check(i, w, u.now[i])
 		story, have := u.stories[i], u.now[i]
 		for ; story.prev != nil && u.isAttempt(story); story = story.prev {
 			have = story.before.at(u.Now)
 		}
-		first := u.decide(story, have)
-		if have != first.want && slices.ContainsFunc(first.taken, func(v *version) bool { return v.command == c && m.concerns(v.item) }) {
-			isPending, isBlocked = true, isBlocked || len(first.blockers) > 0
-		}
+		check(i, u.decide(story, have), have) // a second attempt comes to the same conclusion as the first
 	}
 	return isBlocked && isPending && u.undoneBy[c.number] == 0
 }

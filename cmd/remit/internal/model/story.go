@@ -117,8 +117,12 @@ func (u *Undo) decided(v *version) *version {
 	if v.Verb != Undid || u.selected[v.number] {
 		return v
 	}
-	w := walk{Undo: u, earlier: v.command, stops: v.before != v.after}
-	if back := w.rewind(v.prev); w.takesLatest() && back.after.at(u.Now) == v.after.at(u.Now) {
+	for _, stops := range []bool{false, v.before != v.after} {
+		w := walk{Undo: u, earlier: v.command, stops: stops}
+		back := w.rewind(v.prev)
+		if v.restored != nil || !w.takesLatest() || back.after.at(u.Now) != v.after.at(u.Now) {
+			continue
+		}
 		v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number
 		for _, between := range slices.Backward(w.blockers) { // they remain as decisions
 			v.restored = &version{command: between.command, item: v.item, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
@@ -175,7 +179,10 @@ func (w *walk) rewind(story *version) *version {
 		case w.selects(v):
 			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
 			result, passed = noted(v.prev, v.before), len(w.standing)
-		case w.isUndone(v): // by an undo that found it overwritten
+		case w.isUndone(v): // by an undo that found it overwritten. It goes with a later one that is undone again
+			if n := len(w.taken); n > 0 && w.isUndone(w.taken[n-1]) && passed == len(w.standing) {
+				result = noted(v.prev, v.before)
+			}
 		case w.stops:
 			return result
 		default:

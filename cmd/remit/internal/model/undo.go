@@ -332,12 +332,12 @@ func (u *Undo) finish(undo *command, walks map[Item]*walk) {
 	for _, c := range slices.Backward(u.commands) {
 		isPartial := slices.ContainsFunc(u.edits, func(e *edit) bool { return e.stays && slices.Contains(e.reverts, c) })
 		if !undo.undoes[c.number] {
-			if !u.selected[c.number] || isPartial || u.undoneBy[c.number] != 0 {
-				continue
-			}
 			isTaken := slices.ContainsFunc(slices.Collect(maps.Values(walks)), func(w *walk) bool {
 				return slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c })
 			})
+			if !u.selected[c.number] || isPartial || u.undoneBy[c.number] != 0 && !isTaken {
+				continue
+			}
 			hasWork = hasWork || !u.wasUndone[c.number] && (slices.Contains(u.idle, c) || !isTaken && c.Verb != Undid)
 		}
 		undo.undoes[c.number] = !isPartial || c.moves != nil

@@ -86,7 +86,10 @@ func (s *Service) Undo(ctx context.Context, req *changesv1.UndoRequest) (*change
 		return resp, nil
 	}
 	defer job.unlock()
-	if err = job.err; err == nil {
+	if job.panicked != "" {
+		s.undoJobs.drop(job)
+		panic(job.panicked) // which the call logs and reports
+	} else if err = job.err; err == nil {
 		err = s.undoPart(ctx, c, u, job.plan, resp)
 	}
 	open, isOpen := errors.AsType[*rpc.AttemptError](err)
@@ -110,6 +113,7 @@ func (s *Service) undoRequest(ctx context.Context, c *rpc.Call, u *undoCall, w *
 		Holds: func(permission, uri string) bool {
 			return c.Caller.Holds(permission, rights.OnResource(c.Caller.Organisation.ID, project.Name, uri))
 		},
+		IsAdmin: c.Caller.Holds("role.update", fsm.ManagementURI(c.Caller.Organisation.ID, "role")),
 		Now: sync.OnceValue(func() int64 {
 			reached, known := s.clock.Await(ctx)
 			if c.Now = time.UnixMilli(reached); !known {

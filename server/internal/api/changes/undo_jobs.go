@@ -3,6 +3,8 @@ package changes
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -34,10 +36,11 @@ type undoJob struct {
 	cancel   context.CancelFunc
 	timer    *time.Timer
 
-	free    chan struct{} // has a value while neither the planner nor a call uses the following
-	plan    *undo.Plan
-	err     error
-	isLarge bool
+	free     chan struct{} // has a value while neither the planner nor a call uses the following
+	plan     *undo.Plan
+	err      error
+	panicked string
+	isLarge  bool
 }
 
 // lock waits until the plan is ready, and no other call uses it. It returns false if the context ends first, or if it may give up.
@@ -93,13 +96,18 @@ func (s *Service) undoJob(ctx context.Context, c *rpc.Call, u *undoCall) *undoJo
 		}
 	}
 	j := &undoJob{key: key, request: c.Origin.Request, revision: c.State.Revision, free: make(chan struct{}, 1)}
-	ctx, j.cancel = context.WithCancel(context.WithoutCancel(ctx))
+	ctx, j.cancel = context.WithTimeout(context.WithoutCancel(ctx), undoJobTime)
 	j.timer, js.all = time.AfterFunc(undoJobTime, func() { js.drop(j) }), append(js.all, j)
 	js.mu.Unlock()
 	count := 0
 	js.keep(func(other *undoJob) bool { count++; return count <= maxUndoJobs && (other == j || other.key != key) })
 	go func(c rpc.Call, u undoCall) {
 		defer j.unlock()
+		defer func() {
+			if v := recover(); v != nil { // outside a call, it would end the node
+				j.panicked = fmt.Sprintf("%v\n%s", v, debug.Stack())
+			}
+		}()
 		if j.plan, j.err = s.planUndo(ctx, &c, &u, j); ctx.Err() != nil {
 			j.err = undo.ErrStale
 		}
