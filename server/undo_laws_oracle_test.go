@@ -172,6 +172,7 @@ type lawStep struct {
 	undoes   lawSteps   // that an undo has reverted without a conflict
 	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
 	skipped  []lawSteps // by record: the later steps that had brought it back to its earlier value, so that the undo skipped changes
+	changed  []lawSteps // by record: the standing steps that had changed it, under any path
 	passed   []lawSteps // by record: the steps between those that it reverted, whose effect is gone with them
 	masked   []lawSteps // by record: the moves that it had followed, if the undo did not change it
 }
@@ -272,7 +273,7 @@ func newLawOracle(p *lawProject, h *lawHistory, selected lawSteps, conflicts []*
 		i := h.stepAt(c.Revision)
 		if i < 0 {
 			i = len(h.steps) // which nothing can be the cause of
-		} else if s := h.steps[i]; len(s.moves) > 0 && (s.reverted == nil || c.Reason == "MOVED_SINCE" || !o.changesRecordOf(s)) {
+		} else if s := h.steps[i]; len(s.moves) > 0 && (s.reverted == nil || c.Reason == "MOVED_SINCE" || !o.changesRecordOf(s) && !h.isAboutGroup(c)) {
 			selected &^= 1 << i
 		}
 		o.listed |= 1 << i
@@ -304,6 +305,15 @@ func (o *lawOracle) changesRecordOf(s *lawStep) bool {
 		}
 	}
 	return false
+}
+
+// isAboutGroup reports whether a conflict is between two changes of the group, which no move carries.
+func (h *lawHistory) isAboutGroup(c *changesv1.Conflict) bool {
+	changesGroup := func(revision uint64) bool {
+		i := h.stepAt(revision)
+		return i >= 0 && h.steps[i].before[lawGroupRecord] != h.steps[i].after[lawGroupRecord]
+	}
+	return c.Reason == "CHANGED_SINCE" && changesGroup(c.Revision) && changesGroup(c.LaterRevision)
 }
 
 // selecting returns a copy with the fates for another selection.
@@ -416,7 +426,7 @@ func (o *lawOracle) isStillSkipped(undo *lawStep, record int) bool {
 	cancelsOut := first == len(o.steps) || o.steps[first].before[record] == undo.before[record]
 	for i, s := range o.steps {
 		if (undo.skipped[record] | undo.masked[record]).has(i) && !o.isFollowed(i) &&
-			(s.before[record] != s.after[record] || !cancelsOut || !o.selected.has(i) && len(s.moves) == 0) {
+			(undo.changed[record].has(i) || s.before[record] != s.after[record] || !cancelsOut || !o.selected.has(i) && len(s.moves) == 0) {
 			return true
 		}
 	}
@@ -483,13 +493,18 @@ func (o *lawOracle) isOtherGroup(record int) bool {
 	if record != lawGroupRecord || f.isRecreated || f.replacedBy == 0 {
 		return record == lawGroupRecord && f.isRecreated
 	}
-	for i, r := range o.records { // a group in use stays, and one that has only got grants may
-		if r.isOfGroup() && o.have[i].exists() && o.fates[i].changed.after(f.replacedBy.first()) != 0 && o.fates[i].selectedSince == 0 &&
-			(o.fates[i].selected == 0 || o.fates[i].want != o.have[i]) && (i == lawMemberRecord || o.listed&f.replacedBy != 0) {
-			return true
+	// A group stays if it has got a member whom the undo would not give back anyway. It may stay for any other use that others have made of
+	// it, and for any decision of theirs between the selected changes.
+	isListed := o.listed&f.replacedBy != 0
+	for i, r := range o.records {
+		if use := &o.fates[i]; r.isOfGroup() && o.have[i].exists() && use.changed.after(f.replacedBy.first()) != 0 && use.selectedSince == 0 {
+			isNew := use.selected == 0 || use.want != o.have[i]
+			if isNew && i == lawMemberRecord || isListed && (isNew || o.steps[f.selected.first()].before[i] != o.have[i]) {
+				return true
+			}
 		}
 	}
-	return f.isOverruled()
+	return f.isOverruled() || isListed && f.later != 0
 }
 
 // stays reports whether a selected change of a record is not reverted.
@@ -775,7 +790,7 @@ func (o *lawOracle) interruptionViolation(s lawSnapshot) (law, detail string) {
 	return "", ""
 }
 
-// cancellingOut returns those of some steps that changed a record, if they leave it as it was. A move has carried it away since.
+// cancellingOut returns those of some steps that changed a record, if they leave it as it was.
 func (o *lawOracle) cancellingOut(steps lawSteps, record int) (changed lawSteps) {
 	var after lawValue
 	for i, s := range o.steps {
@@ -792,10 +807,12 @@ func (o *lawOracle) cancellingOut(steps lawSteps, record int) (changed lawSteps)
 // step returns the undo as a step of a longer history.
 func (o *lawOracle) step(revision uint64) *lawStep {
 	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got, undoes: o.asked &^ o.listed &^ o.undone}
-	kept := o.listed
+	kept, written := o.listed, lawSteps(0)
 	for i, f := range o.fates {
 		if o.stays(i) { // one conflict stands for all steps that changed the record
 			kept |= f.selected
+		} else if o.got[i] != o.have[i] {
+			written |= f.selected
 		}
 	}
 	s.undoes &^= kept
@@ -803,12 +820,15 @@ func (o *lawOracle) step(revision uint64) *lawStep {
 		reverted := f.named &^ kept // such as no-ops
 		if o.got[i] != o.have[i] {
 			reverted = f.named
+		} else if f.selected&kept&^written == 0 && !o.stays(i) && o.cancellingOut(f.selected, i) != 0 {
+			reverted |= f.selected // even if some of them are only partly undone, because of another record
 		} else if f.selected&kept != 0 {
 			reverted &^= f.selected
 		} else if f.named == 0 {
-			reverted = o.cancellingOut(o.selected&^kept, i)
+			reverted = o.cancellingOut(o.selected&^kept, i) // a move has carried it away since
 		}
 		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later.after(max(bits.Len(uint(f.selected))-1, 0)))
+		s.changed = append(s.changed, f.changed)
 		if s.passed = append(s.passed, 0); o.got[i] == f.want && s.skipped[i] == 0 {
 			s.passed[i] = f.later
 		}

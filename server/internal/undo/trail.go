@@ -232,7 +232,7 @@ func (w *walk) rewind(head *version) (result *version) {
 	result = head
 	passed := len(w.standing) // standing[passed:] came after the next version that is taken
 	for v := head; v != nil && w.Budget.Spend(1); v = v.prev {
-		for v.restored != nil && !w.selects(v) {
+		for v.restored != nil && !w.selects(v) && !w.isUndone(v) {
 			w.undos, v = append(w.undos, v), v.restored
 		}
 		switch {

@@ -168,7 +168,7 @@ func (w *walk) isUndone(v *version) bool {
 func (w *walk) rewind(story *version) *version {
 	result, passed := story, len(w.standing)
 	for v := story; v != nil; v = v.prev {
-		for v.restored != nil && !w.selects(v) {
+		for v.restored != nil && !w.selects(v) && !w.isUndone(v) {
 			w.undos, v = append(w.undos, v), v.restored
 		}
 		switch {
