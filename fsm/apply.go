@@ -1,6 +1,9 @@
 package fsm
 
-import "github.com/remit-io/remit/index"
+import (
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/index"
+)
 
 // A Result is the outcome of a command. It is the same on every node.
 type Result struct {
@@ -75,6 +78,7 @@ type organisationDraft struct {
 type projectDraft struct {
 	Project
 	builder     *index.Builder
+	linkAdder   eval.LinkAdder
 	before      Usage          // of the project, as it is counted in the organisation's usage
 	estimate    index.Estimate // of the organisation
 	firstExpiry int64          // its earliest expiry before this batch
@@ -132,7 +136,7 @@ func (b *batch) finish(revision uint64) *State {
 		usage := o.Usage()
 		o.shareProviders()
 		for _, d := range o.projectDrafts {
-			d.grants = d.builder.Index()
+			d.grants, d.linkAdder = d.builder.Index(), eval.LinkAdder{}
 			d.toEveryone = d.grants.Has(Everyone)
 			project := d.Project
 			project.providers = o.providers.shared()

@@ -61,14 +61,29 @@ func (c *LinkResource) apply(b *batch) Result {
 	} else {
 		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
 	}
-	links := p.links.Change(removed, added)
-	if err := b.checkQuotas(o, Usage{Bytes: links.Bytes(p.estimate) - p.links.Bytes(p.estimate)}); err != nil {
+	if err := b.changeLinks(o, p, removed, added); err != nil {
 		return failed(err)
 	}
-	p.links = links
 	b.linksChanged(Unlinked, c.Scope, p, removed)
 	b.linksChanged(Linked, c.Scope, p, added)
 	return Result{IsClosed: p.IsClosed(link.Child)}
+}
+
+// changeLinks removes and adds up to one link each, if the quotas allow it.
+func (b *batch) changeLinks(o *organisationDraft, p *projectDraft, removed, added []Link) *Error {
+	if len(removed) == 0 && len(added) == 1 { // as in an import or an undo of thousands
+		err := b.checkQuotas(o, Usage{Bytes: p.linkAdder.Growth(p.links, added[0], p.estimate)})
+		if err == nil {
+			p.links = p.linkAdder.Add(p.links, added[0])
+		}
+		return err
+	}
+	links := p.links.Change(removed, added)
+	err := b.checkQuotas(o, Usage{Bytes: links.Bytes(p.estimate) - p.links.Bytes(p.estimate)})
+	if err == nil {
+		p.links = links
+	}
+	return err
 }
 
 func (c *UnlinkResource) apply(b *batch) Result {

@@ -397,6 +397,9 @@ func (b *Builder) Index() Index {
 	return x
 }
 
+// View is a cheaper Index, whose result must not be used after the next change.
+func (b *Builder) View() Index { return *b.view() }
+
 // view returns what was built so far. The next change changes it.
 func (b *Builder) view() *Index {
 	if len(b.waiting) > 0 {

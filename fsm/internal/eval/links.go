@@ -68,6 +68,31 @@ func (l *Links) Change(removed, added []Link) *Links {
 	return &Links{builder.Index(), depths}
 }
 
+// A LinkAdder adds one link after another without copying the index each time. Each set that it returns is valid until it is given back.
+type LinkAdder struct {
+	builder *index.Builder
+	last    *Links
+}
+
+// Growth returns how much memory a new link adds to a set.
+func (a *LinkAdder) Growth(to *Links, link Link, e index.Estimate) int64 {
+	return a.builderOf(to).GrowthBy(e, link.Child, link.Parent, "")
+}
+
+// Add returns a set with a new link.
+func (a *LinkAdder) Add(to *Links, link Link) *Links {
+	a.builderOf(to).Put(link.Child, link.Parent, "")
+	a.last = &Links{a.builder.View(), to.orEmpty().depths | depthBit(link.Child)}
+	return a.last
+}
+
+func (a *LinkAdder) builderOf(l *Links) *index.Builder {
+	if a.builder == nil || a.last != l {
+		a.builder, a.last = l.orEmpty().index.Build(), l
+	}
+	return a.builder
+}
+
 // Len returns the number of links.
 func (l *Links) Len() int { return l.orEmpty().index.Len() }
 
