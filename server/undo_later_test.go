@@ -306,6 +306,7 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a move, with a new resource at the source", "grant a /x; *move /x /z; grant b /x", "MOVED_SINCE", "a /z, b /x"},
 		{"a move, moved on", "grant a /x; *move /x /y; move /y /z", "MOVED_SINCE", "a /z"},
 		{"a move, undone already", "grant a /x; *move /x /z; undo 2; grant b /x", "", "a /x, b /x"},
+		{"moves into each other's subtrees", "grant b /q; *grant a /x; move /x /y/z; move /y /x", "", "b /q"},
 		{"a move within an undo", "grant a /x; grant b /y; *move /x /z; grant c /z; undo 2 4", "", "a /x"},
 		{"a move within an undo that follows it", "grant a /x; grant b /x; *move /x /z; grant c /z; undo 2 4", "MOVED_SINCE", "a /z"},
 		{"a move, removed above the source", "grant a /x/y; grant b /x; *move /x/y /z; remove /x", "MOVED_SINCE", "a /z"},

@@ -97,3 +97,18 @@ func TestUndoOfWhatHasLeftTheHistory_Long(t *testing.T) {
 		t.Errorf("of a new key, the conflicts are %v", reasons)
 	}
 }
+
+func TestUndoAfterAnUndoOfWhatHasLeftTheHistory(t *testing.T) {
+	t.Parallel()
+	s := newStoryWithHistory(t, fsm.MaxLevel, smallHistory)
+	s.tell("link /doc /a")
+	s.importUUIDs(smallHistory / 2)
+	s.tell("*link /doc /b; undo 1")
+	s.importUUIDs(smallHistory * 3 / 4)
+	if _, start := s.store.State().HistoryStart(); start < s.revisions[0] || start >= s.marked[0] {
+		t.Fatalf("the history starts after revision %d, and not between the links at %v", start, s.revisions)
+	}
+	if _, err := s.undo(false, s.marked...); err != nil || storedLinksAndNames(s.view().Project) != nil {
+		t.Errorf("error %v, and it leaves %v", err, storedLinksAndNames(s.view().Project))
+	}
+}

@@ -261,6 +261,9 @@ func resultLines(c *api.Connection, request *changesv1.UndoRequest, result *chan
 // undoneLines say what was undone, what could not be, and who gains or loses what.
 func undoneLines(c *api.Connection, answer *changesv1.UndoResponse, before string) (lines []string) {
 	for _, event := range answer.Undone {
+		if len(event.Changes) == 0 {
+			lines = append(lines, fmt.Sprintf("%srevision %d, which changed only grants of deleted roles or permissions", before, event.Revision))
+		}
 		for _, line := range firstEventLines(event, c.Project) {
 			lines = append(lines, before+line)
 		}

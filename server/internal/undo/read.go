@@ -11,18 +11,19 @@ type pass struct {
 	entries map[uint64]*entry
 	// The later links of a resource whose links are selected matter, and so do the uses of what the selection created, which are named
 	// without their types. Both have the revision of the last such change.
-	children    map[string]uint64
-	created     map[fsm.Record]uint64
-	definitions map[fsm.ID]bool // whether a selected role or permission existed before
-	isRole      map[fsm.ID]bool
-	lastInexact uint64 // the last selected entry that may have taken grants of deleted roles along without recording it
-	zones       zones
-	behind      map[uint64][]Move   // caches movesBehind
-	under       map[string][]*trail // by the ends of the moves that stand
-	removals    map[owner][]*entry  // the oldest first
-	roles       map[fsm.ID][]roleEdit
-	hasGrown    bool     // a record's reach
-	timeline    []func() // builds the versions, once all changes of their records are known
+	children        map[string]uint64
+	created         map[fsm.Record]uint64
+	definitions     map[fsm.ID]bool   // whether a selected role or permission existed before
+	deleted, lifted map[fsm.ID]uint64 // when it was deleted, and when a role that still has it has lost a condition since
+	isRole          map[fsm.ID]bool
+	lastInexact     uint64 // the last selected entry that may have taken grants of deleted roles along without recording it
+	zones           zones
+	behind          map[uint64][]Move   // caches movesBehind
+	under           map[string][]*trail // by the ends of the moves that stand
+	removals        map[owner][]*entry  // the oldest first
+	roles           map[fsm.ID][]roleEdit
+	hasGrown        bool     // a record's reach
+	timeline        []func() // builds the versions, once all changes of their records are known
 }
 
 // search returns the entries that a query finds from the earliest one on, and their size.
@@ -51,7 +52,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	p.pass = pass{
 		entries: map[uint64]*entry{}, children: map[string]uint64{}, created: map[fsm.Record]uint64{}, definitions: map[fsm.ID]bool{},
 		isRole: map[fsm.ID]bool{}, zones: zones{}, behind: map[uint64][]Move{}, under: map[string][]*trail{}, removals: map[owner][]*entry{},
-		roles: map[fsm.ID][]roleEdit{},
+		roles: map[fsm.ID][]roleEdit{}, deleted: map[fsm.ID]uint64{}, lifted: map[fsm.ID]uint64{},
 	}
 	for _, e := range related {
 		p.entries[e.Revision] = e
@@ -95,6 +96,13 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 			q.Within(z.path).CausesNear(z.path)
 		}
 	}
+	for id := range p.deleted {
+		if scope, _ := p.Project.ScopeOfDeleted(id); scope != "" {
+			q.Within(scope)
+		} else {
+			q.Unscoped(fsm.TypeRole).Scoped(fsm.TypeRole)
+		}
+	}
 	for used := range p.created {
 		if used.On != "" {
 			q.Members(used.On).Principal(used.On)
@@ -134,6 +142,9 @@ func (p *Plan) readEntry(e *entry) {
 		before, after, ok := transition(c)
 		if !p.Budget.Spend(changeSteps) || !ok || c.Project != p.Project.ID {
 			continue
+		}
+		if stands && c.Type == fsm.TypeRole && c.Action == fsm.Updated && before.hasConditionBeyond(after) {
+			p.noteLifted(e, c.ID)
 		}
 		var by *move
 		if i := slices.IndexFunc(moves, func(m *move) bool { return cause == &all.Causes[m.cause] }); i >= 0 {
@@ -212,8 +223,20 @@ func (p *Plan) noteSelected(v *version, c *fsm.Change) {
 		if _, known := p.definitions[r.ID]; !known {
 			p.definitions[r.ID] = v.before.exists()
 		}
+		if r.Type != fsm.TypeGroup && !v.after.exists() {
+			p.deleted[r.ID] = v.Revision
+		}
 		if !v.before.exists() {
 			p.created[fsm.Record{On: r.On, ID: r.ID}] = v.Revision
+		}
+	}
+}
+
+// noteLifted notes that a role has lost a condition, which limited the deleted permissions and roles that it keeps for their return.
+func (p *Plan) noteLifted(e *entry, role fsm.ID) {
+	for _, id := range slices.Concat(p.Project.OwnOf(role)) {
+		if deleted := p.deleted[id]; p.Budget.Spend(1) && deleted != 0 && (!e.isUndo() || e.Undoes[0] < deleted) {
+			p.lifted[id] = e.Revision
 		}
 	}
 }

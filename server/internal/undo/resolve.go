@@ -189,6 +189,8 @@ func (p *Plan) fold(t *trail, w *walk, want value) *unit {
 		return nil
 	case len(blockers) > 0:
 		p.keepFor(u, blockers...)
+	case t.Type != fsm.TypeGrant && u.gives() && p.lifted[t.ID] != 0:
+		p.keep(u, changedSince, p.lifted[t.ID], "would return to a role that has lost a condition at revision %d: select that revision too", p.lifted[t.ID])
 	case t.On != u.named.On && !p.maySee(t.On):
 		p.keep(u, notVisible, 0, "was moved to a resource that you are not allowed to see")
 	}

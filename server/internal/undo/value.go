@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -74,8 +75,11 @@ func (v value) definition() (d definition) {
 // widens reports whether a role gives something with this value that it may not give with another.
 func (v value) widens(other value) bool {
 	a, b := v.definition(), other.definition()
-	return v.exists() && (!other.exists() || len((a.permissions+" "+a.roles).without(b.permissions+b.roles)) > 0 ||
-		slices.ContainsFunc(b.conditionList(), func(c string) bool { return !slices.Contains(a.conditionList(), c) }))
+	return v.exists() && (!other.exists() || len((a.permissions+" "+a.roles).without(b.permissions+b.roles)) > 0 || other.hasConditionBeyond(v))
+}
+
+func (v value) hasConditionBeyond(other value) bool {
+	return slices.ContainsFunc(v.definition().conditionList(), func(c string) bool { return !slices.Contains(other.definition().conditionList(), c) })
 }
 
 func (d definition) conditionList() []string {
@@ -164,11 +168,24 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 		}
 	}
 	permissions, roles = revert(permissions, nil, nil), revert(roles, nil, nil)
+	lost := map[fsm.ID]roleEdit{} // what a selected edit has removed, and is deleted by now
 	for _, e := range slices.Backward(edits) {
 		if complete(&e.after); e.Action == fsm.Updated {
+			for _, id := range idsOf(e.Removed, e.Excluded) {
+				if _, isSelected := p.definitions[id]; e.isSelected && e.undoneAt == 0 && !isSelected && !p.exists(id) {
+					lost[id] = e
+				}
+			}
+			maps.DeleteFunc(lost, func(id fsm.ID, _ roleEdit) bool {
+				return e.isSelected && slices.Contains(idsOf(e.Added, e.Included), id)
+			})
 			permissions, roles = revert(permissions, idsOf(e.Added, nil), idsOf(e.Removed, nil)), revert(roles, idsOf(nil, e.Included), idsOf(nil, e.Excluded))
 		}
 		complete(&e.before)
+	}
+	for _, e := range lost {
+		e.isFinal = true
+		p.conflict(e.entry, removedSince, 0, "role %q cannot be restored: a permission or role that it had was deleted since: undo that first", e.Name)
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -202,10 +203,10 @@ func (s *Service) finishPart(
 	}
 	filter, bytes := &events.Filter{Project: plan.Project.Name, Key: u.key}, 0
 	for _, stored := range part.Events {
-		if event := plan.Viewer.StoredEvent(stored, filter); event != nil {
-			if resp.Undone, bytes = append(resp.Undone, event), bytes+proto.Size(event); bytes > convert.MaxPageBytes/2 {
-				filter.MaxChanges = 1
-			}
+		_, revision := stored.Place()
+		event := cmp.Or(plan.Viewer.StoredEvent(stored, filter), &historyv1.Event{Revision: revision}) // if it only has grants of deleted roles
+		if resp.Undone, bytes = append(resp.Undone, event), bytes+proto.Size(event); bytes > convert.MaxPageBytes/2 {
+			filter.MaxChanges = 1
 		}
 	}
 	return nil
