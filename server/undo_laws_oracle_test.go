@@ -766,7 +766,9 @@ func (o *lawOracle) moveObstacles(i int) (must, may bool) {
 		}
 	}
 	for j := i + 1; j < len(o.steps); j++ {
-		may = may || with.isFollowed(j) // the moves of a theme all share an end
+		s := o.steps[j]
+		movesBack := len(s.moves) > 0 && s.undoes.first() < i && !with.selected.has(j) && !with.undone.has(j)
+		may = may || with.isFollowed(j) || movesBack // the moves of a theme all share an end
 	}
 	return must && isPending, may
 }
@@ -804,6 +806,23 @@ func (o *lawOracle) cancellingOut(steps lawSteps, record int) (changed lawSteps)
 	return changed
 }
 
+// carriedAway returns those of some steps that had changed a record before a move carried it away, if the undo has taken the record back
+// to its value from before them by reverting later ones. It also returns the steps that changed it in between.
+func (o *lawOracle) carriedAway(steps lawSteps, record int) (earlier, between lawSteps) {
+	first, f := o.firstChange(steps&^o.undone, record), &o.fates[record]
+	if o.got[record] == o.have[record] || first >= f.selected.first() || o.steps[first].before[record] != o.got[record] {
+		return 0, 0
+	}
+	for i := first; i < min(f.selected.first(), len(o.steps)); i++ {
+		if s := o.steps[i]; s.before[record] != s.after[record] && steps.has(i) {
+			earlier |= 1 << i
+		} else if s.before[record] != s.after[record] {
+			between |= 1 << i
+		}
+	}
+	return earlier, between
+}
+
 // step returns the undo as a step of a longer history.
 func (o *lawOracle) step(revision uint64) *lawStep {
 	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got, undoes: o.asked &^ o.listed &^ o.undone}
@@ -831,6 +850,9 @@ func (o *lawOracle) step(revision uint64) *lawStep {
 		s.changed = append(s.changed, f.changed)
 		if s.passed = append(s.passed, 0); o.got[i] == f.want && s.skipped[i] == 0 {
 			s.passed[i] = f.later
+		}
+		if earlier, between := o.carriedAway(o.selected&^kept, i); earlier != 0 {
+			s.reverted[i], s.passed[i] = s.reverted[i]|earlier, s.passed[i]|between
 		}
 		if s.masked = append(s.masked, 0); o.got[i] == o.have[i] {
 			s.masked[i] = f.moved

@@ -256,6 +256,8 @@ func (p *Plan) joinLinks(byOthers map[*trail][]*version) {
 		for _, sibling := range byChild[t.On] {
 			if other := sibling.unit; other != nil && other.gives() {
 				oldest = min(oldest, other.entries[len(other.entries)-1].Revision)
+			} else if v := sibling.head; len(u.entries[0].moves) > 0 && v != nil && v.restored != nil && v.after.until > v.before.until && p.isAttempt(v) {
+				oldest = min(oldest, v.reverted) // an earlier attempt has given it back alone, because the move stayed. So it has to stay again
 			}
 		}
 		for _, sibling := range byChild[t.On] {

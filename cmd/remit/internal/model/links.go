@@ -54,6 +54,11 @@ func (u *Undo) joinLinks(walks map[Item]*walk) {
 				oldest = min(oldest, other.reverts[len(other.reverts)-1].number)
 			}
 		}
+		for i, v := range u.stories { // an earlier attempt has given a parent back alone, because the move stayed. So it has to stay again
+			if i.Kind == Link && i.Path == e.item.Path && len(e.reverts[0].moves) > 0 && v.restored != nil && v.after > v.before && u.isAttempt(v) {
+				oldest = min(oldest, v.reverted)
+			}
+		}
 		var isStuck, linked, unlinked, isMove bool
 		for i, w := range walks {
 			if i.Kind != Link || i.Path != e.item.Path {
