@@ -63,7 +63,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		for _, revision := range e.Undoes {
 			partly := e.undoesPartly(revision)
 			if undone := p.entries[revision]; undone != nil && p.isOfProject(e) {
-				undone.isListed = true
+				undone.listedAt = max(undone.listedAt, e.Revision)
 				stands := !e.isSelected && e.undoneAt == 0
 				if undone.wasUndone, reverted[undone] = undone.wasUndone || !partly, reverted[undone] || stands; stands && !partly && !reverted[e] {
 					undone.undoneAt = e.Revision
@@ -160,7 +160,7 @@ func (p *Plan) readEntry(e *entry) {
 			if t.add(v); r.Type == fsm.TypeRole {
 				p.roles[r.ID] = append(p.roles[r.ID], roleEdit{v, *c})
 			}
-			if e.isListed {
+			if e.listedAt != 0 {
 				e.changed = append(e.changed, t)
 			}
 			if e.isSelected {

@@ -179,7 +179,9 @@ func (p *Plan) restore(v *version) {
 		if len(w.taken) > 0 || v.before != v.after {
 			p.readFrom(v.trail, v.Undoes[0])
 		}
-		if w.takesLatest() && (p.live(back.after) == p.live(v.after) || v.Undoes[0] <= p.start && back.prev == nil && back.entry == nil) { // or the rest is lost
+		// An undo that wrote nothing must not hide another one that a later undo takes back.
+		hides := v.before == v.after && slices.ContainsFunc(w.undos, func(other *version) bool { return other.listedAt > v.Revision })
+		if !hides && w.takesLatest() && (p.live(back.after) == p.live(v.after) || v.Undoes[0] <= p.start && back.prev == nil && back.entry == nil) { // or the rest is lost
 			v.restored, v.reverted = marked(back, v.after), w.taken[len(w.taken)-1].Revision
 			for _, between := range slices.Backward(w.blockers) { // they remain as decisions
 				v.restored = &version{entry: between.entry, trail: v.trail, before: v.after, after: v.after, prev: v.restored, removal: between.removal}

@@ -72,7 +72,7 @@ type entry struct {
 	undoneAt  uint64
 	wasUndone bool
 	moves     []Move   // that a selected entry made
-	isListed  bool     // an undo has reverted some of it
+	listedAt  uint64   // the last undo that has reverted some of it
 	changed   []*trail // if it is listed
 	isTaken   bool     // it has a change that is in effect
 	isIdle    bool     // its undo has nothing to write for some record, but is worth recording

@@ -31,11 +31,12 @@ func (u *Undo) stands(c *command) bool { return !u.selected[c.number] && u.undon
 
 // findUndone finds the commands that an undo has reverted completely, unless some of that undo is undone in turn, or about to be.
 func (u *Undo) findUndone() {
-	u.undoneBy, u.wasUndone = map[int]int{}, map[int]bool{}
+	u.undoneBy, u.listedBy, u.wasUndone = map[int]int{}, map[int]int{}, map[int]bool{}
 	reverted := map[int]bool{}
 	for _, undo := range slices.Backward(u.commands) {
 		for number, completely := range undo.undoes {
 			u.wasUndone[number], reverted[number] = u.wasUndone[number] || completely, reverted[number] || u.stands(undo)
+			u.listedBy[number] = max(u.listedBy[number], undo.number)
 			if completely && u.stands(undo) && !reverted[undo.number] {
 				u.undoneBy[number] = undo.number
 			}
@@ -68,7 +69,7 @@ func (u *Undo) tellStories() map[Item]*version {
 					story = new(again)
 				}
 			}
-			if again.prev, again.removal = story, removalOf(i, c); again.removal != "" {
+			if again.prev, again.removal = story, removalOf(i, c); again.removal != "" && (i.Kind != Role || !u.now.Has(i)) { // a role that is back has outlived it
 				story = &again
 			}
 			stories[i] = story
@@ -120,7 +121,9 @@ func (u *Undo) decided(v *version) *version {
 	for _, stops := range []bool{false, v.before != v.after} {
 		w := walk{Undo: u, earlier: v.command, stops: stops}
 		back := w.rewind(v.prev)
-		if v.restored != nil || !w.takesLatest() || back.after.at(u.Now) != v.after.at(u.Now) {
+		// An undo that wrote nothing must not hide another one that a later undo takes back.
+		hides := v.before == v.after && slices.ContainsFunc(w.undos, func(other *version) bool { return u.listedBy[other.number] > v.number })
+		if v.restored != nil || hides || !w.takesLatest() || back.after.at(u.Now) != v.after.at(u.Now) {
 			continue
 		}
 		v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number

@@ -56,6 +56,7 @@ type Undo struct {
 
 	now             State        // before the undo, with the dormant grants
 	asked, selected map[int]bool // the second lacks the moves that stay
+	listedBy        map[int]int  // the last undo that has reverted some of a command
 	undoneBy        map[int]int
 	wasUndone       map[int]bool // at some time
 	stories         map[Item]*version
