@@ -28,7 +28,7 @@ func (p *Plan) addLimit(u *unit) {
 	case u.Type == fsm.TypeGroup && (u.gives() || u.isReplaced):
 		names = []string{u.On}
 	case u.Type == fsm.TypePrincipal && u.gives():
-		names = []string{fsm.Everyone}
+		names = []string{fsm.Everyone, u.Who} // a deactivated user has no holders
 		for holder := range p.Project.Holders(fsm.Subject{Principal: u.Who}) {
 			names = append(names, holder)
 		}
