@@ -126,6 +126,9 @@ func (s *story) make(words []string) *changesv1.Change {
 	case "rename":
 		do(s.scim, s.PushEntry, &identityv1.PushEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a], Entry: &identityv1.Entry{Name: b}})
 		s.users[b] = s.users[a]
+	case "deactivate":
+		entry := &identityv1.Entry{Name: a, Deactivated: true}
+		do(s.scim, s.PushEntry, &identityv1.PushEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a], Entry: entry})
 	case "deprovision":
 		do(s.scim, s.DeleteEntry, &identityv1.DeleteEntryRequest{Kind: identityv1.EntryKind_USER, Id: s.users[a]})
 	case "grant-in-staging":
@@ -271,6 +274,11 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 		{"a deleted group whose name is taken", "add a; grant group:g /x; *delete-group; create-group; add b", "CHANGED_SINCE", "member b"},
 		{"undone, in a group that is gone", "*add a; undo 1; delete-group", "", ""},
 		{"a member of a deleted group", "*add a; delete-group", "", ""},
+		{
+			"the group of a deactivated user whose stop cannot be restored",
+			"provision u; add corp/u; grant group:g /x; stop corp/u; *revoke group:g /x + start corp/u; start corp/u; deactivate u",
+			"CHANGED_SINCE CHANGED_SINCE", "member corp/u",
+		},
 		{"a new user of the same name", "provision u; grant corp/u /x; *revoke corp/u /x; deprovision u; provision u", "REMOVED_SINCE", ""},
 		{"a deprovisioning in several parts", "provision u; grant corp/u /x; grant-in-staging corp/u /x; *deprovision u", "", "corp/u /x"},
 		{"a deleted provider", "grant corp/u /x; *revoke corp/u /x; delete-provider", "REMOVED_SINCE", ""},

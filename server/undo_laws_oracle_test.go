@@ -256,7 +256,7 @@ type lawFate struct {
 	replacedBy   lawSteps // the selected steps that have
 }
 
-// A lawOracle judges the result of an undo by the snapshots around each step. It does not read the stored history.
+// A lawOracle checks the result of an undo against the snapshots around each step. It does not read the stored history.
 type lawOracle struct {
 	*lawProject
 	*lawHistory

@@ -1,6 +1,8 @@
 package undo
 
 import (
+	"slices"
+
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 )
@@ -28,9 +30,8 @@ func (p *Plan) addLimit(u *unit) {
 	case u.Type == fsm.TypeGroup && (u.gives() || u.isReplaced):
 		names = []string{u.On}
 	case u.Type == fsm.TypePrincipal && u.gives():
-		names = []string{fsm.Everyone, u.Who} // a deactivated user has no holders
-		for holder := range p.Project.Holders(fsm.Subject{Principal: u.Who}) {
-			names = append(names, holder)
+		if names = slices.AppendSeq([]string{fsm.Everyone}, p.Project.Holders(fsm.Subject{Principal: u.Who})); len(names) == 1 {
+			uris = []string{""} // a deactivated user has no holders, so any grant may be theirs
 		}
 	case u.Type == fsm.TypeResource && u.gives():
 		uris = append(p.Project.Ancestors(u.On, nil), u.On)

@@ -33,7 +33,7 @@ func (u *Undo) limits(limit, e *edit) bool {
 	case l.Kind == Group:
 		return (limit.gives() || limit.isReplaced) && i.uses(l)
 	case l.Kind == Stop && limit.gives():
-		return slices.ContainsFunc(append(u.now.holders(l.Who), Everyone), func(who string) bool { return i.uses(Item{Who: who}) })
+		return u.now.isBlocked(l.Who) || slices.ContainsFunc(append(u.now.holders(l.Who), Everyone), func(who string) bool { return i.uses(Item{Who: who}) })
 	case l.Kind == Closed && limit.gives():
 		return slices.ContainsFunc(ancestors(l.Path, u.now.Items(Link), u.now.Items(Closed)), reaches) &&
 			(!Below(reach, l.Path) || i.Kind == Link && reach == l.Path)
