@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
@@ -104,6 +105,9 @@ func (b *batch) record(c *Command, changes []Change) {
 	if u := c.Envelope.Undo; u != nil {
 		if e.Undoes, e.UndoesPartly = u.Revisions, u.Partial; u.Project != nil && isExact {
 			e.UndoesIn = *u.Project
+			for _, hash := range u.Idle {
+				e.noOps = binary.BigEndian.AppendUint64(e.noOps, hash)
+			}
 		}
 	}
 	if b.caller != nil {

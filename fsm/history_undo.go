@@ -17,6 +17,8 @@ type Undo struct {
 	Checked uint64 `msgpack:"checked"`
 	// Project is where it undoes them. It is set from level 24 on, at which an undo that changes nothing is recorded, too.
 	Project *ID `msgpack:"project,omitempty"`
+	// Idle has the hashes of the records that it undoes without a change, such as a grant that was revoked again. From level 24 on.
+	Idle []uint64 `msgpack:"idle,omitempty"`
 }
 
 // CanRecordUndo reports whether the cluster's level is high enough for envelopes to have Undo.

@@ -558,7 +558,7 @@ func TestUndoAfterRedos(t *testing.T) {
 	for _, c := range []undoCase{
 		{"a redone removal that is undone", removal + "; undo 7", "", "a /x, b /x, c /x"},
 		{"a redone removal that is partly undone", removal + "; remove b; undo 7 skip", "REMOVED_SINCE", "c /x"},
-		{"a redone removal of what another has removed first", "grant a /x; grant b /x; *remove /x; undo 3; remove a; undo 4", "REMOVED_SINCE", "b /x"},
+		{"a redone removal of what another has removed first", "grant a /x; grant b /x; *remove /x; undo 3; remove a; undo 4", "", "b /x"},
 		{
 			"a redone move that a partial undo has reverted",
 			"*grant a /x; move /x /z; grant b /y; undo 2 3; undo 4; revoke b /y; grant b /y 1d; undo 5 skip", "", "b /y~",

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"cmp"
 	"fmt"
 	"math/bits"
 	"path"
@@ -171,10 +170,6 @@ type lawStep struct {
 
 	undoes   lawSteps   // that an undo has reverted without a conflict
 	reverted []lawSteps // by record: the steps whose decisions an undo has reverted
-	skipped  []lawSteps // by record: the later steps that had brought it back to its earlier value, so that the undo skipped changes
-	changed  []lawSteps // by record: the standing steps that had changed it, under any path
-	passed   []lawSteps // by record: the steps between those that it reverted, whose effect is gone with them
-	masked   []lawSteps // by record: the moves that it had followed, if the undo did not change it
 }
 
 // A lawHistory never changes.
@@ -239,21 +234,25 @@ func (h *lawHistory) String() string {
 
 // A lawFate is what the steps of a history mean for one record, under the path that it has by now.
 type lawFate struct {
-	want     lawValue // before the selected changes
-	selected lawSteps // that changed it, and are not undone
-	named    lawSteps // the selected ones that decided it in any way
-	standing lawSteps // that decided it, and are neither selected nor undone
-	changed  lawSteps // those of them that changed its value
-	later    lawSteps // those of them that came after a selected change
-	moved    lawSteps // the moves that it has followed since a selected change
+	value, want lawValue // with the selected changes, and before them
+	selected    lawSteps // that changed it, and are neither undone nor reverted by others
+	skipped     lawSteps // that others have reverted
+	standing    lawSteps // that decided it, and are neither selected nor undone
+	changed     lawSteps // those of them that changed its value
+	later       lawSteps // those of them that came after a selected change
 
-	// The same for the selected changes after the last standing one.
-	wantSince     lawValue
-	selectedSince lawSteps
-
-	carriedUntil int64    // of an unselected grant that a move has carried onto a selected one
+	carriedUntil int64 // of an unselected grant that a move has carried onto a selected one
+	isMerged     bool
 	isRecreated  bool     // a later step has created it anew
 	replacedBy   lawSteps // the selected steps that have
+}
+
+// skipping returns the fate without the selected changes, if others have brought the record back to its value from before them.
+func (f lawFate) skipping() lawFate {
+	if f.later > f.selected && f.value == f.want && !f.isRecreated && f.replacedBy == 0 {
+		f.skipped, f.selected, f.later, f.carriedUntil = f.skipped|f.selected, 0, 0, 0
+	}
+	return f
 }
 
 // A lawOracle checks the result of an undo against the snapshots around each step. It does not read the stored history.
@@ -333,11 +332,7 @@ func (o *lawOracle) selecting(selected lawSteps) *lawOracle {
 		}
 	}
 	for r := range c.fates {
-		// A change that an undo has skipped counts as undone. It can be selected again, but causes no conflict by itself.
-		if c.fates[r] = c.fate(r, len(c.steps)-1, 0, 0); c.fates[r].later != 0 && c.fates[r].selected&^c.undone == 0 {
-			c.fates[r] = c.fate(r, len(c.steps)-1, c.undone&c.selected, 0)
-		}
-		c.fates[r].want, c.fates[r].wantSince = c.live(c.fates[r].want), c.live(c.fates[r].wantSince)
+		c.fates[r] = c.fate(r, len(c.steps)-1, 0)
 	}
 	return &c
 }
@@ -348,13 +343,14 @@ func (o *lawOracle) isFollowed(i int) bool {
 	return len(s.moves) > 0 && s.reverted == nil && !o.selected.has(i) && !o.undone.has(i)
 }
 
-// fate returns that of a record after step i. Later undos have reverted the cancelled steps, or found some of them reverted and skipped them.
-func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
-	if i < 0 {
-		return lawFate{want: o.lawHistory.start[record]}
+// fate returns that of a record after step i, as if the cancelled steps had not happened.
+func (o *lawOracle) fate(record, i int, cancelled lawSteps) lawFate {
+	if first := o.asked.first(); i < first {
+		value := o.live(o.steps[first].before[record])
+		return lawFate{value: value, want: value}
 	}
 	s, r, step := o.steps[i], o.records[record], lawSteps(1)<<i
-	decides := s.decides[record]
+	before, after, decides := s.before[record], s.after[record], s.decides[record]
 	if o.isFollowed(i) {
 		switch from, to := s.moves[0][0], s.moves[0][1]; {
 		case r.kind == fsm.TypeLink: // which cannot follow
@@ -363,126 +359,56 @@ func (o *lawOracle) fate(record, i int, cancelled, skipped lawSteps) lawFate {
 			return lawFate{}
 		case r.isAt(to):
 			r.on = from + r.on[len(to):]
-			return o.merged(o.fate(o.index[r], i-1, cancelled, skipped), o.fate(record, i-1, cancelled, skipped), step)
+			return merged(o.fate(o.index[r], i-1, cancelled), o.fate(record, i-1, cancelled), step)
 		}
 	}
-	if !decides || cancelled.has(i) || o.undone.has(i) && s.before[record] == s.after[record] && s.reverted == nil {
-		f := o.fate(record, i-1, cancelled, skipped)
-		if decides && skipped.has(i) && f.selected == 0 {
-			f.want = s.after[record]
-		}
-		return f
+	if !decides || cancelled.has(i) || before == after && (o.undone.has(i) || o.selected.has(i)) {
+		return o.fate(record, i-1, cancelled)
 	}
-	if s.reverted != nil && !o.selected.has(i) {
-		cancelled |= s.passed[record] & o.selected
-		if s.skipped[record] != 0 && s.before[record] == s.after[record] {
-			skipped |= s.reverted[record]
-		}
-		if s.before[record] == s.after[record] && o.isStillSkipped(s, record) {
-			f := o.fate(record, i-1, cancelled|s.reverted[record]&^o.selected, skipped)
-			if first := o.firstChange(s.reverted[record], record); f.selected != 0 && s.reverted[record].has(f.selected.first()) && first < f.selected.first() {
-				f.want = o.steps[first].before[record] // what was undone together goes together
-			}
-			return f
-		}
-		// An undo and what it reverted cancel, unless a selected change or move of the record lies between them.
-		f := o.fate(record, i-1, cancelled|s.reverted[record], skipped)
-		if s.before[record] == s.after[record] || !o.isBetween(f.selected, record, i) && !o.followsSelected(i, r, s.reverted[record]) {
-			return f
-		}
-	}
-	f, before, after := o.fate(record, i-1, cancelled, skipped), s.before[record], s.after[record]
-	if o.selected.has(i) {
-		if f.named |= step; before != after {
-			if f.selected == 0 {
-				f.want = before
-			}
-			f.want.until = max(f.want.until, f.carriedUntil)
-			if f.selectedSince == 0 {
-				f.wantSince = before
-			}
-			f.selected, f.selectedSince = f.selected|step, f.selectedSince|step
-			if f.want.exists() && !before.exists() && s.reverted == nil {
-				f.replacedBy |= step
-			}
-		}
-		return f
-	}
-	if f.standing, f.selectedSince, f.wantSince = f.standing|step, 0, after; before != after {
-		f.changed |= step
-	}
-	if f.selected == 0 {
-		f.want = after
+	isUndo := s.reverted != nil && !o.selected.has(i)
+	if isUndo {
+		cancelled |= s.reverted[record]
 	} else {
-		f.later, f.isRecreated = f.later|step, f.isRecreated || f.want.exists() && !before.exists() && after.exists()
+		cancelled = 0 // an undo cancels out only with the latest changes
+	}
+	f := o.fate(record, i-1, cancelled)
+	switch {
+	case isUndo && f.value == o.live(after): // it cancels out with what it reverted
+	case o.selected.has(i):
+		if f = f.skipping(); f.selected == 0 {
+			f.want = o.live(before)
+		}
+		f.value, f.selected, f.want.until = o.live(after), f.selected|step, max(f.want.until, f.carriedUntil)
+		if r.kind == fsm.TypeGroup && f.want.exists() && !before.exists() && s.reverted == nil {
+			f.replacedBy |= step
+		}
+	default:
+		if f.standing |= step; before != after || isUndo {
+			f.value, f.changed = o.live(after), f.changed|step
+		}
+		if f.selected == 0 {
+			f.want = f.value
+		} else {
+			f.later, f.isRecreated = f.later|step, f.isRecreated || r.kind == fsm.TypeGroup && f.want.exists() && !before.exists() && after.exists()
+		}
 	}
 	return f
 }
 
-// isStillSkipped reports whether one of the steps because of which an undo has skipped a record is still in its way. One that did not change
-// the record is not if it is selected, and a move that stands never is.
-func (o *lawOracle) isStillSkipped(undo *lawStep, record int) bool {
-	first := o.firstChange(undo.reverted[record], record)
-	cancelsOut := first == len(o.steps) || o.steps[first].before[record] == undo.before[record]
-	for i, s := range o.steps {
-		if (undo.skipped[record] | undo.masked[record]).has(i) && !o.isFollowed(i) &&
-			(undo.changed[record].has(i) || s.before[record] != s.after[record] || !cancelsOut || !o.selected.has(i) && len(s.moves) == 0) {
-			return true
-		}
-	}
-	return false
-}
-
-// isBetween reports whether one of some steps lies between undo i and a change of a record that it reverted.
-func (o *lawOracle) isBetween(steps lawSteps, record, i int) bool {
-	return o.steps[i].skipped[record]|o.steps[i].masked[record] == 0 && steps.after(o.firstChange(o.steps[i].reverted[record], record)) != 0
-}
-
-// firstChange returns the first of some steps that changed a record, or the length of the history.
-func (o *lawOracle) firstChange(steps lawSteps, record int) int {
-	for i, s := range o.steps {
-		if steps.has(i) && s.before[record] != s.after[record] {
-			return i
-		}
-	}
-	return len(o.steps)
-}
-
-// followsSelected reports whether a selected move has brought a record from where some steps changed it to where undo i reverted them.
-func (o *lawOracle) followsSelected(i int, r lawRecord, reverted lawSteps) bool {
-	for j, s := range o.steps[:i] {
-		if len(s.moves) == 0 || s.reverted != nil || !o.selected.has(j) || o.steps[i].undoes.has(j) || r.kind == fsm.TypeLink || !r.isAt(s.moves[0][1]) {
-			continue
-		}
-		source := r
-		if source.on = s.moves[0][0]; o.firstChange(reverted, o.index[source]) < j {
-			return true
-		}
-	}
-	return false
-}
-
 // merged returns the fate of a record onto which a move has carried another.
-func (o *lawOracle) merged(carried, found lawFate, move lawSteps) lawFate {
+func merged(carried, found lawFate, move lawSteps) lawFate {
+	isOverridden := found.skipping().selected != 0 && carried.selected == 0 && carried.value.exists()
+	if carried.selected != 0 && found.selected != 0 {
+		carried, found = carried.skipping(), found.skipping()
+	}
 	f := lawFate{
-		want: carried.want, selected: carried.selected | found.selected, named: carried.named | found.named, later: carried.later | found.later,
-		carriedUntil: max(carried.carriedUntil, found.carriedUntil),
-		standing:     carried.standing | found.standing, changed: carried.changed | found.changed, selectedSince: carried.selectedSince | found.selectedSince,
+		value: lawValue{until: max(carried.value.until, found.value.until)}, want: lawValue{until: max(carried.want.until, found.want.until)},
+		selected: carried.selected | found.selected, skipped: carried.skipped | found.skipped, later: carried.later | found.later,
+		standing: carried.standing | found.standing, changed: carried.changed | found.changed, carriedUntil: max(carried.carriedUntil, found.carriedUntil),
+		isMerged: true,
 	}
-	if f.selected != 0 {
-		f.moved = carried.moved | found.moved | move
-	}
-	if found.want.until > f.want.until {
-		f.want = found.want
-	}
-	for _, one := range []lawFate{carried, found} {
-		if one.selected == 0 || one.later == 0 {
-			one.wantSince = one.want
-		}
-		f.wantSince.until = max(f.wantSince.until, one.wantSince.until)
-	}
-	if found.selected != 0 && carried.selected == 0 && o.live(carried.want).exists() {
-		f.want, f.later, f.selectedSince, f.carriedUntil = found.want, f.later|move, 0, carried.want.until
+	if isOverridden {
+		f.want, f.later, f.carriedUntil = found.want, f.later|move, max(f.carriedUntil, carried.value.until)
 	}
 	return f
 }
@@ -497,14 +423,14 @@ func (o *lawOracle) isOtherGroup(record int) bool {
 	// it, and for any decision of theirs between the selected changes.
 	isListed := o.listed&f.replacedBy != 0
 	for i, r := range o.records {
-		if use := &o.fates[i]; r.isOfGroup() && o.have[i].exists() && use.changed.after(f.replacedBy.first()) != 0 && use.selectedSince == 0 {
+		if use := &o.fates[i]; r.isOfGroup() && o.have[i].exists() && use.changed.after(f.replacedBy.first()) != 0 && (use.selected == 0 || use.later != 0) {
 			isNew := use.selected == 0 || use.want != o.have[i]
 			if isNew && i == lawMemberRecord || isListed && (isNew || o.steps[f.selected.first()].before[i] != o.have[i]) {
 				return true
 			}
 		}
 	}
-	return f.isOverruled() || isListed && f.later != 0
+	return f.later != 0
 }
 
 // stays reports whether a selected change of a record is not reverted.
@@ -513,13 +439,9 @@ func (o *lawOracle) stays(record int) bool {
 	return f.selected != 0 && o.got[record] != f.want || o.isOtherGroup(record)
 }
 
-// isOverruled reports whether a later decision stands in the way. It does not if the selected changes after it lead to the same value.
-func (f *lawFate) isOverruled() bool {
-	return f.later != 0 && (f.selectedSince == 0 || f.wantSince != f.want)
-}
-
+// isOverruled reports whether a later decision stands in the way.
 func (o *lawOracle) isOverruled(record int) bool {
-	return o.fates[record].isOverruled() || o.isOtherGroup(record)
+	return o.fates[record].later != 0 || o.isOtherGroup(record)
 }
 
 // violation returns the first law that the result breaks, or "".
@@ -568,6 +490,11 @@ func (o *lawOracle) violation() (law, detail string) {
 	}
 	if anyMayStay {
 		caused |= moves
+		for _, f := range o.fates { // a move that stays is a later change, even if it has reverted an earlier selected one
+			if f.later&moves&o.listed != 0 {
+				caused |= f.selected
+			}
+		}
 	}
 	if o.listed&^caused != 0 {
 		return "law 5: a conflict has no cause", fmt.Sprint("steps ", o.listed&^caused)
@@ -625,7 +552,7 @@ func (o *lawOracle) obstacle(record int) string {
 		before := o.steps[f.selected.first()].before
 		for i, user := range o.records {
 			uses := user.kind == fsm.TypeGrant && user.role == r.role && o.got[i].until > before[i].until || o.got[i].includes&^before[i].includes&(1<<r.role) != 0
-			if uses && o.fates[i].changed.after(f.selected.first()) != 0 {
+			if use := &o.fates[i]; uses && use.changed.after(f.selected.first()) != 0 && (use.selected == 0 || o.got[i] != use.want) {
 				return "the role is in use"
 			}
 		}
@@ -649,7 +576,7 @@ func (o *lawOracle) linkObstacle(child string) string {
 	for i := range links {
 		if f := &o.fates[i]; f.selected != 0 && f.want != o.have[i] {
 			if isStuck, loses = isStuck || o.stays(i) && o.isOverruled(i), loses || !f.want.exists(); f.want.exists() {
-				gets |= cmp.Or(f.selectedSince, f.selected)
+				gets |= f.selected
 			}
 		}
 	}
@@ -723,7 +650,7 @@ func (o *lawOracle) firstLinkChange(child string) int {
 // changedAfter reports whether others have changed a record since a step. That includes the undo of a change from before the step.
 func (o *lawOracle) changedAfter(record, step int) bool {
 	for i, s := range o.steps {
-		if i > step && s.reverted != nil && !o.selected.has(i) && !o.undone.has(i) && s.before[record] != s.after[record] && s.reverted[record].first() < step {
+		if i > step && s.reverted != nil && !o.selected.has(i) && !o.undone.has(i) && s.reverted[record].first() < step {
 			return true
 		}
 	}
@@ -762,15 +689,22 @@ func (o *lawOracle) moveObstacles(i int) (must, may bool) {
 			}
 		}
 		for _, one := range []*lawOracle{with, all} {
-			may = may || one.fates[record].selected.has(i) && (one.fates[record].later != 0 || one.obstacle(record) != "" || one.mayStay(record))
+			may = may || one.fates[record].selected.has(i) && (one.fates[record].later != 0 || one.obstacle(record) != "" || one.mayStay(record) || one.isLinkOverruled(r))
 		}
 	}
 	for j := i + 1; j < len(o.steps); j++ {
 		s := o.steps[j]
 		movesBack := len(s.moves) > 0 && s.undoes.first() < i && !with.selected.has(j) && !with.undone.has(j)
-		may = may || with.isFollowed(j) || movesBack // the moves of a theme all share an end
+		may = may || with.isFollowed(j) || all.isFollowed(j) || movesBack // the moves of a theme all share an end
 	}
 	return must && isPending, may
+}
+
+// isLinkOverruled reports whether a record is a link of a resource, and a later decision is in the way of one of those.
+func (o *lawOracle) isLinkOverruled(r lawRecord) bool {
+	return slices.ContainsFunc(o.records, func(other lawRecord) bool {
+		return r.kind == fsm.TypeLink && other.kind == r.kind && other.on == r.on && o.isOverruled(o.index[other])
+	})
 }
 
 // interruptionViolation is violation for the state after a part. The result is known to be right.
@@ -792,77 +726,36 @@ func (o *lawOracle) interruptionViolation(s lawSnapshot) (law, detail string) {
 	return "", ""
 }
 
-// cancellingOut returns those of some steps that changed a record, if they leave it as it was.
-func (o *lawOracle) cancellingOut(steps lawSteps, record int) (changed lawSteps) {
-	var after lawValue
-	for i, s := range o.steps {
-		if steps.has(i) && s.before[record] != s.after[record] {
-			changed, after = changed|1<<i, s.after[record]
+// moving returns the steps that have moves.
+func (h *lawHistory) moving() (steps lawSteps) {
+	for i, s := range h.steps {
+		if len(s.moves) > 0 {
+			steps |= 1 << i
 		}
 	}
-	if changed == 0 || o.steps[changed.first()].before[record] != after {
-		return 0
-	}
-	return changed
-}
-
-// carriedAway returns those of some steps that had changed a record before a move carried it away, if the undo has taken the record back
-// to its value from before them by reverting later ones. It also returns the steps that changed it in between.
-func (o *lawOracle) carriedAway(steps lawSteps, record int) (earlier, between lawSteps) {
-	first, f := o.firstChange(steps&^o.undone, record), &o.fates[record]
-	if o.got[record] == o.have[record] || first >= f.selected.first() || o.steps[first].before[record] != o.got[record] {
-		return 0, 0
-	}
-	for i := first; i < min(f.selected.first(), len(o.steps)); i++ {
-		if s := o.steps[i]; s.before[record] != s.after[record] && steps.has(i) {
-			earlier |= 1 << i
-		} else if s.before[record] != s.after[record] {
-			between |= 1 << i
-		}
-	}
-	return earlier, between
+	return steps
 }
 
 // step returns the undo as a step of a longer history.
 func (o *lawOracle) step(revision uint64) *lawStep {
-	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got, undoes: o.asked &^ o.listed &^ o.undone}
-	kept, written := o.listed, lawSteps(0)
+	s := &lawStep{name: fmt.Sprint("undo ", o.asked), revision: revision, before: o.have, after: o.got}
+	kept, skipped, written := o.listed, lawSteps(0), lawSteps(0)
 	for i, f := range o.fates {
-		if o.stays(i) { // one conflict stands for all steps that changed the record
+		var reverted lawSteps
+		if skipped |= f.skipped; o.stays(i) { // one conflict stands for all steps that changed the record
 			kept |= f.selected
-		} else if o.got[i] != o.have[i] {
-			written |= f.selected
+		} else if f.later != 0 || f.isMerged && o.got[i] == o.have[i] && f.selected&o.moving() != 0 {
+			skipped |= f.selected
+		} else {
+			reverted = f.selected
 		}
+		s.decides, s.reverted, written = append(s.decides, reverted != 0), append(s.reverted, reverted), written|reverted
 	}
-	s.undoes &^= kept
-	for i, f := range o.fates {
-		reverted := f.named &^ kept // such as no-ops
-		if o.got[i] != o.have[i] {
-			reverted = f.named
-		} else if f.selected&kept&^written == 0 && !o.stays(i) && o.cancellingOut(f.selected, i) != 0 {
-			reverted |= f.selected // even if some of them are only partly undone, because of another record
-		} else if f.selected&kept != 0 {
-			reverted &^= f.selected
-		} else if f.named == 0 {
-			reverted = o.cancellingOut(o.selected&^kept, i) // a move has carried it away since
-		}
-		s.decides, s.reverted, s.skipped = append(s.decides, reverted != 0), append(s.reverted, reverted), append(s.skipped, f.later.after(max(bits.Len(uint(f.selected))-1, 0)))
-		s.changed = append(s.changed, f.changed)
-		if s.passed = append(s.passed, 0); o.got[i] == f.want && s.skipped[i] == 0 {
-			s.passed[i] = f.later
-		}
-		if earlier, between := o.carriedAway(o.selected&^kept, i); earlier != 0 {
-			s.reverted[i], s.passed[i] = s.reverted[i]|earlier, s.passed[i]|between
-		}
-		if s.masked = append(s.masked, 0); o.got[i] == o.have[i] {
-			s.masked[i] = f.moved
-		}
-	}
+	s.undoes = o.selected &^ kept &^ ((skipped | o.undone) &^ written)
 	for i, undone := range o.steps {
 		for _, m := range undone.moves {
-			if o.selected.has(i) && !o.undone.has(i) {
-				s.undoes |= 1 << i
-				s.moves = append(s.moves, [2]string{m[1], m[0]})
+			if written.has(i) {
+				s.undoes, s.moves = s.undoes|1<<i, append(s.moves, [2]string{m[1], m[0]})
 			}
 		}
 	}

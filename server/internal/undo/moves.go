@@ -16,33 +16,24 @@ type Move struct{ From, To string }
 type move struct {
 	*entry
 	Move
-	cause      int      // its index in the entry
-	carried    []*trail // those at its source that it has changed, and if it is the last command, all others
-	isFollowed bool
+	cause int // its index in the entry
 }
 
-// isAt reports whether a record is at one end of the move. Links never move.
-func (m *move) isAt(r fsm.Record, end string) bool {
-	return r.Type != fsm.TypeLink && (m.isRename() && r.Who == end || !m.isRename() && isWithin(r.On, end))
-}
-
-func (m *move) isRename() bool { return m.Causes[m.cause].Kind == fsm.PrincipalRenamed }
-
-// otherEnd returns where a record goes that is at the source, and where one comes from that is at the target. The move may be nil.
-func (m *move) otherEnd(r fsm.Record) (_ fsm.Record, ok bool) {
-	if m == nil {
-		return r, false
+// ends returns the source and the target of a record that is at either end of a move, which may be nil. Links never move.
+func (m *move) ends(r fsm.Record) (source, target fsm.Record, ok bool) {
+	if source, target = r, r; m == nil || r.Type == fsm.TypeLink {
+		return r, r, false
 	}
-	from, to := m.From, m.To
-	if !m.isAt(r, from) {
-		from, to = to, from
+	for _, end := range []string{m.From, m.To} {
+		if isRename := m.Causes[m.cause].Kind == fsm.PrincipalRenamed; isRename && r.Who == end {
+			source.Who, target.Who = m.From, m.To
+			return source, target, true
+		} else if !isRename && isWithin(r.On, end) {
+			source.On, target.On = m.From+r.On[len(end):], m.To+r.On[len(end):]
+			return source, target, true
+		}
 	}
-	if ok = m.isAt(r, from); ok && m.isRename() {
-		r.Who = to
-	} else if ok {
-		r.On = to + r.On[len(from):]
-	}
-	return r, ok
+	return r, r, false
 }
 
 // header returns the header of an entry. One from below level 17 has no causes, so they are completed by a grant that it gave and took.
@@ -74,7 +65,7 @@ func withoutCommonEnd(a, b string) (string, string) {
 // followed returns the moves and renames of an entry, if it stands.
 func (p *Plan) followed(e *entry) (moves []*move) {
 	for i, c := range e.Causes {
-		if (c.Kind == fsm.PrincipalRenamed || c.Kind == fsm.ResourceMoved) && p.concerns(c) && e.undoneAt == 0 && !e.isSelected && e.Revision <= p.Revision {
+		if (c.Kind == fsm.PrincipalRenamed || c.Kind == fsm.ResourceMoved) && p.concerns(c) && e.stands() && e.Revision <= p.Revision {
 			moves = append(moves, &move{entry: e, Move: Move{c.From, c.To}, cause: i})
 		}
 	}
@@ -92,59 +83,44 @@ func (p *Plan) index(t *trail) {
 	}
 }
 
-// follow adds a move to the timeline, once. Its last command also takes along the records that do not exist.
-func (p *Plan) follow(m *move) {
-	if m.isFollowed {
-		return
+// positionOf orders the moves of all entries.
+func positionOf(revision uint64, cause int) uint64 { return revision<<20 + uint64(cause) }
+
+// trackSources has the next pass read the records that moves before a position have put in a record's place. Without that bound, two
+// moves into each other's subtrees would lead to ever longer paths.
+func (p *Plan) trackSources(t *trail, before uint64) {
+	if t.sources < before && len(p.under) > 0 {
+		t.sources, p.hasGrown = before, true
 	}
-	m.isFollowed, p.timeline = true, append(p.timeline, func() { p.relocate(m) })
-	if m.Causes[m.cause].More {
-		return
-	}
-	at := positionOf(m.Revision, m.cause)
-	for _, end := range []string{m.To, m.From} {
-		for _, t := range p.under[end] {
-			other, ok := m.otherEnd(t.Record)
-			if !p.Budget.Spend(1) || !ok || t.since > m.Revision {
-				continue
-			} else if end == m.To && at < t.until {
-				p.track(other, reach{t.since, never, at})
-			} else if end == m.From {
-				if m.carried = append(m.carried, t); t.from <= at {
-					p.track(other, reach{t.since, at + 1, never})
-				}
+}
+
+// finish has the last command of a move take along the records that it has not changed, because they do not exist.
+func (p *Plan) finish(moves []*move) {
+	for _, m := range moves {
+		at := positionOf(m.Revision, m.cause)
+		for _, t := range p.under[m.To] {
+			if source, target, ok := m.ends(t.Record); p.Budget.Spend(1) && ok && target == t.Record && at < t.sources {
+				p.trackSources(p.track(source, m.entry), at)
+			}
+		}
+		for _, t := range p.under[m.From] {
+			source, target, ok := m.ends(t.Record)
+			if p.Budget.Spend(1) && ok && source == t.Record && !m.Causes[m.cause].More && t.head != nil && t.head.entry != nil {
+				// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
+				t.isUnknown = t.isUnknown || t.Type == fsm.TypeGrant && t.current().until > m.Time
+				p.carry(m.entry, source, target)
 			}
 		}
 	}
 }
 
-// relocate joins the trails at the source of a move with those at its target. What it found there is what the next change found, or else
-// what is stored.
-func (p *Plan) relocate(m *move) {
-	done, valueOf := map[*trail]bool{}, func(t *trail) value {
-		if t.copied != nil {
-			return t.copied.before
-		} else if t.pending != nil {
-			return t.pending.before
-		}
-		return p.stored(t)
-	}
-	for _, source := range m.carried {
-		r, _ := m.otherEnd(source.Record)
-		target, _ := p.find(r)
-		source.copied = nil
-		carried := valueOf(source)
-		if target == nil || done[source] || source.head == nil && !carried.exists() {
-			source.head = nil
-			continue
-		}
-		p.pushRemovals(source, m.Revision+1)
-		p.pushRemovals(target, m.Revision)
-		// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
-		isLost := !m.IsExact && r.Type == fsm.TypeGrant && !carried.exists() && source.head.after.until > m.Time && !source.last.isPassive
-		target.isUnknown, source.isUnknown, done[source] = target.isUnknown || source.isUnknown || isLost, false, true
-		target.head = joined(m.entry, marked(source.head, carried), marked(target.head, valueOf(target)))
-		target.copied, source.head, source.movedTo = nil, nil, append(source.movedTo, target)
+// carry joins the versions at the source of a move with those at its target, once.
+func (p *Plan) carry(e *entry, from, to fsm.Record) {
+	if source, target := p.track(from, e), p.track(to, e); source.head == nil || source.head.entry != nil {
+		p.pushRemovals(source, e.Revision+1)
+		p.pushRemovals(target, e.Revision)
+		target.head, source.head = &version{entry: e, trail: source, prev: target.head, other: source.head, isMove: true}, &version{}
+		target.isUnknown, source.isUnknown = target.isUnknown || source.isUnknown, false
 	}
 }
 
@@ -222,59 +198,54 @@ func (z zones) around(r fsm.Record) (moves []*selectedMove) {
 	return moves
 }
 
-// checkMoves notes what the walk through a record's versions means for the selected moves. After an interruption, it has to come to the
-// same conclusion as before, so it also looks at the record as the first attempt found it.
-func (p *Plan) checkMoves(t *trail, w *walk, want value) {
-	p.checkMovesAt(t, w, p.stored(t) != want)
-	head, have := t.head, value{}
-	for ; head.prev != nil && p.isAttempt(head); head = head.prev {
-		have = p.live(head.before)
-	}
-	if head != t.head {
-		w, want = p.decide(head, have)
-		p.checkMovesAt(t, w, have != want)
-	}
-}
-
-func (p *Plan) checkMovesAt(t *trail, w *walk, differs bool) {
+// checkMoves notes what the story of a record means for the selected moves.
+func (p *Plan) checkMoves(t *trail, s story) {
 	for _, m := range p.zones.around(t.Record) {
-		moved := m.entries[0].Revision
-		for _, v := range slices.Concat(w.standing, w.undos) {
-			isLater := v.removal == "" && v.Revision > moved && (v.before != v.after || len(w.taken) > 0)
-			if p.Budget.Spend(1) && isLater && !slices.Contains(v.Undoes, moved) && (v.restored == nil || v.reverted < moved && !p.isAttempt(v)) {
+		for _, v := range s.changes {
+			if p.Budget.Spend(1) && v.Revision > m.entries[0].Revision {
 				m.blockedBy = max(m.blockedBy, v.Revision)
 			}
 		}
+		if t.isTarget {
+			m.blockedBy = max(m.blockedBy, p.unnoticedUndo(t, m))
+		}
 	}
-	for _, v := range w.taken {
+	for _, v := range s.taken {
 		for _, m := range p.zones.around(v.trail.Record) {
-			if p.Budget.Spend(1) && differs && len(v.moves) > 0 && v.undoneAt == 0 && slices.Contains(m.entries, v.entry) {
-				if m.isPending = true; len(w.blockers) > 0 {
-					m.blockedBy = max(m.blockedBy, w.blockers[0].Revision)
-				}
+			if !p.Budget.Spend(1) || !slices.Contains(m.entries, v.entry) {
+				continue
+			}
+			if m.isPending = m.isPending || t.unit != nil || p.live(v.before) != p.planned(v.trail); len(s.blockers) > 0 {
+				m.blockedBy = max(m.blockedBy, s.blockers[0].Revision)
+			} else if t.unit != nil && t.unit.stays {
+				m.blockedBy = max(m.blockedBy, t.unit.later, 1)
 			}
 		}
 	}
 }
 
-// isAttempt reports whether an undo has made a version that reverted only selected entries.
-func (p *Plan) isAttempt(v *version) bool {
-	return v.entry != nil && v.isUndo() && !p.selected[v.Revision] && p.Budget.Spend(len(v.Undoes)/16) &&
-		!slices.ContainsFunc(v.Undoes, func(revision uint64) bool { return !p.selected[revision] })
-}
-
-// keepMovesOf notes that the moves cannot be undone which have changed the record of a unit that stays.
-func (p *Plan) keepMovesOf(u *unit) {
-	for _, m := range p.zones.around(u.Record) {
-		if slices.ContainsFunc(u.entries, func(e *entry) bool { return e.undoneAt == 0 && slices.Contains(m.entries, e) }) {
-			m.isPending, m.blockedBy = true, max(m.blockedBy, u.later, 1)
+// unnoticedUndo returns the revision of an undo that may have reverted what a move brought to a record, or 0. That changes no value if
+// the move has found one that lasts longer.
+func (p *Plan) unnoticedUndo(t *trail, m *selectedMove) (later uint64) {
+	moved := m.entries[0].Revision
+	for v := t.head; v != nil && v.entry != nil && v.Revision >= moved && p.Budget.Spend(1+len(v.Undoes)/16); v = v.prev {
+		if slices.Contains(m.entries, v.entry) {
+			return 0
+		} else if v.stands() && slices.ContainsFunc(v.Undoes, func(revision uint64) bool { return revision < moved && !p.selected[revision] }) {
+			later = v.Revision
 		}
 	}
+	return later
 }
 
-// blockMoves takes the entries of the moves that conflict out of the selection, and reports whether there are any. A move also conflicts
-// if a later entry has moved or removed a resource at or near its ends.
-func (p *Plan) blockMoves() (found bool) {
+// blockMoves takes the entries of the moves that conflict out of the selection. A move also conflicts if
+// a later entry has moved or removed a resource at or near its ends.
+func (p *Plan) blockMoves() {
+	for _, t := range p.all {
+		if len(p.zones) > 0 {
+			p.checkMoves(t, p.fold(t, t.head))
+		}
+	}
 	for o, removals := range p.removals {
 		for _, m := range append(p.zones.around(fsm.Record{On: o.on}), p.zones[zone{o.on, true}]...) {
 			if last := removals[len(removals)-1].Revision; p.Budget.Spend(1) && o.who == "" && o.on != "" && last > m.entries[0].Revision {
@@ -298,10 +269,9 @@ func (p *Plan) blockMoves() (found bool) {
 					conflict = &changesv1.Conflict{}
 				}
 				if other := p.blocked[e.Revision]; other == nil || other.Message < conflict.Message {
-					p.blocked[e.Revision], found = conflict, true
+					p.blocked[e.Revision] = conflict
 				}
 			}
 		}
 	}
-	return found
 }

@@ -100,7 +100,9 @@ func (p *Plan) Verify(size Size, dryRun DryRun) error {
 		}
 		u.newest = newest
 	}
-	slices.SortStableFunc(p.Conflicts, func(a, b *changesv1.Conflict) int { return cmp.Compare(b.Revision, a.Revision) })
+	slices.SortFunc(p.Conflicts, func(a, b *changesv1.Conflict) int {
+		return cmp.Or(cmp.Compare(b.Revision, a.Revision), cmp.Compare(a.Message, b.Message))
+	})
 	return nil
 }
 
@@ -144,6 +146,9 @@ type Part struct {
 	units        []*unit
 }
 
+// maxIdle keeps an undo that is not made in parts within the size of a command. The changes of further idle records stay conflicts.
+const maxIdle = 10_000
+
 // ErrStale means that the undo has to be planned again.
 var ErrStale = errors.New("the plan of the undo is out of date")
 
@@ -164,14 +169,19 @@ func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 		inPart[e]++
 	}
 	for _, e := range slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(mapped(units, (*unit).allEntries)...)), newestFirst)) {
-		if inPart[e] < e.units || e.isPartial && len(e.moves) == 0 { // whether a move is undone says where its records are
+		if inPart[e] < e.units || e.isPartial && !e.hasMoves() { // whether a move is undone says where its records are
 			part.Undo.Partial = append(part.Undo.Partial, e.Revision)
 		}
-		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent && !e.isSilent {
+		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent {
 			part.Events = append(part.Events, e.stored)
 		}
 		for _, m := range slices.Backward(e.moves) {
 			part.Moves = slices.Compact(append(part.Moves, Move{m.To, m.From}))
+		}
+	}
+	for _, u := range units {
+		if u.phase == marking && u.Type != "" && len(part.Undo.Idle) < maxIdle {
+			part.Undo.Idle = append(part.Undo.Idle, u.Hash(p.Project.ID))
 		}
 	}
 	if n := len(part.units); n < len(rest) {
@@ -209,7 +219,7 @@ func (p *Plan) advance(r *Request) error {
 			p.readEntry(e)
 		}
 	}
-	if p.replay(); p.Budget.Err() != nil {
+	if p.Budget.Err() != nil {
 		return ErrStale
 	}
 	return nil

@@ -22,11 +22,10 @@ type pass struct {
 	under           map[string][]*trail // by the ends of the moves that stand
 	removals        map[owner][]*entry  // the oldest first
 	roles           map[fsm.ID][]roleEdit
-	hasGrown        bool     // a record's reach
-	timeline        []func() // builds the versions, once all changes of their records are known
+	hasGrown        bool // a record is tracked whose earlier changes the pass has skipped
 }
 
-// search returns the entries that a query finds from the earliest one on, and their size.
+// search returns the entries that a query finds from the oldest selected one on, and their size.
 func (p *Plan) search(q *recordQuery) (related []*entry, bytes int) {
 	for ; q.records < len(p.all) && !q.FindsEverything(); q.records++ {
 		q.addWithOwners(p.all[q.records].Record)
@@ -34,7 +33,7 @@ func (p *Plan) search(q *recordQuery) (related []*entry, bytes int) {
 	if p.ScanAll {
 		q.Everything()
 	}
-	entries, _ := p.State.SearchAfter(q.HistoryQuery, p.State.Epoch, p.earliest-1, p.Budget)
+	entries, _ := p.State.SearchAfter(q.HistoryQuery, p.State.Epoch, p.oldest-1, p.Budget)
 	for stored := range entries {
 		if p.Budget.Spend(1) && stored.Organisation() == p.Viewer.Organisation.ID && p.Budget.Spend(headerSteps) {
 			e := &entry{Entry: header(stored), stored: stored}
@@ -58,16 +57,11 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		p.entries[e.Revision] = e
 		q.Undos(e.Revision)
 	}
-	reverted := map[*entry]bool{} // an undo does not count if some of it is undone itself, or is to be
 	for _, e := range slices.Backward(related) {
 		for _, revision := range e.Undoes {
-			partly := e.undoesPartly(revision)
-			if undone := p.entries[revision]; undone != nil && p.isOfProject(e) {
-				undone.listedAt = max(undone.listedAt, e.Revision)
-				stands := !e.isSelected && e.undoneAt == 0
-				if undone.wasUndone, reverted[undone] = undone.wasUndone || !partly, reverted[undone] || stands; stands && !partly && !reverted[e] {
-					undone.undoneAt = e.Revision
-				}
+			if undone := p.entries[revision]; undone != nil && e.stands() && p.isOfProject(e) {
+				_, partly := slices.BinarySearch(e.UndoesPartly, revision)
+				undone.isUndone, undone.isReverted = undone.isUndone || !partly && !e.isReverted, true
 			}
 		}
 		for _, m := range p.followed(e) {
@@ -75,7 +69,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		}
 	}
 	for _, t := range p.all {
-		*t = trail{Record: t.Record, reach: t.reach}
+		*t = trail{Record: t.Record, sources: t.sources}
 		p.index(t)
 	}
 	for _, e := range related {
@@ -88,7 +82,11 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 	for id, edits := range p.roles {
 		p.completeRole(id, edits)
 	}
-	p.replay()
+	for _, t := range p.all {
+		if t.last == nil {
+			t.initial = p.stored(t)
+		}
+	}
 	for z := range p.zones {
 		if z.isAbove { // only whether it is closed matters
 			q.add(fsm.Record{Type: fsm.TypeResource, On: z.path})
@@ -117,67 +115,57 @@ func (p *Plan) isOfProject(undo *entry) bool {
 	return undo.UndoesIn == p.Project.ID || undo.UndoesIn == fsm.ID{} && undo.stored.Mentions(string(p.Project.ID[:]))
 }
 
-func (p *Plan) replay() {
-	for _, step := range p.timeline {
-		if p.Budget.Spend(1) {
-			step()
-		}
-	}
-	p.timeline = nil
-}
-
-// readEntry adds an entry to the timeline.
+// readEntry adds an entry's decisions to the trails.
 func (p *Plan) readEntry(e *entry) {
 	all := e.stored.Read()
 	shows, moves := p.Viewer.Shows(all, p.Key != ""), p.followed(e)
 	if p.selected[e.Revision] {
 		p.readSelected(e, all, shows)
 	}
-	stands := e.undoneAt == 0 && !e.isSelected
-	if stands && !e.isUndo() {
+	if e.stands() && !e.isUndo() {
 		p.noteRemovals(e, all)
-		p.timeline = append(p.timeline, func() { p.pushNoOps(e) })
+	}
+	for hash := range e.NoOps() {
+		if t := p.trails[hash]; t != nil && e.stands() {
+			p.push(&version{entry: e, trail: t, found: t.current()})
+		}
 	}
 	for c, cause := range all.Edits() {
 		before, after, ok := transition(c)
 		if !p.Budget.Spend(changeSteps) || !ok || c.Project != p.Project.ID {
 			continue
 		}
-		if stands && c.Type == fsm.TypeRole && c.Action == fsm.Updated && before.hasConditionBeyond(after) {
+		if e.stands() && c.Type == fsm.TypeRole && c.Action == fsm.Updated && before.hasConditionBeyond(after) {
 			p.noteLifted(e, c.ID)
 		}
 		var by *move
 		if i := slices.IndexFunc(moves, func(m *move) bool { return cause == &all.Causes[m.cause] }); i >= 0 {
+			p.finish(moves[:i])
 			by, moves = moves[i], moves[i:]
-			p.follow(by)
 		}
 		for r := range c.Records() {
-			t := p.relevant(r, c, e, by)
-			if t == nil {
+			source, target, isCarried := by.ends(r)
+			if !e.isSelected && !p.matters(source, c, e) && !(isCarried && p.matters(target, c, e)) {
 				continue
 			}
-			v := &version{entry: e, trail: t, before: before, after: after, isFinal: e.isSelected && e.isPartial && !(isUndoable(c) && shows(c))}
-			if t.add(v); r.Type == fsm.TypeRole {
-				p.roles[r.ID] = append(p.roles[r.ID], roleEdit{v, *c})
+			v := &version{entry: e, trail: p.track(r, e), before: before, after: after, isFinal: e.isSelected && e.isPartial && !(isUndoable(c) && shows(c))}
+			if v.trail.last == nil {
+				v.trail.initial = before
 			}
-			if e.listedAt != 0 {
-				e.changed = append(e.changed, t)
+			if isCarried {
+				p.carry(e, source, target)
+			} else if by == nil && e.Call != fsm.KindEndAccess { // neither a move nor an expiry is a decision about the record
+				p.push(v)
+			}
+			if v.trail.last = v; r.Type == fsm.TypeRole {
+				p.roles[r.ID] = append(p.roles[r.ID], roleEdit{v, *c})
 			}
 			if e.isSelected {
 				p.noteSelected(v, c)
-			} else if by != nil && by.isAt(r, by.From) && !after.exists() {
-				by.carried = append(by.carried, t)
 			}
-			v.isPassive = by != nil || e.Call == fsm.KindEndAccess
-			p.timeline = append(p.timeline, v.replay(p))
 		}
 	}
-	for _, m := range moves { // a rename may have changed nothing in this project
-		p.follow(m)
-	}
-	if stands && e.isUndo() {
-		p.timeline = append(p.timeline, func() { p.pushIdle(e) })
-	}
+	p.finish(moves)
 }
 
 // readSelected finds what of a selected entry can never be undone, or not by this caller.
@@ -206,7 +194,7 @@ func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bo
 	} else if isHidden {
 		p.conflict(e, notVisible, 0, "it contains changes that you are not allowed to see: undo it with a key that can see them")
 	}
-	if c := p.blocked[e.Revision]; c != nil && c.Reason != "" && e.undoneAt == 0 {
+	if c := p.blocked[e.Revision]; c != nil && c.Reason != "" && !e.isUndone {
 		p.Conflicts = append(p.Conflicts, c)
 	} else if e.isSelected {
 		p.addZones(e)
@@ -214,7 +202,14 @@ func (p *Plan) readSelected(e *entry, all *fsm.Entry, shows func(*fsm.Change) bo
 }
 
 func (p *Plan) noteSelected(v *version, c *fsm.Change) {
-	switch r := v.trail.Record; r.Type {
+	r := v.trail.Record
+	for _, m := range p.zones.around(r) {
+		if target := r; p.Budget.Spend(1) && r.Type != fsm.TypeLink && isWithin(r.On, m.From) && v.hasMoves() {
+			target.On = m.To + r.On[len(m.From):]
+			p.track(target, v.entry).isTarget = true
+		}
+	}
+	switch r.Type {
 	case fsm.TypeGrant:
 		p.isRole[r.ID] = slices.ContainsFunc(c.Grant.Roles, func(role *fsm.Role) bool { return role.ID == r.ID })
 	case fsm.TypeLink:
@@ -252,25 +247,16 @@ func uses(r fsm.Record, c *fsm.Change) (all []fsm.Record) {
 	return all
 }
 
-// relevant returns the trail of a record that a change is about, or nil if that does not matter. by is the move that made the change.
-func (p *Plan) relevant(r fsm.Record, c *fsm.Change, e *entry, by *move) *trail {
-	matters := func(r fsm.Record) (is bool) {
-		if r.Type == fsm.TypeLink && p.children[r.On] != 0 {
-			is, p.children[r.On] = true, e.Revision
-		}
-		for _, used := range uses(r, c) {
-			if p.created[used] != 0 {
-				is, p.created[used] = true, e.Revision
-			}
-		}
-		t, _ := p.find(r)
-		return is || t != nil && t.since <= e.Revision || len(p.zones.around(r)) > 0
+// matters reports whether the plan depends on an unselected change to a record.
+func (p *Plan) matters(r fsm.Record, c *fsm.Change, e *entry) (is bool) {
+	if r.Type == fsm.TypeLink && p.children[r.On] != 0 {
+		is, p.children[r.On] = true, e.Revision
 	}
-	far := reach{e.Revision, positionOf(e.Revision, 0), never}
-	if other, ok := by.otherEnd(r); ok && (matters(r) || matters(other)) { // both ends matter, or neither
-		p.track(other, far)
-	} else if !e.isSelected && !matters(r) {
-		return nil
+	for _, used := range uses(r, c) {
+		if p.created[used] != 0 {
+			is, p.created[used] = true, e.Revision
+		}
 	}
-	return p.track(r, far)
+	t, _ := p.find(r)
+	return is || t != nil || len(p.zones.around(r)) > 0
 }

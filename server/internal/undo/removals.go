@@ -94,7 +94,7 @@ func (p *Plan) pushRemovals(t *trail, before uint64) {
 		all := p.removals[o]
 		i, _ := slices.BinarySearchFunc(all, before, func(e *entry, before uint64) int { return cmp.Compare(e.Revision, before) })
 		if p.Budget.Spend(1) && i > 0 && all[i-1].Revision >= from { // the last one stands for all
-			found = append(found, &version{entry: all[i-1], trail: t, before: t.head.after, after: t.head.after, removal: reason})
+			found = append(found, &version{entry: all[i-1], trail: t, found: t.current(), removal: reason})
 		}
 	}
 	owners := []owner{}

@@ -17,7 +17,6 @@ type unit struct {
 	named      *trail   // where the newest selected change found it, which the caller may see
 	entries    []*entry // that it reverts, the newest first
 	created    uint64   // the revision of the oldest of them that has created the record
-	older      []*entry // those beyond maxUnitEntries
 	with       []*unit  // that are written together with it
 	phase      phase
 	isDead     bool // it is a grant whose role or permission is deleted when it is written
@@ -60,7 +59,7 @@ func (p *Plan) keep(first *unit, reason string, later uint64, format string, val
 		p.conflict(first.entries[0], reason, later, "%s "+format, append([]any{what}, values...)...)
 	}
 	for _, u := range first.all() {
-		for _, e := range slices.Concat(u.entries, u.older) {
+		for _, e := range u.entries {
 			e.isPartial = true
 		}
 		u.stays, u.reason, u.later = true, reason, later
@@ -70,6 +69,7 @@ func (p *Plan) keep(first *unit, reason string, later uint64, format string, val
 
 // keepFor leaves a unit's record as it is because of later versions. A removal says most.
 func (p *Plan) keepFor(u *unit, later ...*version) {
+	slices.Reverse(later)
 	switch v := later[max(slices.IndexFunc(later, func(v *version) bool { return v.removal != "" }), 0)]; v.removal {
 	case removedSince:
 		p.keep(u, v.removal, v.Revision, "cannot be undone: its principal, group, resource, role or permission was removed at revision %d: "+
@@ -83,35 +83,13 @@ func (p *Plan) keepFor(u *unit, later ...*version) {
 
 // resolve turns the trails into units and conflicts.
 func (p *Plan) resolve() {
-	byOthers := map[*trail][]*version{} // of links
 	for _, t := range p.all {
-		if p.pushRemovals(t, p.Revision+1); t.head == nil || !p.Budget.Spend(recordSteps) {
-			continue
-		}
-		if p.selected[t.head.reverted] { // by an earlier attempt
-			t.rewoundTo = t.head.reverted
-		}
-		w, want := p.decide(t.head, p.stored(t))
-		if len(w.taken) > 0 {
-			t.unit = p.fold(t, w, want)
-		}
-		if len(p.zones) > 0 {
-			p.checkMoves(t, w, want)
-		}
-		if t.Type == fsm.TypeLink && len(w.standing) > 0 {
-			byOthers[t] = slices.DeleteFunc(w.standing, func(v *version) bool { return v.removal != "" })
+		if p.pushRemovals(t, p.Revision+1); t.head != nil && p.Budget.Spend(recordSteps) {
+			t.unit = p.unitOf(t, p.fold(t, t.head))
 		}
 	}
-	if p.hasGrown || p.blockMoves() {
-		return
-	}
-	p.joinLinks(byOthers)
-	if len(p.created) > 0 {
-		users := slices.DeleteFunc(slices.Clone(p.all), func(t *trail) bool { return t.head == nil })
-		slices.SortStableFunc(users, func(a, b *trail) int { return cmp.Compare(a.changedAt(), b.changedAt()) })
-		for _, t := range users {
-			p.keepUsedBy(t)
-		}
+	p.joinLinks()
+	for len(p.created) > 0 && p.keepUsed() { // a role that stays can use others
 	}
 	p.units = nil
 	for _, t := range p.all {
@@ -125,70 +103,37 @@ func (p *Plan) resolve() {
 	for _, u := range p.units {
 		p.isHeldBack(u)
 	}
-	for _, t := range p.all {
-		if t.unit != nil && t.unit.stays {
-			p.keepMovesOf(t.unit)
-		}
-	}
 	p.blockMoves()
-	p.markIdle()
+	p.markRest()
 }
 
-// decide walks back from a version with a value, and returns the value from before the selected changes. If those since the last decision
-// of others lead to the same, that decision has reverted the earlier ones, and is not in the way.
-func (p *Plan) decide(head *version, have value) (*walk, value) {
-	w, latest := &walk{Plan: p}, walk{Plan: p, stops: true}
-	want := p.live(w.rewind(head).after)
-	if len(w.blockers) > 0 && have != want && !(want.exists() && slices.ContainsFunc(w.blockers, (*version).createsGroup)) &&
-		p.live(latest.rewind(head).after) == want && len(latest.taken) > 0 {
-		w.blockers = nil
+// unitOf returns the unit that takes a record back to its earlier value, or nil if others have done that.
+func (p *Plan) unitOf(t *trail, s story) *unit {
+	if len(s.taken) == 0 {
+		return nil
 	}
-	return w, want
-}
-
-func (v *version) createsGroup() bool {
-	return v.trail != nil && v.trail.Type == fsm.TypeGroup && !v.before.exists() && v.after.exists()
-}
-
-// fold returns the unit that takes a record back to a value, or nil if it has that.
-func (p *Plan) fold(t *trail, w *walk, want value) *unit {
-	u := &unit{trail: t, have: p.stored(t), want: want, seen: t.head, named: w.taken[0].trail}
-	isNewGroup := func(v *version) bool { return want.exists() && v.createsGroup() }
-	taken, blockers, another := w.taken, w.blockers, slices.IndexFunc(w.blockers, isNewGroup)
-	for _, v := range taken {
-		v.isTaken, u.isReplaced = true, u.isReplaced || another >= 0 || isNewGroup(v) && !v.isUndo()
-		if !v.before.exists() {
+	slices.SortStableFunc(s.taken, func(a, b *version) int { return newestFirst(a.entry, b.entry) })
+	u := &unit{trail: t, have: p.stored(t), want: s.want, seen: t.head, named: s.taken[0].trail, isReplaced: s.otherGroup != nil}
+	for _, v := range s.taken {
+		if v.isTaken, u.entries = true, append(u.entries, v.entry); !v.before.exists() {
 			u.created = v.Revision
 		}
 	}
-	if slices.ContainsFunc(blockers, func(v *version) bool { return v.carried != nil }) {
-		p.readFrom(t, 0) // what a move has carried onto it may have been undone
-	}
-	if len(blockers) == 0 || u.have == want && w.takesLatest() {
-		t.rewoundTo = taken[len(taken)-1].Revision
-	}
-	if len(blockers) == 0 && !want.exists() {
+	if u.entries = slices.Compact(u.entries); len(s.blockers) == 0 && !s.want.exists() {
 		u.have = p.overdueOrStored(t)
 	}
-	u.entries = slices.Compact(slices.SortedFunc(slices.Values(mapped(taken, func(v *version) *entry { return v.entry })), newestFirst))
-	switch isBack := u.have == want && !u.isReplaced; {
-	case slices.ContainsFunc(taken, func(v *version) bool { return v.isFinal }):
+	switch {
+	case slices.ContainsFunc(s.taken, func(v *version) bool { return v.isFinal }):
 		p.keep(u, changedSince, 0, "")
 	case t.isUnknown:
 		p.keep(u, historyIncomplete, 0, "was moved while its role or permission was deleted, which was not recorded then: revoke it manually")
-	case len(blockers) > 0 && !slices.ContainsFunc(taken, func(v *version) bool { return v.undoneAt == 0 }):
-		return nil // an earlier undo has skipped it
-	case another >= 0:
-		p.keep(u, changedSince, blockers[another].Revision, "was created again at revision %d", blockers[another].Revision)
-	case isBack:
-		// It is worth recording if the selected changes cancel out or have expired, so that they do not conflict with earlier ones.
-		isIdle := len(taken) > 1 || len(blockers) == 0
-		for _, e := range u.entries {
-			e.isIdle, e.isDenied = e.isIdle || isIdle && (!taken[0].isUndo() || t.head.carried != nil), e.isDenied || !p.mayCancel(e, t.Record)
-		}
+	case u.isReplaced && !s.otherGroup.isSelected:
+		p.keep(u, changedSince, s.otherGroup.Revision, "was created again at revision %d", s.otherGroup.Revision)
+	case u.have == u.want && !u.isReplaced && (len(s.blockers) > 0 || s.isMerged && slices.ContainsFunc(u.entries, (*entry).hasMoves)):
 		return nil
-	case len(blockers) > 0:
-		p.keepFor(u, blockers...)
+	case len(s.blockers) > 0:
+		p.keepFor(u, s.blockers...)
+	case u.have == u.want:
 	case t.Type != fsm.TypeGrant && u.gives() && p.lifted[t.ID] != 0:
 		p.keep(u, changedSince, p.lifted[t.ID], "would return to a role that has lost a condition at revision %d: select that revision too", p.lifted[t.ID])
 	case t.On != u.named.On && !p.maySee(t.On):
@@ -207,38 +152,52 @@ func (p *Plan) definitionOf(used fsm.Record) *unit {
 	return nil
 }
 
-// keepUsedBy keeps the roles, permissions and groups that the undo would delete, but that a record has come to use.
-func (p *Plan) keepUsedBy(t *trail) {
-	after, later := p.stored(t), t.changedAt()
-	if t.unit != nil && !t.unit.stays {
-		after = t.unit.want
-	}
-	named := uses(t.Record, &fsm.Change{})
-	for _, text := range (after.definition().permissions + " " + after.definition().roles).ids() {
-		id, _ := fsm.ParseID(text)
-		named = append(named, fsm.Record{ID: id})
-	}
-	isNewSince := func(u *unit, revision uint64) bool {
-		before := p.live(valueBefore(t.head, min(revision, cmp.Or(t.rewoundTo, never))))
-		return after.until > before.until || t.Type == fsm.TypeRole && !strings.Contains(string(before.definition().permissions+before.definition().roles), u.ID.String())
-	}
-	for _, used := range slices.DeleteFunc(named, func(used fsm.Record) bool { return p.created[used] == 0 }) {
-		switch u := p.definitionOf(used); {
-		case u == nil || !u.have.exists() || u.want.exists() && !u.isReplaced || !isNewSince(u, u.created):
-		case u.isReplaced && !isNewSince(u, u.entries[len(u.entries)-1].Revision): // the earlier group had it too
-		case u.Type != fsm.TypeGroup:
-			p.keep(u, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
-			p.keepUsedBy(u.trail)
-		case t.Type == fsm.TypeMembership || u.isReplaced: // the name of a group keeps its grants, which the members of another must not get
-			p.keep(u, changedSince, later, "has been in use since revision %d: remove its members and grants first", later)
+// keepUsed keeps the roles, permissions and groups that the undo would delete, but that records have come to use. It reports whether
+// there are any.
+func (p *Plan) keepUsed() bool {
+	since := map[*unit]uint64{}
+	for _, t := range p.all {
+		s := p.fold(t, t.head)
+		if t.unit != nil && t.unit.stays {
+			s.want, s.wanted = p.stored(t), slices.Concat(s.changes, s.taken)
+		}
+		for _, v := range s.wanted {
+			for _, used := range v.newUses(s.want) {
+				// The name of a group keeps its grants, but the members of another one must not get them.
+				if u := p.definitionOf(used); u != nil && u.have.exists() && v.Revision >= u.created &&
+					(u.isReplaced || !u.want.exists() && (u.Type != fsm.TypeGroup || t.Type == fsm.TypeMembership)) {
+					since[u] = min(cmp.Or(since[u], never), v.Revision)
+				}
+			}
 		}
 	}
+	for _, t := range p.all {
+		if later := since[t.unit]; later != 0 && t.Type == fsm.TypeGroup {
+			p.keep(t.unit, changedSince, later, "has been in use since revision %d: remove its members and grants first", later)
+		} else if later != 0 {
+			p.keep(t.unit, inUse, later, "has been in use since revision %d: delete it explicitly to remove that access too", later)
+		}
+	}
+	return len(since) > 0
+}
+
+// newUses returns the roles, permissions and groups that a version has begun to use, and that a later value still uses.
+func (v *version) newUses(later value) (all []fsm.Record) {
+	if later.exists() && v.after.until > v.before.until {
+		all = uses(v.trail.Record, &fsm.Change{})
+	}
+	for _, text := range v.after.parts().without(v.before.parts()) {
+		if id, _ := fsm.ParseID(text); strings.Contains(string(later.parts()), text) {
+			all = append(all, fsm.Record{ID: id})
+		}
+	}
+	return all
 }
 
 const parentsChanged = "cannot be restored, because the resource's parents were changed since: link it explicitly instead"
 
 // joinLinks makes one unit of all changes to the parents of a resource that gets one back, so that a move is undone as a whole.
-func (p *Plan) joinLinks(byOthers map[*trail][]*version) {
+func (p *Plan) joinLinks() {
 	byChild := map[string][]*trail{}
 	for _, t := range p.all {
 		if t.Type == fsm.TypeLink {
@@ -256,16 +215,14 @@ func (p *Plan) joinLinks(byOthers map[*trail][]*version) {
 		for _, sibling := range byChild[t.On] {
 			if other := sibling.unit; other != nil && other.gives() {
 				oldest = min(oldest, other.entries[len(other.entries)-1].Revision)
-			} else if v := sibling.head; len(u.entries[0].moves) > 0 && v != nil && v.restored != nil && v.after.until > v.before.until && p.isAttempt(v) {
-				oldest = min(oldest, v.reverted) // an earlier attempt has given it back alone, because the move stayed. So it has to stay again
 			}
 		}
 		for _, sibling := range byChild[t.On] {
-			since := slices.DeleteFunc(byOthers[sibling], func(v *version) bool { return v.Revision < oldest })
-			if n := len(since); n > 0 && since[0].after != since[n-1].before && since[0].after.exists() {
-				linked = since[0].Revision
-			} else if n > 0 && since[0].after != since[n-1].before {
-				unlinked = since[0].Revision
+			since := slices.DeleteFunc(p.fold(sibling, sibling.head).changes, func(v *version) bool { return v.Revision < oldest || v.isNoOp() })
+			if n := len(since) - 1; n >= 0 && since[n].after.until > since[0].before.until {
+				linked = since[n].Revision
+			} else if n >= 0 && since[n].after.until < since[0].before.until {
+				unlinked = since[n].Revision
 			}
 			if other := sibling.unit; other != nil && other.stays {
 				stuck = other
@@ -291,12 +248,17 @@ var phases = map[fsm.RecordType][2]phase{
 
 // schedule gives a unit its phase. It returns false if there is nothing to write.
 func (p *Plan) schedule(u *unit) bool {
-	for _, e := range u.entries {
-		e.isIdle, e.isDenied = e.isIdle || u.have == u.want || len(u.entries) > maxUnitEntries, e.isDenied || u.have == u.want && !p.mayCancel(e, u.Record)
-	}
-	n := min(len(u.entries), maxUnitEntries)
-	if u.entries, u.older, u.phase = u.entries[:n], u.entries[n:], phases[u.Type][0]; u.gives() {
+	if u.phase = phases[u.Type][0]; u.gives() {
 		u.phase = phases[u.Type][1]
+	}
+	for len(u.entries) > maxUnitEntries {
+		n := (len(u.entries) - 1) / maxUnitEntries * maxUnitEntries
+		defer p.mark(&unit{trail: u.trail, have: u.want, want: u.want, seen: u.seen, named: u.named, entries: u.entries[n:]})
+		u.entries = u.entries[:n]
+	}
+	if u.have == u.want {
+		p.mark(u)
+		return false
 	}
 	if u.phase == defining && u.ID != (fsm.ID{}) && u.gives() && p.lastInexact >= u.last.Revision && !slices.ContainsFunc(u.last.Causes, func(c fsm.Cause) bool {
 		return c.Kind == fsm.ResourceRemoved && isWithin(p.Project.ScopeOf(u.last.before.definition().name), c.From)
@@ -304,8 +266,8 @@ func (p *Plan) schedule(u *unit) bool {
 		p.conflict(p.entries[p.lastInexact], historyIncomplete, 0, "it may have removed or moved grants of the deleted %s, which was not "+
 			"recorded then: check who has it", describe(u.Record, u.want.definition().name))
 	}
-	if u.Type != fsm.TypeGrant || u.have == u.want {
-		return u.have != u.want
+	if u.Type != fsm.TypeGrant {
+		return true
 	}
 	_, isKept := p.State.Deletion(p.Project, u.ID)
 	exists := p.exists(u.ID)
@@ -331,30 +293,28 @@ func (u *unit) rank() int {
 	return rank
 }
 
-// markIdle adds units for the other selected entries, such as no-ops, which would conflict with the undo of earlier ones otherwise. If that
-// is all, and none of them is worth it, there is nothing to undo.
-func (p *Plan) markIdle() {
-	hasWork, isWritten, idle := len(p.units) > 0, map[*entry]bool{}, []*entry(nil)
-	for _, u := range p.units {
-		for _, e := range u.allEntries() {
-			isWritten[e] = true
-		}
+// mark adds a unit that has nothing to write, because its changes have cancelled out or expired. The history records it all the same, or
+// they would conflict with the undo of earlier ones.
+func (p *Plan) mark(u *unit) {
+	isDenied := func(e *entry) bool { return u.Type != "" && !p.mayCancel(e, u.Record) }
+	if u.phase = marking; p.State.HasExactHistory() && !slices.ContainsFunc(u.entries, isDenied) {
+		p.units = append(p.units, u)
 	}
+}
+
+// markRest marks the selected entries that have no change in effect, such as no-ops, for the same reason.
+func (p *Plan) markRest() {
+	var rest []*entry
 	for _, e := range slices.SortedFunc(maps.Values(p.entries), newestFirst) {
 		hasMore := len(e.Causes) > 0 || len(slices.Collect(e.NoOps())) > 0 // than its changes
 		if e.isSelected && (hasMore && !e.isUndo() || !e.isTaken) && !p.mayCancel(e, p.subjectOf(e).Record) {
 			e.isPartial = true
 		}
-		isNoOp := e.undoneAt == 0 && e.Call != fsm.KindEndAccess && (e.isEvent || e.isEmpty)
-		if e.isSelected && !isWritten[e] && !e.isPartial && !e.isDenied && (e.isTaken || isNoOp) {
-			e.isSilent = !e.isEvent || e.wasUndone || !e.isIdle && (e.isTaken || e.isUndo())
-			idle, hasWork = append(idle, e), hasWork || !e.isSilent && p.State.HasExactHistory()
+		if e.isSelected && (hasMore || e.isUndo()) && !e.isTaken && !e.isPartial && !e.isUndone && (e.isEvent || e.isEmpty) {
+			rest = append(rest, e)
 		}
 	}
-	for entries := range slices.Chunk(idle, maxUnitEntries) {
-		p.units = append(p.units, &unit{trail: &trail{}, entries: entries, phase: marking})
-	}
-	if !hasWork {
-		p.units = nil
+	for entries := range slices.Chunk(rest, maxUnitEntries) {
+		p.mark(&unit{trail: &trail{}, entries: entries})
 	}
 }

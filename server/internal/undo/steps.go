@@ -50,7 +50,7 @@ func (p *Plan) stepsOf(units []*unit) []Step {
 		return []Step{{Request: give, Until: until % never}}
 	}
 	switch d := u.want.definition(); {
-	case gives && until == 0: // it has expired since the plan was made
+	case u.phase == marking, gives && until == 0: // or it has expired since the plan was made
 		return nil
 	case u.isDead:
 		return []Step{{Body: &fsm.ChangeDeletedGrant{Scope: scope, Principal: u.Who, URI: u.On, ID: u.ID, Revoked: !gives}, Until: until % never}}
@@ -109,8 +109,6 @@ func definitionSteps(u *unit, scope fsm.Scope) (steps []Step) {
 		return append(steps, Step{Request: request, Body: body})
 	}
 	switch {
-	case u.phase == marking:
-		return nil
 	case !u.want.exists() && isRole:
 		return add(&permissionsv1.DeleteRoleRequest{Id: id}, nil)
 	case !u.want.exists():

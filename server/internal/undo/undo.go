@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -46,9 +45,8 @@ type Plan struct {
 	OtherProjects []string
 	Revision      uint64 // at which it was made
 
-	start            uint64 // the revision after which the history has all entries of this epoch
-	selected         map[uint64]bool
-	oldest, earliest uint64 // the first revision that is selected, and the first that is read
+	selected map[uint64]bool
+	oldest   uint64 // the first revision that is selected. The history before it does not matter
 	// blocked are the selected entries whose moves cannot be undone. They stay, and so they are later changes for the others.
 	blocked map[uint64]*changesv1.Conflict
 	trails  map[uint64]*trail // by the hash of the record, or the next free number
@@ -68,26 +66,20 @@ type entry struct {
 	isSelected bool
 	// isEvent says that a selected entry has changes that the caller sees in the project, and isEmpty that it has none anywhere.
 	isEvent, isEmpty bool
-	// undoneAt is the revision of the undo that has reverted it completely, if that stands. wasUndone also counts those that do not.
-	undoneAt  uint64
-	wasUndone bool
-	moves     []Move   // that a selected entry made
-	listedAt  uint64   // the last undo that has reverted some of it
-	changed   []*trail // if it is listed
-	isTaken   bool     // it has a change that is in effect
-	isIdle    bool     // its undo has nothing to write for some record, but is worth recording
-	isSilent  bool     // it is only marked as undone, and the response does not list it
-	isDenied  bool     // the caller may not record that
-	isPartial bool     // some of it stays
-	units     int      // that revert it, and are not written yet
+	isUndone         bool   // completely, by an undo that stands
+	isReverted       bool   // at least in part
+	moves            []Move // that a selected entry made
+	isTaken          bool   // it has a change that is in effect
+	isPartial        bool   // some of it stays
+	units            int    // that revert it, and are not written yet
 }
 
 func (e *entry) isUndo() bool { return len(e.Undoes) > 0 }
 
-func (e *entry) undoesPartly(revision uint64) bool {
-	_, found := slices.BinarySearch(e.UndoesPartly, revision)
-	return found
-}
+func (e *entry) hasMoves() bool { return len(e.moves) > 0 }
+
+// stands reports whether an entry is neither undone nor about to be.
+func (e *entry) stands() bool { return !e.isSelected && !e.isUndone }
 
 func newestFirst(a, b *entry) int { return cmp.Compare(b.Revision, a.Revision) }
 
@@ -99,10 +91,6 @@ func (r *Request) Plan() (*Plan, error) {
 	p := &Plan{Request: *r, Revision: r.State.Revision, checked: r.State.Revision, blocked: map[uint64]*changesv1.Conflict{}, trails: map[uint64]*trail{}}
 	q := newRecordQuery(r.Viewer.Organisation.ID, r.Project)
 	incomplete := p.selectEntries(q.HistoryQuery)
-	p.earliest, p.start = p.oldest, uint64(sort.Search(int(p.oldest-1), func(revision int) bool {
-		_, isComplete := p.State.HistoryAfter(p.State.Epoch, uint64(revision))
-		return isComplete
-	}))
 	for read, blocked := -1, 0; r.Budget.Err() == nil; {
 		related, bytes := p.search(q)
 		if bytes != read || p.hasGrown || len(p.blocked) > blocked {
@@ -111,7 +99,7 @@ func (r *Request) Plan() (*Plan, error) {
 			if err := p.read(related, q); err != nil {
 				return nil, err
 			}
-		} else if p.resolve(); len(p.blocked) == blocked && !p.hasGrown {
+		} else if p.resolve(); len(p.blocked) == blocked {
 			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}

@@ -63,6 +63,14 @@ func present(exists bool, until int64) (v value) {
 	return v
 }
 
+// longer returns the value that expires later.
+func longer(a, b value) value {
+	if b.until > a.until {
+		return b
+	}
+	return a
+}
+
 func (v value) exists() bool { return v.until != 0 }
 
 func (v value) definition() (d definition) {
@@ -74,9 +82,11 @@ func (v value) definition() (d definition) {
 
 // widens reports whether a role gives something with this value that it may not give with another.
 func (v value) widens(other value) bool {
-	a, b := v.definition(), other.definition()
-	return v.exists() && (!other.exists() || len((a.permissions+" "+a.roles).without(b.permissions+b.roles)) > 0 || other.hasConditionBeyond(v))
+	return v.exists() && (!other.exists() || len(v.parts().without(other.parts())) > 0 || other.hasConditionBeyond(v))
 }
+
+// parts returns the permissions and roles of a role.
+func (v value) parts() idSet { return v.definition().permissions + " " + v.definition().roles }
 
 func (v value) hasConditionBeyond(other value) bool {
 	return slices.ContainsFunc(v.definition().conditionList(), func(c string) bool { return !slices.Contains(other.definition().conditionList(), c) })
@@ -123,6 +133,14 @@ func transition(c *fsm.Change) (before, after value, ok bool) {
 
 // stored returns the value that a record has now.
 func (p *Plan) stored(t *trail) value { return p.live(p.overdueOrStored(t)) }
+
+// planned returns the value that a record has after the undo.
+func (p *Plan) planned(t *trail) value {
+	if t.unit != nil && !t.unit.stays {
+		return t.unit.want
+	}
+	return p.stored(t)
+}
 
 // overdueOrStored also returns a value that has expired, if the log does not say so yet.
 func (p *Plan) overdueOrStored(t *trail) (v value) {
@@ -172,7 +190,7 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 	for _, e := range slices.Backward(edits) {
 		if complete(&e.after); e.Action == fsm.Updated {
 			for _, id := range idsOf(e.Removed, e.Excluded) {
-				if _, isSelected := p.definitions[id]; e.isSelected && e.undoneAt == 0 && !isSelected && !p.exists(id) {
+				if _, isSelected := p.definitions[id]; e.isSelected && !e.isUndone && !isSelected && !p.exists(id) {
 					lost[id] = e
 				}
 			}
@@ -183,6 +201,7 @@ func (p *Plan) completeRole(id fsm.ID, edits []roleEdit) {
 		}
 		complete(&e.before)
 	}
+	edits[0].trail.initial = edits[0].before
 	for _, e := range lost {
 		e.isFinal = true
 		p.conflict(e.entry, removedSince, 0, "role %q cannot be restored: a permission or role that it had was deleted since: undo that first", e.Name)

@@ -41,6 +41,7 @@ type command struct {
 	number        int
 	before, after State
 	changed       []Item
+	idle          []Item       // that an undo has reverted without a change
 	undoes        map[int]bool // by number, whether it has undone that command completely
 	moves         []move       // that it has made, or amounts to
 }

@@ -2,21 +2,13 @@ package model
 
 import "slices"
 
-// holdBack keeps the edits that would give access whose limit stays lifted. It returns the moves that could only be undone in part then.
-func (u *Undo) holdBack() (blocked []*command) {
+// holdBack keeps the edits that would give access whose limit stays lifted.
+func (u *Undo) holdBack() {
 	for _, e := range slices.SortedStableFunc(slices.Values(u.edits), func(a, b *edit) int { return int(a.phase() - b.phase()) }) {
 		if !e.stays && e.have != e.want && u.isHeldBack(e) {
 			u.keep(e, HeldBack)
 		}
 	}
-	for _, e := range u.edits {
-		for _, c := range e.reverts {
-			if e.stays && u.undoneBy[c.number] == 0 && slices.ContainsFunc(c.moves, func(m move) bool { return m.concerns(e.item) }) {
-				blocked = append(blocked, c)
-			}
-		}
-	}
-	return blocked
 }
 
 // isHeldBack reports whether an edit would give access whose limit stays lifted.

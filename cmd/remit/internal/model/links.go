@@ -42,7 +42,7 @@ const (
 
 // joinLinks makes one edit of all changes to the parents of a resource that gets one back. It stays if others have taken a parent away, or
 // have added one beside which this one would be a second.
-func (u *Undo) joinLinks(walks map[Item]*walk) {
+func (u *Undo) joinLinks() {
 	joined := map[string]bool{}
 	for _, e := range u.edits {
 		if e.item.Kind != Link || !e.gives() || joined[e.item.Path] {
@@ -54,19 +54,14 @@ func (u *Undo) joinLinks(walks map[Item]*walk) {
 				oldest = min(oldest, other.reverts[len(other.reverts)-1].number)
 			}
 		}
-		for i, v := range u.stories { // an earlier attempt has given a parent back alone, because the move stayed. So it has to stay again
-			if i.Kind == Link && i.Path == e.item.Path && len(e.reverts[0].moves) > 0 && v.restored != nil && v.after > v.before && u.isAttempt(v) {
-				oldest = min(oldest, v.reverted)
-			}
-		}
 		var isStuck, linked, unlinked, isMove bool
-		for i, w := range walks {
+		for i, f := range u.fates {
 			if i.Kind != Link || i.Path != e.item.Path {
 				continue
 			}
-			since := slices.DeleteFunc(slices.Clone(w.standing), func(v *version) bool { return v.removal != "" || v.number < oldest })
+			since := slices.DeleteFunc(slices.Clone(f.changes), func(v *version) bool { return v.before == v.after || v.number < oldest })
 			if n := len(since); n > 0 {
-				linked, unlinked = linked || since[0].after > since[n-1].before, unlinked || since[0].after < since[n-1].before
+				linked, unlinked = linked || since[n-1].after > since[0].before, unlinked || since[n-1].after < since[0].before
 			}
 			if other := u.editOf(i); other != nil && other.stays {
 				isStuck = true

@@ -7,49 +7,43 @@ import (
 
 type move struct{ from, to string }
 
-// blockedMoves returns the selected commands with a move that cannot be undone. Its inverse carries back only what it carried, so a later
+// isBlocked reports whether the move of a selected command cannot be undone. Its inverse carries back only what it carried, so a later
 // change at either end would be left behind, or fall on the wrong resource.
-func (u *Undo) blockedMoves(walks map[Item]*walk) (blocked []*command) {
-	for _, c := range u.commands {
-		if u.selected[c.number] && slices.ContainsFunc(c.moves, func(m move) bool { return u.isBlocked(c, m, walks) }) {
-			blocked = append(blocked, c)
-		}
-	}
-	return blocked
-}
-
-func (u *Undo) isBlocked(c *command, m move, walks map[Item]*walk) bool {
-	isBlocked := slices.ContainsFunc(u.commands, func(later *command) bool {
+func (u *Undo) isBlocked(c *command, m move) bool {
+	isBlocked, isPending := slices.ContainsFunc(u.commands, func(later *command) bool {
 		overlaps := func(path string) bool { return Overlap(path, m.from) || Overlap(path, m.to) }
 		return later.number > c.number && u.stands(later) &&
 			(later.Verb == RemovedResource && overlaps(later.From) || later.Verb == Moved && (overlaps(later.From) || overlaps(later.To)))
-	})
-	isPending := false
-	check := func(i Item, w *walk, have Expiry) {
-		isBlocked = isBlocked || m.concerns(i) && slices.ContainsFunc(slices.Concat(w.standing, w.undos), func(v *version) bool {
-			_, isOwn := v.undoes[c.number]
-			cancelsOut := v.restored != nil && (v.reverted > c.number || u.isAttempt(v))
-			return v.removal == "" && v.number > c.number && (v.before != v.after || len(w.taken) > 0) && !isOwn && !cancelsOut
-		})
-		if have != w.want && slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c && m.concerns(v.item) }) {
-			isPending, isBlocked = true, isBlocked || len(w.blockers) > 0
+	}), false
+	for i, f := range u.fates {
+		isBlocked = isBlocked || m.concerns(i) && slices.ContainsFunc(f.changes, func(v *version) bool { return v.number > c.number }) || u.hidesUndo(c, m, i)
+		for _, v := range f.taken {
+			if e := u.editOf(i); v.command == c && m.concerns(v.item) {
+				isPending = isPending || e != nil || v.before.at(u.Now) != u.planned(v.item)
+				isBlocked = isBlocked || len(f.blockers) > 0 || e != nil && e.stays
+			}
 		}
 	}
-	for i, w := range walks {
-		check(i, w, u.now[i])
-		story, have := u.stories[i], u.now[i]
-		for ; story.prev != nil && u.isAttempt(story); story = story.prev {
-			have = story.before.at(u.Now)
-		}
-		check(i, u.decide(story, have), have) // a second attempt comes to the same conclusion as the first
-	}
-	return isBlocked && isPending && u.undoneBy[c.number] == 0
+	return isBlocked && isPending
 }
 
-// isAttempt reports whether an undo has made a version that reverted only selected commands.
-func (u *Undo) isAttempt(v *version) bool {
-	return v.command != nil && v.Verb == Undid && !u.asked[v.number] &&
-		!slices.ContainsFunc(slices.Collect(maps.Keys(v.undoes)), func(number int) bool { return !u.asked[number] })
+// planned returns the value that an item has after the undo.
+func (u *Undo) planned(i Item) Expiry {
+	if e := u.editOf(i); e != nil && !e.stays {
+		return e.want
+	}
+	return u.now[i]
+}
+
+// hidesUndo reports whether a move has brought an item to one that lasts longer, where an older command has been undone since.
+func (u *Undo) hidesUndo(c *command, m move, i Item) (hides bool) {
+	if i.Kind == Link || !Below(i.Path, m.to) || !slices.Contains(c.changed, i.moved(m.to, m.from)) || slices.Contains(c.changed, i) {
+		return false
+	}
+	for v := u.stories[i]; v.command != nil && v.number > c.number; v = v.prev {
+		hides = hides || u.stands(v.command) && slices.ContainsFunc(slices.Collect(maps.Keys(v.undoes)), func(n int) bool { return n < c.number && !u.asked[n] })
+	}
+	return hides
 }
 
 // concerns reports whether an item is at an end of a move, or is a closed resource that the move has entered or left.

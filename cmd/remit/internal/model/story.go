@@ -1,8 +1,11 @@
 package model
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
-// A version is a value of an item, and the command that decided on it. The versions before it are the item's story.
+// A version is a decision about an item. Those before it, back to the oldest selected command, are the item's story.
 type version struct {
 	*command      // nil if the version only notes a value
 	item          Item
@@ -10,67 +13,56 @@ type version struct {
 	prev          *version
 	carried       *version // the story that a move or a rename has brought here. prev is what it found
 	restored      *version // where an undo has gone back to. What lies between does not count any more
-	reverted      int      // the oldest command that it has taken back
 	removal       Outcome  // set if the command has removed what the item belongs to
 }
 
-// noted returns a story that ends with a value.
-func noted(story *version, value Expiry) *version {
-	if story != nil && story.after == value {
-		return story
-	}
-	return &version{after: value, prev: story}
-}
-
-func merged(move *command, carried, found *version) *version {
-	return &version{command: move, after: max(carried.after, found.after), prev: found, carried: carried}
-}
-
 // stands reports whether a command is neither undone nor about to be.
-func (u *Undo) stands(c *command) bool { return !u.selected[c.number] && u.undoneBy[c.number] == 0 }
+func (u *Undo) stands(c *command) bool { return !u.selected[c.number] && !u.undone[c.number] }
 
 // findUndone finds the commands that an undo has reverted completely, unless some of that undo is undone in turn, or about to be.
 func (u *Undo) findUndone() {
-	u.undoneBy, u.listedBy, u.wasUndone = map[int]int{}, map[int]int{}, map[int]bool{}
+	u.undone = map[int]bool{}
 	reverted := map[int]bool{}
 	for _, undo := range slices.Backward(u.commands) {
 		for number, completely := range undo.undoes {
-			u.wasUndone[number], reverted[number] = u.wasUndone[number] || completely, reverted[number] || u.stands(undo)
-			u.listedBy[number] = max(u.listedBy[number], undo.number)
-			if completely && u.stands(undo) && !reverted[undo.number] {
-				u.undoneBy[number] = undo.number
+			if u.stands(undo) {
+				u.undone[number], reverted[number] = u.undone[number] || completely && !reverted[undo.number], true
 			}
 		}
 	}
 }
 
-// tellStories returns the story of each item, under the name that it has now.
+// since returns the commands from the oldest selected one on.
+func (u *Undo) since() []*command {
+	first := slices.IndexFunc(u.commands, func(c *command) bool { return u.asked[c.number] })
+	if first < 0 {
+		return nil
+	}
+	return u.commands[first:]
+}
+
+// tellStories returns the story of each item that any of those commands knows, under the name that it has now.
 func (u *Undo) tellStories() map[Item]*version {
 	stories := map[Item]*version{}
-	for _, c := range u.commands {
-		if u.stands(c) && (c.Verb == Moved || c.Verb == Renamed) {
-			relocate(stories, c)
-		} else {
-			for _, i := range c.changed {
-				stories[i] = u.decided(&version{command: c, item: i, before: c.before[i], after: c.after[i], prev: stories[i]})
+	for _, c := range u.since() {
+		for _, i := range slices.Concat(c.before.Differing(nil), c.changed, c.idle) {
+			if stories[i] == nil {
+				stories[i] = &version{after: c.before[i]}
 			}
 		}
-		if !u.stands(c) {
-			continue
+		isFollowed := u.stands(c) && (c.Verb == Moved || c.Verb == Renamed)
+		if isFollowed {
+			relocate(stories, c)
 		}
 		for i, story := range stories {
-			again := version{command: c, item: i, before: story.after, after: story.after}
-			if story.command != c && slices.Contains(c.Names, i) {
-				again.prev = story
-				story = new(again)
-			}
-			if story.command != c && c.Verb == Undid { // the changes of the item can have cancelled out, or a merge hid them
-				if again.prev = story; u.decided(&again).restored != nil {
-					story = new(again)
+			if slices.Contains(c.changed, i) && !isFollowed || u.stands(c) && (slices.Contains(c.Names, i) || slices.Contains(c.idle, i)) {
+				story = &version{command: c, item: i, before: c.before[i], after: c.after[i], prev: story}
+				if c.Verb == Undid && !u.selected[c.number] {
+					story.restored = rewind(story.prev, c)
 				}
 			}
-			if again.prev, again.removal = story, removalOf(i, c); again.removal != "" && (i.Kind != Role || !u.now.Has(i)) { // a role that is back has outlived it
-				story = &again
+			if why := removalOf(i, c); why != "" && u.stands(c) && (i.Kind != Role || !u.now.Has(i)) { // a role that is back has outlived it
+				story = &version{command: c, item: i, prev: story, removal: why}
 			}
 			stories[i] = story
 		}
@@ -97,9 +89,11 @@ var removals = map[Verb]Outcome{
 
 // relocate takes the stories along with a move or a rename, also those of items that do not exist.
 func relocate(stories map[Item]*version, c *command) {
-	all := c.before.Add(nil)
-	for i := range stories {
-		all[i] = Never
+	all := State{}
+	for i, story := range stories {
+		if story.command != nil || c.before.Has(i) {
+			all[i] = Never
+		}
 	}
 	for _, from := range all.Items(Grant, Member, Closed, Stop) {
 		to := from.renamed(c.From, c.To)
@@ -107,125 +101,114 @@ func relocate(stories map[Item]*version, c *command) {
 			to = from.moved(c.From, c.To)
 		}
 		if to != from {
-			stories[to] = merged(c, noted(stories[from], c.before[from]), noted(stories[to], c.before[to]))
-			delete(stories, from)
+			stories[to], stories[from] = &version{command: c, item: to, carried: stories[from], prev: cmp.Or(stories[to], &version{})}, &version{}
 		}
 	}
 }
 
-// decided notes where a version has gone back to, if an undo made it.
-func (u *Undo) decided(v *version) *version {
-	if v.Verb != Undid || u.selected[v.number] {
-		return v
-	}
-	for _, stops := range []bool{false, v.before != v.after} {
-		w := walk{Undo: u, earlier: v.command, stops: stops}
-		back := w.rewind(v.prev)
-		// An undo that wrote nothing must not hide another one that a later undo takes back.
-		hides := v.before == v.after && slices.ContainsFunc(w.undos, func(other *version) bool { return u.listedBy[other.number] > v.number })
-		if v.restored != nil || hides || !w.takesLatest() || back.after.at(u.Now) != v.after.at(u.Now) {
-			continue
+// rewind returns a story without the latest versions that an undo has reverted.
+func rewind(story *version, undo *command) *version {
+	if story.command == nil {
+		return story
+	} else if story.carried != nil {
+		if both := (version{command: story.command, item: story.item, prev: rewind(story.prev, undo), carried: rewind(story.carried, undo)}); both != *story {
+			return &both
 		}
-		v.restored, v.reverted = noted(back, v.after), w.taken[len(w.taken)-1].number
-		for _, between := range slices.Backward(w.blockers) { // they remain as decisions
-			v.restored = &version{command: between.command, item: v.item, before: v.after, after: v.after, prev: v.restored, removal: between.removal}
+	} else if _, isListed := undo.undoes[story.number]; isListed {
+		return rewind(story.prev, undo)
+	} else if story.restored != nil {
+		if back := rewind(story.restored, undo); back != story.restored {
+			return back
 		}
 	}
-	return v
+	return story
 }
 
-// A walk goes back through a story, and takes the versions that an undo reverts.
-type walk struct {
-	*Undo
-	earlier *command // that undo, or nil for the one that is being decided
-	stops   bool     // at the first version that stands
-
-	taken     []*version // the newest first, like the next two
-	standing  []*version
-	blockers  []*version // the standing ones that came after one that was taken
-	want      Expiry     // what it comes to
-	rewoundTo int        // the command from before which the item gets its value, if nothing stands in the way
-	undos     []*version // that cancel out with what they have reverted
-	followed  Verb       // which has carried a version that was taken
+// A fate is what the story of an item comes to. Its lists have the oldest first.
+type fate struct {
+	value, want Expiry     // with the selected changes, and without them
+	carried     Expiry     // that a move has put on top of them
+	taken       []*version // the selected changes
+	blockers    []*version // the decisions of others since the first of them
+	changes     []*version // by others, and their no-ops since the first selected change
+	wanted      []*version // those of the changes that led to want
+	otherGroup  *version   // that has given the name of a group to another one since
+	isBlocked   bool       // the last decision is a blocker
+	isMerged    bool
+	passed      bool // an undo has cancelled out with what it reverted
+	followed    Verb // which has carried a selected change
 }
 
-func (w *walk) selects(v *version) bool {
-	if w.earlier == nil {
-		return w.selected[v.number]
-	}
-	_, is := w.earlier.undoes[v.number]
-	return is
-}
-
-// takesLatest reports whether the latest decision about an item is among those that the walk has taken.
-func (w *walk) takesLatest() bool {
-	return len(w.taken) > 0 && (len(w.blockers) == 0 || w.blockers[0].number < w.taken[0].number)
-}
-
-func (w *walk) isUndone(v *version) bool {
-	by := w.undoneBy[v.number]
-	return by != 0 && (w.earlier == nil || by < w.earlier.number)
-}
-
-// rewind returns the story as it was before the versions that it takes.
-func (w *walk) rewind(story *version) *version {
-	result, passed := story, len(w.standing)
-	for v := story; v != nil; v = v.prev {
-		for v.restored != nil && !w.selects(v) && !w.isUndone(v) {
-			w.undos, v = append(w.undos, v), v.restored
-		}
-		switch {
-		case v.command == nil:
-		case v.carried != nil:
-			return w.rewindBoth(v, result, slices.Clone(w.standing[passed:]))
-		case v.before == v.after && w.selects(v):
-		case w.selects(v):
-			w.taken, w.blockers = append(w.taken, v), append(w.blockers, w.standing[passed:]...)
-			result, passed = noted(v.prev, v.before), len(w.standing)
-		case w.isUndone(v): // by an undo that found it overwritten. It goes with a later one that is undone again
-			if n := len(w.taken); n > 0 && w.isUndone(w.taken[n-1]) && passed == len(w.standing) {
-				result = noted(v.prev, v.before)
-			}
-		case w.stops:
-			return result
-		default:
-			w.standing = append(w.standing, v)
+func (u *Undo) fateOf(v *version) (f fate) {
+	switch {
+	case v.command == nil:
+		return fate{value: v.after.at(u.Now), want: v.after.at(u.Now)}
+	case v.carried != nil:
+		return merged(u.fateOf(v.carried), u.fateOf(v.prev), v)
+	case v.restored == nil:
+		f = u.fateOf(v.prev)
+	default:
+		if f = u.fateOf(v.restored); f.value == v.after.at(u.Now) {
+			f.passed = true
+			return f
+		} else if v.before == v.after { // it has reverted changes from before the selected ones
+			v = &version{command: v.command, item: v.item, before: f.value, after: v.after}
 		}
 	}
-	return result
+	isSelected, isChange := u.selected[v.number], v.before != v.after
+	if isSelected {
+		f.skip()
+	}
+	if len(f.taken) > 0 && f.want != Absent && v.item.Kind == Group && v.before < v.after && (!isSelected || v.Verb != Undid && f.otherGroup == nil) {
+		f.otherGroup = v
+	}
+	if !isSelected && v.removal == "" && (isChange || len(f.taken) > 0) {
+		f.changes = append(f.changes, v)
+	}
+	if isChange {
+		f.value = v.after.at(u.Now)
+	}
+	switch {
+	case isSelected && len(f.taken) == 0:
+		f.want, f.taken = v.before.at(u.Now), []*version{v}
+	case isSelected:
+		f.taken = append(f.taken, v)
+	case len(f.taken) == 0:
+		f.want, f.wanted = f.value, f.changes
+	default:
+		f.blockers, f.isBlocked = append(f.blockers, v), true
+	}
+	return f
 }
 
-// rewindBoth rewinds two stories that have merged. An unselected item that was carried onto a selected one is a later change of that.
-func (w *walk) rewindBoth(v, otherwise *version, later []*version) *version {
-	none := len(w.taken)
-	found := w.rewind(v.prev)
-	ofFound := len(w.taken)
-	carried := w.rewind(v.carried)
-	isOverridden := len(w.taken) == ofFound && carried.after.at(w.Now) != Absent
-	if len(w.taken) == none || isOverridden && w.stops {
-		w.taken = w.taken[:none]
-		return otherwise
+func (f *fate) isBack() bool { return f.isBlocked && f.value == f.want && f.otherGroup == nil }
+
+// skip forgets the selected changes if others have reverted them, since another one comes.
+func (f *fate) skip() {
+	if f.isBack() {
+		f.taken, f.blockers, f.carried = nil, nil, Absent
 	}
-	if w.blockers = append(w.blockers, later...); isOverridden {
-		if w.blockers = append(w.blockers, v); none == 0 {
-			return found
-		}
-	}
-	if len(w.taken) > ofFound {
-		w.followed = v.Verb
-	}
-	return merged(v.command, carried, found)
+	f.want, f.isBlocked = max(f.want, f.carried), false
 }
 
-// valueBefore returns what a story says about the time before the command with a number.
-func valueBefore(story *version, number int) (value Expiry) {
-	value = story.after
-	for v := story; v != nil && (v.command == nil || v.number >= number); v = v.prev {
-		if v.carried != nil {
-			return max(valueBefore(v.carried, number), valueBefore(v.prev, number))
-		} else if value = v.before; v.command == nil {
-			value = v.after
-		}
+// merged joins two fates. An unselected item that was carried onto a selected one is a later change of that.
+func merged(carried, found fate, move *version) fate {
+	isOverridden := len(found.taken) > 0 && len(carried.taken) == 0 && carried.value != Absent && !found.isBack()
+	if len(found.taken) > 0 && len(carried.taken) > 0 {
+		found.skip()
+		carried.skip()
 	}
-	return value
+	f := fate{
+		value: max(carried.value, found.value), want: max(carried.want, found.want), carried: max(carried.carried, found.carried),
+		taken: slices.Concat(found.taken, carried.taken), blockers: slices.Concat(found.blockers, carried.blockers),
+		changes: slices.Concat(found.changes, carried.changes), wanted: slices.Concat(found.wanted, carried.wanted),
+		isBlocked: found.isBlocked || carried.isBlocked || isOverridden, isMerged: true, passed: found.passed || carried.passed,
+	}
+	if len(carried.taken) > 0 {
+		f.followed = move.Verb
+	}
+	if isOverridden {
+		f.want, f.carried, f.blockers = found.want, max(f.carried, carried.value), append(f.blockers, move)
+	}
+	return f
 }

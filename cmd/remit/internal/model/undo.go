@@ -56,17 +56,15 @@ type Undo struct {
 
 	now             State        // before the undo, with the dormant grants
 	asked, selected map[int]bool // the second lacks the moves that stay
-	listedBy        map[int]int  // the last undo that has reverted some of a command
-	undoneBy        map[int]int
-	wasUndone       map[int]bool // at some time
+	undone          map[int]bool
 	stories         map[Item]*version
-	edits           []*edit    // the newest first
-	idle            []*command // whose changes have cancelled out or expired. That is worth recording, or they would conflict with earlier ones
+	fates           map[Item]*fate
+	edits           []*edit // the newest first
 }
 
 // An edit is what an undo has to do for one item.
 type edit struct {
-	*walk
+	*fate
 	item       Item
 	have       Expiry
 	reverts    []*command // the newest first
@@ -88,26 +86,22 @@ func (p *Project) Undo(number int, undone []int) *Undo {
 	u.asked = maps.Clone(u.selected)
 	var blocked []*command // they stay, and so they are later changes for the others
 	for {
-		u.Outcomes, u.Conflicts, u.edits, u.idle = nil, nil, nil, nil
+		u.Outcomes, u.Conflicts, u.edits, u.fates = nil, nil, nil, map[Item]*fate{}
 		u.findUndone()
 		u.stories = u.tellStories()
-		walks := map[Item]*walk{}
 		for _, i := range slices.SortedFunc(maps.Keys(u.stories), compareItems) {
-			if walks[i] = u.decide(u.stories[i], u.now[i]); u.asked[u.stories[i].reverted] { // by an earlier attempt
-				walks[i].rewoundTo = u.stories[i].reverted
-			}
-			if len(walks[i].taken) > 0 {
-				u.fold(i, walks[i])
+			if u.fates[i] = new(u.fateOf(u.stories[i])); len(u.fates[i].taken) > 0 {
+				u.fold(i, u.fates[i])
 			}
 		}
-		more := u.blockedMoves(walks)
-		if len(more) == 0 {
-			u.joinLinks(walks)
-			u.keepUsed(walks)
-			more = u.holdBack()
-		}
+		u.joinLinks()
+		u.keepUsed()
+		u.holdBack()
+		more := slices.DeleteFunc(slices.Clone(u.commands), func(c *command) bool {
+			return !u.selected[c.number] || !slices.ContainsFunc(c.moves, func(m move) bool { return u.isBlocked(c, m) })
+		})
 		if blocked = append(blocked, more...); len(more) == 0 {
-			u.write(number, walks)
+			u.write(number)
 			break
 		}
 		for _, c := range more {
@@ -115,7 +109,7 @@ func (p *Project) Undo(number int, undone []int) *Undo {
 		}
 	}
 	for _, c := range blocked {
-		if u.undoneBy[c.number] == 0 {
+		if !u.undone[c.number] {
 			u.conflict(MoveOverlapped, c.moves)
 		}
 	}
@@ -149,51 +143,26 @@ func (u *Undo) editOf(i Item) *edit {
 	return nil
 }
 
-// decide walks back through the story of an item with a value. If the selected changes since the last decision of others lead to the same
-// value as all of them, that decision has reverted the earlier ones, and is not in the way.
-func (u *Undo) decide(story *version, have Expiry) *walk {
-	w, latest := &walk{Undo: u}, walk{Undo: u, stops: true}
-	w.want = w.rewind(story).after.at(u.Now)
-	isAnotherGroup := w.want != Absent && slices.ContainsFunc(w.blockers, (*version).createsGroup)
-	if latest.rewind(story).after.at(u.Now) == w.want && len(latest.taken) > 0 && have != w.want && !isAnotherGroup {
-		w.blockers = nil
-	}
-	return w
-}
-
-func (v *version) createsGroup() bool { return v.item.Kind == Group && v.before < v.after }
-
-// fold adds the edit that gives an item the value from before the versions that a walk has taken.
-func (u *Undo) fold(i Item, w *walk) {
-	e, want, taken, blockers := &edit{walk: w, item: i, have: u.now[i]}, w.want, w.taken, w.blockers
-	isNewGroup := func(v *version) bool { return want != Absent && v.createsGroup() }
-	isAnother := slices.ContainsFunc(blockers, isNewGroup)
-	e.isReplaced = isAnother || slices.ContainsFunc(taken, func(v *version) bool { return isNewGroup(v) && v.Verb != Undid })
-	if len(blockers) == 0 || e.have == want && w.takesLatest() {
-		w.rewoundTo = taken[len(taken)-1].number
-	}
-	for _, v := range taken {
+// fold adds the edit that gives an item the value from before its selected changes.
+func (u *Undo) fold(i Item, f *fate) {
+	e := &edit{fate: f, item: i, have: u.now[i], isReplaced: f.otherGroup != nil}
+	for _, v := range f.taken {
 		e.reverts = append(e.reverts, v.command)
 	}
 	slices.SortFunc(e.reverts, func(a, b *command) int { return b.number - a.number })
-	isBack := e.have == want && !e.isReplaced
+	isBack := e.have == f.want && !e.isReplaced
 	u.note(NothingToDo, isBack)
-	u.note(LeftExpired, isBack && want == Absent && taken[len(taken)-1].before != Absent)
-	switch removal := slices.IndexFunc(blockers, func(v *version) bool { return v.removal != "" }); {
-	case len(blockers) > 0 && !slices.ContainsFunc(taken, func(v *version) bool { return u.undoneBy[v.number] == 0 }):
-		return // an earlier undo has skipped it
-	case isAnother:
+	u.note(LeftExpired, isBack && f.want == Absent && f.taken[0].before != Absent)
+	switch removal := slices.IndexFunc(f.blockers, func(v *version) bool { return v.removal != "" }); {
+	case e.isReplaced && !u.selected[f.otherGroup.number]:
 		u.keep(e, GroupReplaced)
-	case isBack:
-		if (len(taken) > 1 || len(blockers) == 0) && (taken[0].Verb != Undid || u.stories[i].carried != nil) {
-			u.idle = append(u.idle, e.reverts...)
-		}
+	case isBack && (len(f.blockers) > 0 || f.isMerged && slices.ContainsFunc(e.reverts, func(c *command) bool { return c.moves != nil })):
 		return
 	case removal >= 0:
-		u.keep(e, blockers[removal].removal)
-	case len(blockers) > 0 && blockers[0].before == blockers[0].after:
+		u.keep(e, f.blockers[removal].removal)
+	case len(f.blockers) > 0 && f.blockers[0].before == f.blockers[0].after:
 		u.keep(e, SetAgain)
-	case len(blockers) > 0:
+	case len(f.blockers) > 0:
 		u.keep(e, ChangedAgain)
 	}
 	n, _ := slices.BinarySearchFunc(u.edits, e, func(a, b *edit) int { return cmp.Or(b.reverts[0].number-a.reverts[0].number, -1) })
@@ -202,27 +171,21 @@ func (u *Undo) fold(i Item, w *walk) {
 
 // keepUsed keeps a role that the undo would delete, if it was granted since and that stays. Likewise a group that has got members. The
 // grants to its name do not need a group, but must not go to the members of another one.
-func (u *Undo) keepUsed(walks map[Item]*walk) {
+func (u *Undo) keepUsed() {
 	for _, definition := range u.edits {
-		if kind := definition.item.Kind; kind != Role && kind != Group || definition.have == Absent || definition.want != Absent && !definition.isReplaced {
+		if kind := definition.item.Kind; kind != Role && kind != Group || definition.stays || definition.have == Absent || definition.want != Absent && !definition.isReplaced {
 			continue
 		}
-		created := 0
-		for _, v := range definition.taken {
-			if v.before == Absent {
-				created = v.number
-			}
-		}
-		for i, story := range u.stories {
-			after, before := u.now[i], valueBefore(story, min(created, cmp.Or(walks[i].rewoundTo, created)))
-			if e := u.editOf(i); e != nil && !e.stays {
-				after = e.want
-			}
-			if definition.isReplaced {
-				before = max(before, valueBefore(story, definition.reverts[len(definition.reverts)-1].number))
+		created := definition.taken[slices.IndexFunc(definition.taken, func(v *version) bool { return v.before == Absent })].number
+		for i, f := range u.fates {
+			after, causes := f.want, f.wanted
+			if e := u.editOf(i); e != nil && e.stays {
+				after, causes = u.now[i], slices.Concat(f.changes, f.taken)
 			}
 			matters := definition.item.Kind == Role || i.Kind == Member || definition.isReplaced
-			if !definition.stays && matters && i.uses(definition.item) && after > before.at(u.Now) {
+			if !definition.stays && matters && after != Absent && slices.ContainsFunc(causes, func(v *version) bool {
+				return v.number >= created && v.after > v.before && v.item.uses(definition.item)
+			}) {
 				u.keep(definition, StillUsed)
 			}
 		}
@@ -255,13 +218,16 @@ func (e *edit) phase() phase {
 }
 
 // write makes the edits that are possible, and records the undo.
-func (u *Undo) write(number int, walks map[Item]*walk) {
+func (u *Undo) write(number int) {
 	undo := &command{Action: Action{Verb: Undid}, number: number, before: u.now, after: u.now, undoes: map[int]bool{}}
 	var todo, made []*edit
 	for _, e := range u.edits {
 		isJoined := slices.ContainsFunc(u.edits, func(other *edit) bool { return slices.Contains(other.with, e) })
 		if !e.stays && e.have == e.want {
-			u.idle = append(u.idle, e.reverts...)
+			undo.idle = append(undo.idle, e.item)
+			for _, c := range e.reverts {
+				undo.undoes[c.number] = true
+			}
 		} else if !e.stays && !isJoined {
 			todo = append(todo, e)
 		}
@@ -292,7 +258,7 @@ func (u *Undo) write(number int, walks map[Item]*walk) {
 			undo.undoes[c.number] = true
 		}
 	}
-	u.finish(undo, walks)
+	u.finish(undo)
 }
 
 // apply returns the state after an edit, and whether the project can have that.
@@ -321,34 +287,30 @@ func (u *Undo) noteMade(e *edit, next State) {
 	u.note(Redone, e.reverts[0].Verb == Undid)
 	u.note(FollowedMove, e.followed == Moved)
 	u.note(FollowedRename, e.followed == Renamed)
-	u.note(PassedUndone, len(e.undos) > 0)
+	u.note(PassedUndone, e.passed)
 	u.note(ChangedDormant, e.item.Kind == Grant && !next.Defines(State{e.item: Never}) && !u.now.Defines(State{e.item: Never}))
 	u.note(Relinked, e.item.Kind == Link)
 	u.note(MovedAgain, len(e.with) > 0)
 }
 
 // finish says which commands an undo has reverted, and how far, and records it unless there was nothing to do.
-func (u *Undo) finish(undo *command, walks map[Item]*walk) {
-	hasWork := len(undo.undoes) > 0
+func (u *Undo) finish(undo *command) {
 	for _, c := range slices.Backward(u.commands) {
-		isPartial := slices.ContainsFunc(u.edits, func(e *edit) bool { return e.stays && slices.Contains(e.reverts, c) })
-		if !undo.undoes[c.number] {
-			isTaken := slices.ContainsFunc(slices.Collect(maps.Values(walks)), func(w *walk) bool {
-				return slices.ContainsFunc(w.taken, func(v *version) bool { return v.command == c })
-			})
-			if !u.selected[c.number] || isPartial || u.undoneBy[c.number] != 0 && !isTaken {
-				continue
-			}
-			hasWork = hasWork || !u.wasUndone[c.number] && (slices.Contains(u.idle, c) || !isTaken && c.Verb != Undid)
+		isTaken := slices.ContainsFunc(slices.Collect(maps.Values(u.fates)), func(f *fate) bool {
+			return slices.ContainsFunc(f.taken, func(v *version) bool { return v.command == c })
+		})
+		hasNoOps := slices.ContainsFunc(c.Names, func(i Item) bool { return c.before[i] == c.after[i] })
+		if isRest := u.selected[c.number] && !isTaken && !u.undone[c.number] && (hasNoOps || c.Verb != "" && c.Verb != DeletedRole); !isRest && !undo.undoes[c.number] {
+			continue
 		}
-		undo.undoes[c.number] = !isPartial || c.moves != nil
+		undo.undoes[c.number] = c.moves != nil || !slices.ContainsFunc(u.edits, func(e *edit) bool { return e.stays && slices.Contains(e.reverts, c) })
 		for _, m := range c.moves {
 			if back := (move{m.to, m.from}); !slices.Contains(undo.moves, back) {
 				undo.moves = append(undo.moves, back)
 			}
 		}
 	}
-	if hasWork {
+	if len(undo.undoes) > 0 {
 		u.add(undo)
 	}
 }
