@@ -33,11 +33,15 @@ func keyOfPrincipal(principal string) (ID, bool) {
 // segment may be any text.
 func ManagementURI(organisation ID, segments ...string) string {
 	var space [128]byte
-	uri := organisation.appendTo(append(space[:0], "/organisation/"...))
+	return string(appendManagementURI(space[:0], organisation, segments...))
+}
+
+func appendManagementURI(uri []byte, organisation ID, segments ...string) []byte {
+	uri = organisation.appendTo(append(uri, "/organisation/"...))
 	for _, s := range segments {
 		uri = append(append(uri, '/'), EscapeSegment(s)...)
 	}
-	return string(uri)
+	return uri
 }
 
 // EscapeSegment turns any text into one segment of a management URI. Different texts give different

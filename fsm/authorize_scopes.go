@@ -6,7 +6,8 @@ import "strings"
 
 // resourceURI is where the admin permissions on a resource of the project are granted.
 func (p *Project) resourceURI(organisation ID, pattern string) string {
-	return ManagementURI(organisation, "project", p.Name, "resource") + strings.TrimSuffix(pattern, "/")
+	var space [256]byte
+	return string(append(appendManagementURI(space[:0], organisation, "project", p.Name, "resource"), strings.TrimSuffix(pattern, "/")...))
 }
 
 // roleURI is the same for a role.

@@ -198,7 +198,7 @@ func aMillion() int {
 // decode, apply, and publish its share of the state. Level 2 remembers requests, and its records
 // are full. Level 3 checks quotas.
 func BenchmarkApply(b *testing.B) {
-	for _, level := range []uint32{1, 2, 3} {
+	for _, level := range []uint32{1, 2, 3, levelOfExactUndo - 1, levelOfExactUndo} {
 		for _, size := range []int{1, 64} {
 			b.Run(fmt.Sprintf("level=%d/batch=%d", level, size), func(b *testing.B) {
 				p := million()

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/vmihailenco/msgpack/v5"
 
@@ -62,6 +63,7 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 	existed := false
 	var bytes, sizedChanges, sizedHidden, sizedCauses int // each change is sized once, however many parts follow
 	var removals removalGuard
+	b.changes, result.Parts = slices.Grow(b.changes, len(c.Parts)), make([]Result, 0, len(c.Parts))
 	for i, part := range c.Parts {
 		r := failed(removals.admit(part.Body))
 		if r.Err == nil {

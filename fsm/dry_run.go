@@ -64,6 +64,9 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 	return &r, nil
 }
 
+// Expect reserves memory for the changes of so many commands. Changes are large, and a growing list copies each five times.
+func (t *Trial) Expect(commands int) { t.changes = slices.Grow(t.changes, commands) }
+
 // Changes returns what the commands changed.
 func (t *Trial) Changes() []Change { return t.changes }
 

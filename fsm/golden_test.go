@@ -126,6 +126,7 @@ var goldenCommands = map[string]Body{
 	"55_set_cursor":                      &SetCursor{goldenScope, "outbox", "1", "2"},
 	"56_change_deleted_grant":            &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), true},
 	"56_change_deleted_grant_with_undo":  &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), false},
+	"56_change_deleted_grant_with_idle":  &ChangeDeletedGrant{goldenScope, "zoë", "/büro/*", goldenID(0x11), false},
 	"08_grant_with_redundant":            &PutGrant{goldenScope, "zoë", "/büro", []ID{goldenID(3)}, nil},
 	"08_grant_with_person":               &PutGrant{goldenScope, "partner/zoë", "/people", []ID{goldenID(3)}, nil},
 	"16_create_key_with_actor":           &CreateKey{goldenScope, goldenID(0x4c), "agent", [32]byte{0x5b}, ID{}, false, "agent:büro"},
@@ -223,6 +224,9 @@ func TestGoldenCommands(t *testing.T) {
 		}
 		if strings.HasSuffix(name, "_with_undo") {
 			want.Envelope.Undo = &Undo{Revisions: []uint64{5, 7}, Checked: 9, Project: &goldenScope.Project}
+		}
+		if strings.HasSuffix(name, "_with_idle") {
+			want.Envelope.Undo = &Undo{Revisions: []uint64{5}, Checked: 9, Project: &goldenScope.Project, Idle: []uint64{7, 1 << 63}}
 		}
 		want.Envelope.Redundant = strings.HasSuffix(name, "_with_redundant")
 		got, err := DecodeCommand(goldenCommand(t, name, &want))

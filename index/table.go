@@ -258,7 +258,8 @@ func (t *Table) grow(e *Edit) {
 	added, from := t.buckets, splitFrom(t.buckets)
 	whole := t.page(from)
 	t.buckets++
-	var stay, move []byte
+	var space [2][2 * bucketBytes]byte
+	stay, move := space[0][:0], space[1][:0]
 	for off := 0; off < len(whole); {
 		key, _, next := entryAt(whole, off)
 		if t.bucket(key) == added {

@@ -139,6 +139,9 @@ func (s *story) make(words []string) *changesv1.Change {
 		do(s.apiClient, s.DeleteProvider, &identityv1.DeleteProviderRequest{Name: "corp"})
 	case "expire": // all that expires within two days
 		s.log.put(s.t, &fsm.EndAccess{Scope: s.scope(), Time: time.Now().Add(48 * time.Hour).UnixMilli()})
+	case "undo-from": // the Nth and all later ones
+		n, _ := strconv.Atoi(a)
+		do(s.apiClient, changesv1.NewChangesServiceClient(s.conn).Undo, &changesv1.UndoRequest{ProjectName: project, Revisions: s.revisions[n-1:]})
 	case "undo":
 		var revisions []uint64
 		for _, word := range words[1:] {
@@ -146,7 +149,7 @@ func (s *story) make(words []string) *changesv1.Change {
 				revisions = append(revisions, s.revisions[n-1])
 			}
 		}
-		if _, err := s.undo(b == "skip", revisions...); err != nil {
+		if _, err := s.undo(slices.Contains(words, "skip"), revisions...); err != nil {
 			s.t.Fatalf("%q: %v", words, err)
 		}
 	default:
@@ -552,12 +555,22 @@ func TestIdleRemovalOfAViewerIsNotRecorded(t *testing.T) {
 	}
 }
 
+// A unit lists a limited number of entries, and the others must not stay in the way of an earlier change.
+func TestUndoOfManyChangesOfOneRecord_Long(t *testing.T) {
+	undoCase{story: "grant a /x; *revoke a /x" + strings.Repeat("; grant a /x; revoke a /x", 510) + "; grant a /x; undo-from 3", left: "a /x"}.run(t, fsm.MaxLevel)
+}
+
 func TestUndoAfterRedos(t *testing.T) {
 	t.Parallel()
 	const removal = "grant a /x; grant b /x; grant c /x; *revoke a /x; remove /x; undo 5; undo 6"
 	for _, c := range []undoCase{
 		{"a redone removal that is undone", removal + "; undo 7", "", "a /x, b /x, c /x"},
 		{"a redone removal that is partly undone", removal + "; remove b; undo 7 skip", "REMOVED_SINCE", "c /x"},
+		{"changes that cancelled out in a partial undo", "grant a /x; *revoke a /x; grant a /x + grant b /x; revoke a /x; grant b /x; undo 3 4 skip", "", "a /x, b /x"},
+		{"a skipped grant that is back", "*grant a /x + grant b /x; revoke a /x; undo 1; undo 2", "", ""},
+		{"a move that hid an undone grant", "grant a /z; grant a /x 1d; *move /x /z; undo 2", "MOVED_SINCE", "a /z"},
+		{"a move and the one back", "grant a /x; *move /x /z; move /z /x", "", "a /x"},
+		{"a revocation that found nothing after a move", "grant a /x; *move /x /z; *revoke a /z; revoke a /z", "CHANGED_SINCE MOVED_SINCE", ""},
 		{"a redone removal of what another has removed first", "grant a /x; grant b /x; *remove /x; undo 3; remove a; undo 4", "", "b /x"},
 		{
 			"a redone move that a partial undo has reverted",

@@ -204,6 +204,8 @@ func undoInParts(cmd *cobra.Command, client changesv1.ChangesServiceClient, requ
 		if err != nil {
 			if request.Cursor != "" {
 				cmd.PrintErrf("the undo is incomplete: %s remain. Run the command again to continue\n", left)
+			} else if api.IsPassing(err) { // the response to the first part may be lost
+				cmd.PrintErrln("the undo may be incomplete. Run the command again to continue")
 			}
 			return nil, err
 		}

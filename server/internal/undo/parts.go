@@ -27,7 +27,7 @@ func (s Size) cut(units []*unit) int {
 			records++
 			if bytes += len(u.Who) + len(u.On) + revisionBytes*len(u.entries); u.Type != fsm.TypeGrant && u.phase != marking || u.isDead {
 				most = s.Others // and each repeats its names in the admin permissions that it requires
-				bytes += commandBytes + len(u.Who+u.On+want.name+want.description+want.conditions) + 3*len(want.permissions+have.permissions)
+				bytes += commandBytes + len(u.Who) + len(u.On) + len(want.name+want.description+want.conditions) + 3*len(want.permissions+have.permissions)
 			}
 		}
 		if s != (Size{}) && n > 0 && (records > most || bytes > partBytes) {
@@ -61,6 +61,19 @@ func (p *Plan) try(units []*unit, dryRun DryRun, fail func(u *unit, why string))
 
 func (p *Plan) keepImpossible(u *unit, why string) {
 	p.keep(u, changedSince, 0, "cannot be undone: %s", why)
+}
+
+// settled is the head of a trail that has not changed since the plan was made.
+var settled = &version{}
+
+// settle drops the versions, which a large plan would have the garbage collector scan for as long as it is written.
+func (p *Plan) settle() {
+	for _, t := range p.all {
+		if t.head, t.unit = settled, nil; t.ID == (fsm.ID{}) || t.Type == fsm.TypeGrant {
+			t.initial, t.last = *t.current(), nil
+		}
+	}
+	p.all = nil
 }
 
 // Verify makes a dry run of the whole plan, so that all conflicts are known before anything is written. Each successful call of dryRun
@@ -195,11 +208,20 @@ func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 	return part, err
 }
 
+// forgotten keeps the place of a trail, so that find goes on to the next.
+var forgotten = &trail{}
+
 // Written notes that a part is in the log at a revision.
 func (p *Plan) Written(part *Part, revision uint64) {
 	for _, e := range slices.Concat(mapped(part.units, (*unit).allEntries)...) {
 		e.units--
 	}
+	for _, u := range part.units { // so a large plan shrinks as the state grows
+		if t, place := p.find(u.Record); t != nil {
+			p.trails[place] = forgotten
+		}
+	}
+	clear(part.units)
 	p.done, p.written = p.done+len(part.units), revision
 }
 
@@ -234,10 +256,10 @@ func (p *Plan) checkAgain(units []*unit) error {
 			} else if used := p.created[fsm.Record{On: u.On, ID: u.ID}]; u.phase == defining && !u.want.exists() && used > p.Revision && !first.stays {
 				p.keep(first, inUse, used, "has been in use since revision %d", used)
 			}
-			if p.pushRemovals(u.trail, p.checked+1); first.stays || u.head == u.seen {
+			if p.pushRemovals(u.trail, p.checked+1); first.stays || u.head == settled || u.Type == "" {
 				continue
 			}
-			for v := u.head; v != u.seen && v != nil; v = v.prev {
+			for v := u.head; v != settled; v = v.prev {
 				if v.removal == movedSince {
 					return ErrStale
 				}

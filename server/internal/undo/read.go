@@ -54,7 +54,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 		roles: map[fsm.ID][]roleEdit{}, deleted: map[fsm.ID]uint64{}, lifted: map[fsm.ID]uint64{},
 	}
 	for _, e := range related {
-		p.entries[e.Revision] = e
+		p.entries[e.Revision], e.alone[0] = e, e
 		q.Undos(e.Revision)
 	}
 	for _, e := range slices.Backward(related) {
@@ -126,7 +126,7 @@ func (p *Plan) readEntry(e *entry) {
 		p.noteRemovals(e, all)
 	}
 	for hash := range e.NoOps() {
-		if t := p.trails[hash]; t != nil && e.stands() {
+		if t := p.trails[hash]; t != nil && t != forgotten && e.stands() {
 			p.push(&version{entry: e, trail: t, found: t.current()})
 		}
 	}

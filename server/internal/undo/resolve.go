@@ -13,7 +13,6 @@ import (
 type unit struct {
 	*trail              // where the record is by now; it has no type if the unit only marks entries as undone
 	have, want value    // now, and before the selected changes
-	seen       *version // the head of the trail when the plan was made
 	named      *trail   // where the newest selected change found it, which the caller may see
 	entries    []*entry // that it reverts, the newest first
 	created    uint64   // the revision of the oldest of them that has created the record
@@ -113,13 +112,16 @@ func (p *Plan) unitOf(t *trail, s story) *unit {
 		return nil
 	}
 	slices.SortStableFunc(s.taken, func(a, b *version) int { return newestFirst(a.entry, b.entry) })
-	u := &unit{trail: t, have: p.stored(t), want: s.want, seen: t.head, named: s.taken[0].trail, isReplaced: s.otherGroup != nil}
+	u := &unit{trail: t, have: p.stored(t), want: s.want, named: s.taken[0].trail, entries: s.taken[0].alone[:], isReplaced: s.otherGroup != nil}
 	for _, v := range s.taken {
-		if v.isTaken, u.entries = true, append(u.entries, v.entry); !v.before.exists() {
+		if v.isTaken = true; !v.before.exists() {
 			u.created = v.Revision
 		}
+		if u.entries[len(u.entries)-1] != v.entry {
+			u.entries = append(u.entries, v.entry)
+		}
 	}
-	if u.entries = slices.Compact(u.entries); len(s.blockers) == 0 && !s.want.exists() {
+	if len(s.blockers) == 0 && !s.want.exists() {
 		u.have = p.overdueOrStored(t)
 	}
 	switch {
@@ -253,7 +255,7 @@ func (p *Plan) schedule(u *unit) bool {
 	}
 	for len(u.entries) > maxUnitEntries {
 		n := (len(u.entries) - 1) / maxUnitEntries * maxUnitEntries
-		defer p.mark(&unit{trail: u.trail, have: u.want, want: u.want, seen: u.seen, named: u.named, entries: u.entries[n:]})
+		p.mark(&unit{trail: u.trail, have: u.want, want: u.want, named: u.named, entries: u.entries[n:]})
 		u.entries = u.entries[:n]
 	}
 	if u.have == u.want {

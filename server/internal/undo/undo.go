@@ -63,6 +63,7 @@ type Plan struct {
 type entry struct {
 	*fsm.Entry // only the header
 	stored     fsm.StoredEntry
+	alone      [1]*entry // itself, for the units that revert nothing else
 	isSelected bool
 	// isEvent says that a selected entry has changes that the caller sees in the project, and isEmpty that it has none anywhere.
 	isEvent, isEmpty bool
@@ -100,6 +101,7 @@ func (r *Request) Plan() (*Plan, error) {
 				return nil, err
 			}
 		} else if p.resolve(); len(p.blocked) == blocked {
+			defer p.settle()
 			return p, cmp.Or(r.Budget.Err(), p.requireEvents())
 		}
 	}

@@ -153,8 +153,8 @@ func (p *Plan) overdueOrStored(t *trail) (v value) {
 		v = present(t.On != "" && project.IsClosed(t.On) || t.Who != "" && project.HasStop(t.Who), 0)
 	case t.Type == fsm.TypeDisplayName && project.DisplayName(t.On) != "":
 		v = defined(definition{name: project.DisplayName(t.On)})
-	case t.last != nil: // links and definitions do not move, and all their changes are in the history
-		v = t.last.after
+	case t.Type != fsm.TypeDisplayName: // links and definitions do not move, and all their changes are in the history
+		v = *t.current()
 	}
 	return v
 }

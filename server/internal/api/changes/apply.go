@@ -188,6 +188,9 @@ func (s *Service) beginDryRun(c *rpc.Call, req *changesv1.ApplyRequest, most tim
 		return t, nil
 	}
 	dryRun, err := c.State.Try()
+	if err == nil && len(req.Changes) > 1 {
+		dryRun.Expect(len(req.Changes))
+	}
 	return &transaction{state: c.State, dryRun: dryRun, most: most}, err
 }
 
