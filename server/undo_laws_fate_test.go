@@ -22,8 +22,9 @@ type lawFate struct {
 }
 
 // skipping returns the fate without the selected changes, if others have brought the record back to its value from before them.
-func (f lawFate) skipping() lawFate {
-	if f.later > f.selected && f.value == f.want && !f.isRecreated && f.replacedBy == 0 {
+// Some steps cannot be skipped.
+func (f lawFate) skipping(except lawSteps) lawFate {
+	if f.selected&except == 0 && f.later > f.selected && f.value == f.want && !f.isRecreated && f.replacedBy == 0 {
 		f.skipped, f.selected, f.later, f.carriedUntil = f.skipped|f.selected, 0, 0, 0
 	}
 	return f
@@ -73,7 +74,7 @@ func (o *lawOracle) fate(record, i int, cancelled lawSteps) lawFate {
 			return lawFate{}
 		case r.isAt(to):
 			r.on = from + r.on[len(to):]
-			return merged(o.fate(o.index[r], i-1, cancelled), o.fate(record, i-1, cancelled), step)
+			return o.merged(o.fate(o.index[r], i-1, cancelled), o.fate(record, i-1, cancelled), step)
 		}
 	}
 	if !decides || cancelled.has(i) || before == after && (o.undone.has(i) || o.selected.has(i)) {
@@ -89,7 +90,7 @@ func (o *lawOracle) fate(record, i int, cancelled lawSteps) lawFate {
 	switch {
 	case isUndo && f.value == o.live(after): // it cancels out with what it reverted
 	case o.selected.has(i):
-		if f = f.skipping(); f.selected == 0 {
+		if f = f.skipping(o.moving()); f.selected == 0 {
 			f.want = o.live(before)
 		}
 		f.value, f.selected, f.want.until = o.live(after), f.selected|step, max(f.want.until, f.carriedUntil)
@@ -110,10 +111,10 @@ func (o *lawOracle) fate(record, i int, cancelled lawSteps) lawFate {
 }
 
 // merged returns the fate of a record onto which a move has carried another.
-func merged(carried, found lawFate, move lawSteps) lawFate {
-	isOverridden := found.skipping().selected != 0 && carried.selected == 0 && carried.value.exists()
+func (o *lawOracle) merged(carried, found lawFate, move lawSteps) lawFate {
+	isOverridden := found.skipping(0).selected != 0 && carried.selected == 0 && carried.value.exists()
 	if carried.selected != 0 && found.selected != 0 {
-		carried, found = carried.skipping(), found.skipping()
+		carried, found = carried.skipping(o.moving()), found.skipping(o.moving())
 	}
 	f := lawFate{
 		value: lawValue{until: max(carried.value.until, found.value.until)}, want: lawValue{until: max(carried.want.until, found.want.until)},

@@ -73,9 +73,10 @@ func (s *story) stand(v *version) {
 // isBack reports whether others have reverted the selected changes.
 func (s *story) isBack() bool { return s.isBlocked && s.value == s.want && s.otherGroup == nil }
 
-// skip is called when another selected change comes. It forgets the earlier ones if others have reverted them.
+// skip is called when another selected change comes. It forgets the earlier ones if others have reverted them, unless one is part of a
+// move, which is undone as a whole.
 func (s *story) skip() {
-	if s.isBack() {
+	if s.isBack() && !slices.ContainsFunc(s.taken, (*version).hasMoves) {
 		s.taken, s.blockers, s.carried = nil, nil, value{}
 	}
 	s.want, s.isBlocked = longer(s.want, s.carried), false

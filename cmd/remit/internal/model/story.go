@@ -183,9 +183,9 @@ func (u *Undo) fateOf(v *version) (f fate) {
 
 func (f *fate) isBack() bool { return f.isBlocked && f.value == f.want && f.otherGroup == nil }
 
-// skip forgets the selected changes if others have reverted them, since another one comes.
+// skip forgets the selected changes if others have reverted them, since another one comes. A move is never forgotten.
 func (f *fate) skip() {
-	if f.isBack() {
+	if f.isBack() && !slices.ContainsFunc(f.taken, func(v *version) bool { return v.moves != nil }) {
 		f.taken, f.blockers, f.carried = nil, nil, Absent
 	}
 	f.want, f.isBlocked = max(f.want, f.carried), false
