@@ -233,6 +233,12 @@ func TestUndoAfterLaterChanges_Long(t *testing.T) {
 	t.Parallel()
 	for _, c := range []undoCase{
 		{"other grants of the principal", "*grant a /x; grant a /x/y; grant b /x; revoke b /x", "", "a /x/y"},
+		{"granted in the transaction of a move", "grant a /x; grant b /x; *revoke a /x; move /x /z + grant a /z 1d", "CHANGED_SINCE", "a /z~, b /z"},
+		{"revoked in the transaction of a move", "grant a /x; grant b /x; *revoke a /x; move /x /z + grant a /z + revoke a /z", "CHANGED_SINCE", "b /z"},
+		{"a repeated revocation in the transaction of a move", "grant a /x; grant b /x; *revoke a /x; move /x /z + revoke a /z", "CHANGED_SINCE", "b /z"},
+		{"granted at the source in the transaction of a move", "*grant a /x; move /x /z + grant a /x", "", "a /x"},
+		{"revoked and granted in one transaction", "grant a /x; *revoke a /x + grant a /x + grant b /x; revoke a /x", "", ""},
+		{"a rename of a stopped user to a stopped name", "provision u; stop corp/u; *stop corp/v; rename u v", "CHANGED_SINCE", "stopped corp/u, stopped corp/v"},
 		{"revoked since", "*grant a /x; revoke a /x", "", ""},
 		{"granted again since", "*grant a /x; revoke a /x; grant a /x", "CHANGED_SINCE", "a /x"},
 		{"revoked again since", "grant a /x; *revoke a /x; grant a /x; revoke a /x", "CHANGED_SINCE", ""},
@@ -384,6 +390,10 @@ func TestUndoAfterLaterChangesAtLevel16_Long(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) { c.run(t, 16) })
 	}
+}
+
+func TestUndoAfterChangesThatCancelledOutAtLevel23(t *testing.T) {
+	undoCase{story: "*grant a /x; revoke a /x; grant a /x; grant b /y; undo 2 3 4"}.run(t, 23)
 }
 
 // A change that gets into the log while the undo is on its way is a later change, too.
@@ -571,6 +581,8 @@ func TestUndoAfterRedos(t *testing.T) {
 		{"a move that hid an undone grant", "grant a /z; grant a /x 1d; *move /x /z; undo 2", "MOVED_SINCE", "a /z"},
 		{"a move and the one back", "grant a /x; *move /x /z; move /z /x", "", "a /x"},
 		{"a revocation that found nothing after a move", "grant a /x; *move /x /z; *revoke a /z; revoke a /z", "CHANGED_SINCE MOVED_SINCE", ""},
+		{"revoked again after an undo without changes", "grant a /x; *revoke a /x; grant a /x; revoke a /x; undo 3 4; revoke a /x", "CHANGED_SINCE", ""},
+		{"stopped again after an undo without changes", "*stop a; start a; stop a; undo 2 3; stop a", "CHANGED_SINCE", "stopped a"},
 		{"a redone removal of what another has removed first", "grant a /x; grant b /x; *remove /x; undo 3; remove a; undo 4", "", "b /x"},
 		{
 			"a redone move that a partial undo has reverted",

@@ -87,8 +87,8 @@ func positionOf(revision uint64, cause int) uint64 { return revision<<20 + uint6
 // trackSources has the next pass read the records that moves before a position have put in a record's place. Without that bound, two
 // moves into each other's subtrees would lead to ever longer paths.
 func (p *Plan) trackSources(t *trail, before uint64) {
-	if t.sources < before && len(p.under) > 0 {
-		t.sources, p.hasGrown = before, true
+	if t.sources < before {
+		t.sources, p.hasGrown = before, p.hasGrown || len(p.under) > 0
 	}
 }
 
@@ -103,9 +103,10 @@ func (p *Plan) finish(moves []*move) {
 		}
 		for _, t := range p.under[m.From] {
 			source, target, ok := m.ends(t.Record)
-			if p.Budget.Spend(1) && ok && source == t.Record && !m.Causes[m.cause].More && t.head != nil && t.head.entry != nil {
+			hasVersions := t.head != nil && t.head.entry != nil
+			if p.Budget.Spend(1) && ok && source == t.Record && !m.Causes[m.cause].More && (hasVersions || t.Type == fsm.TypePrincipal) {
 				// Below level 24, the history omits the grants of a deleted role that a move carries, and so what they replaced.
-				t.isUnknown = t.isUnknown || t.Type == fsm.TypeGrant && t.current().until > m.Time
+				t.isUnknown = t.isUnknown || !m.IsExact && t.Type == fsm.TypeGrant && t.current().until > m.Time
 				p.carry(m.entry, source, target)
 			}
 		}

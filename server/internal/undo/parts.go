@@ -69,7 +69,7 @@ var settled = &version{}
 // settle drops the versions, which a large plan would have the garbage collector scan for as long as it is written.
 func (p *Plan) settle() {
 	for _, t := range p.all {
-		if t.head, t.unit = settled, nil; t.ID == (fsm.ID{}) || t.Type == fsm.TypeGrant {
+		if t.head, t.unit = settled, nil; !t.isDefinition() {
 			t.initial, t.last = *t.current(), nil
 		}
 	}
@@ -193,7 +193,7 @@ func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 		}
 	}
 	for _, u := range units {
-		if u.phase == marking && u.Type != "" && len(part.Undo.Idle) < maxIdle {
+		if u.phase == marking && u.Type != "" && p.State.HasExactHistory() && len(part.Undo.Idle) < maxIdle {
 			part.Undo.Idle = append(part.Undo.Idle, u.Hash(p.Project.ID))
 		}
 	}

@@ -62,6 +62,7 @@ func (p *Plan) read(related []*entry, q *recordQuery) error {
 			if undone := p.entries[revision]; undone != nil && e.stands() && p.isOfProject(e) {
 				_, partly := slices.BinarySearch(e.UndoesPartly, revision)
 				undone.isUndone, undone.isReverted = undone.isUndone || !partly && !e.isReverted, true
+				undone.isVoid = undone.isUndone && e.UndoesIn == fsm.ID{} && !undone.isUndo()
 			}
 		}
 		for _, m := range p.followed(e) {
@@ -125,23 +126,24 @@ func (p *Plan) readEntry(e *entry) {
 	if e.stands() && !e.isUndo() {
 		p.noteRemovals(e, all)
 	}
-	for hash := range e.NoOps() {
-		if t := p.trails[hash]; t != nil && t != forgotten && e.stands() {
-			p.push(&version{entry: e, trail: t, found: t.current()})
-		}
+	if p.pushNoOps(e); len(moves) > 0 {
+		defer p.pushNoOps(e) // the history does not say whether they came before the moves of a transaction
 	}
+	var by *move // that makes the changes
 	for c, cause := range all.Edits() {
 		before, after, ok := transition(c)
 		if !p.Budget.Spend(changeSteps) || !ok || c.Project != p.Project.ID {
 			continue
 		}
-		if e.stands() && c.Type == fsm.TypeRole && c.Action == fsm.Updated && before.hasConditionBeyond(after) {
-			p.noteLifted(e, c.ID)
-		}
-		var by *move
 		if i := slices.IndexFunc(moves, func(m *move) bool { return cause == &all.Causes[m.cause] }); i >= 0 {
 			p.finish(moves[:i])
 			by, moves = moves[i], moves[i:]
+		} else if by != nil {
+			p.finish(moves[:1])
+			by, moves = nil, moves[1:]
+		}
+		if e.stands() && c.Type == fsm.TypeRole && c.Action == fsm.Updated && before.hasConditionBeyond(after) {
+			p.noteLifted(e, c.ID)
 		}
 		for r := range c.Records() {
 			source, target, isCarried := by.ends(r)
@@ -154,7 +156,7 @@ func (p *Plan) readEntry(e *entry) {
 			}
 			if isCarried {
 				p.carry(e, source, target)
-			} else if by == nil && e.Call != fsm.KindEndAccess { // neither a move nor an expiry is a decision about the record
+			} else if by == nil && e.Call != fsm.KindEndAccess && (e.isSelected || !e.isVoid) { // neither a move nor an expiry is a decision
 				p.push(v)
 			}
 			if v.trail.last = v; r.Type == fsm.TypeRole {
@@ -166,6 +168,14 @@ func (p *Plan) readEntry(e *entry) {
 		}
 	}
 	p.finish(moves)
+}
+
+func (p *Plan) pushNoOps(e *entry) {
+	for hash := range e.NoOps() {
+		if t := p.trails[hash]; t != nil && t != forgotten && e.stands() {
+			p.push(&version{entry: e, trail: t, found: t.current()})
+		}
+	}
 }
 
 // readSelected finds what of a selected entry can never be undone, or not by this caller.

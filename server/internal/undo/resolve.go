@@ -17,6 +17,7 @@ type unit struct {
 	entries    []*entry // that it reverts, the newest first
 	created    uint64   // the revision of the oldest of them that has created the record
 	with       []*unit  // that are written together with it
+	older      []*unit  // that mark its entries beyond maxUnitEntries
 	phase      phase
 	isDead     bool // it is a grant whose role or permission is deleted when it is written
 	isReplaced bool // it is a group, and its name has had another one since
@@ -60,6 +61,9 @@ func (p *Plan) keep(first *unit, reason string, later uint64, format string, val
 	for _, u := range first.all() {
 		for _, e := range u.entries {
 			e.isPartial = true
+		}
+		for _, older := range u.older {
+			p.keep(older, reason, later, "")
 		}
 		u.stays, u.reason, u.later = true, reason, later
 		p.addLimit(u)
@@ -255,7 +259,8 @@ func (p *Plan) schedule(u *unit) bool {
 	}
 	for len(u.entries) > maxUnitEntries {
 		n := (len(u.entries) - 1) / maxUnitEntries * maxUnitEntries
-		p.mark(&unit{trail: u.trail, have: u.want, want: u.want, named: u.named, entries: u.entries[n:]})
+		u.older = append(u.older, &unit{trail: u.trail, have: u.want, want: u.want, named: u.named, entries: u.entries[n:]})
+		p.mark(u.older[len(u.older)-1])
 		u.entries = u.entries[:n]
 	}
 	if u.have == u.want {
@@ -299,7 +304,7 @@ func (u *unit) rank() int {
 // they would conflict with the undo of earlier ones.
 func (p *Plan) mark(u *unit) {
 	isDenied := func(e *entry) bool { return u.Type != "" && !p.mayCancel(e, u.Record) }
-	if u.phase = marking; p.State.HasExactHistory() && !slices.ContainsFunc(u.entries, isDenied) {
+	if u.phase = marking; !slices.ContainsFunc(u.entries, isDenied) {
 		p.units = append(p.units, u)
 	}
 }

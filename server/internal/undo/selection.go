@@ -98,7 +98,7 @@ func (p *Plan) requireEvents() error {
 func (p *Plan) subjectOf(e *entry) *trail {
 	noOps := slices.Collect(e.NoOps())
 	switch isOneCommand := e.Call != fsm.KindTransaction && e.Call != fsm.KindChangeGrants; {
-	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes) == 0 && p.trails[noOps[0]] != nil:
+	case len(noOps) > 0 && (len(noOps) == 1 || isOneCommand) && len(e.Causes)+len(e.Undoes) == 0 && p.trails[noOps[0]] != nil:
 		return p.trails[noOps[0]]
 	case len(noOps) > 0 || len(e.Causes) != 1:
 		return &trail{Record: fsm.Record{Type: fsm.TypeProject}}

@@ -1,6 +1,9 @@
 package undo
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // A story is what the versions of a record come to. Its lists have the oldest first.
 type story struct {
@@ -27,8 +30,8 @@ func (p *Plan) fold(t *trail, v *version) (s story) {
 		s = merge(p.fold(v.trail, v.other), p.fold(t, v.prev), v)
 	}
 	for _, v := range slices.Backward(versions) {
-		if v.found != nil && v.restores() { // it can have reverted changes that are not read
-			v = &version{entry: v.entry, trail: t, before: s.value, after: *v.found}
+		if v.isNoOp() && v.restores() { // it can have reverted changes that are not read
+			v = &version{entry: v.entry, trail: t, before: s.value, after: *cmp.Or(v.found, &v.after)}
 		}
 		switch after := p.live(v.after); {
 		case v.restores() && after == s.value, v.isSelected && v.isNoOp():

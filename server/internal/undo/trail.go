@@ -31,6 +31,10 @@ func (t *trail) isRestriction() bool {
 	return t.Type == fsm.TypeResource || t.Type == fsm.TypePrincipal
 }
 
+func (t *trail) isDefinition() bool {
+	return t.Type == fsm.TypeRole || t.Type == fsm.TypePermission || t.Type == fsm.TypeGroup
+}
+
 // current returns where the record's value is, which may not be known until all entries are read.
 func (t *trail) current() *value {
 	if t.last == nil {
@@ -54,7 +58,9 @@ func (p *Plan) track(r fsm.Record, e *entry) *trail {
 	if t == nil {
 		t = &trail{Record: r}
 		p.trails[place], p.all, p.hasGrown = t, append(p.all, t), p.hasGrown || !e.isSelected
-		p.index(t)
+		if p.index(t); r.Type == fsm.TypePrincipal { // a rename copies a stop, so one that finds a stop changes nothing
+			p.trackSources(t, never)
+		}
 	}
 	return t
 }
@@ -86,12 +92,14 @@ func (v *version) back() *version {
 	return v.prev
 }
 
-// push makes a version the head of its trail.
+// push makes a version the head of its trail. The changes of one entry are one version, unless they can replace a definition.
 func (p *Plan) push(v *version) {
 	t := v.trail
 	p.pushRemovals(t, v.Revision)
 	if v.prev, t.head = t.head, v; v.prev != nil && v.prev.entry == v.entry {
-		v.other = v.prev.other
+		if v.other = v.prev.other; !v.prev.isMove && v.found == nil && v.prev.found == nil && !t.isDefinition() {
+			v.before, v.isFinal, v.prev = v.prev.before, v.isFinal || v.prev.isFinal, v.prev.prev
+		}
 	} else if v.restores() {
 		v.other = p.rewind(v.prev, v.entry)
 		p.trackSources(t, positionOf(v.Revision, 0)) // it can have restored what a move did not find

@@ -69,6 +69,7 @@ type entry struct {
 	isEvent, isEmpty bool
 	isUndone         bool   // completely, by an undo that stands
 	isReverted       bool   // at least in part
+	isVoid           bool   // it was undone below level 24, where the undo has no versions of the records that it left as they were
 	moves            []Move // that a selected entry made
 	isTaken          bool   // it has a change that is in effect
 	isPartial        bool   // some of it stays
