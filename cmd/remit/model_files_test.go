@@ -47,7 +47,7 @@ func (r *modelRun) importRows() {
 	s := r.project.State
 	rows := r.edited(model.State{r.someGrant(s): oneOf(r, modelExpiries)}, "/", s).Add(model.State{r.someGrant(s): model.Never})
 	if r.isNewImport(rows, "") {
-		r.change("import", model.Action{Names: rows.Items()}, s.Add(rows), "import %s", r.writeTable(rows))
+		r.change("import", model.Action{Names: rows.Items(), InCalls: true}, s.Add(rows), "import %s", r.writeTable(rows))
 	}
 }
 
@@ -94,7 +94,7 @@ func (r *modelRun) replaceWith(name, path string, rows model.State, below string
 		r.run(cli.ExitDenied, "%s", dryRun)
 	}
 	if r.isNewImport(rows, below) {
-		r.change(name, model.Action{Names: rows.Items(model.Member)}, next, "import %s --replace-below %s --yes", path, below)
+		r.change(name, model.Action{Names: rows.Items(model.Member), InCalls: true}, next, "import %s --replace-below %s --yes", path, below)
 	}
 }
 

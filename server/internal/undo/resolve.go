@@ -100,9 +100,7 @@ func (p *Plan) resolve() {
 			p.units = append(p.units, u)
 		}
 	}
-	slices.SortStableFunc(p.units, func(a, b *unit) int {
-		return cmp.Or(cmp.Compare(a.phase, b.phase), a.rank()-b.rank(), newestFirst(a.entries[0], b.entries[0]))
-	})
+	slices.SortStableFunc(p.units, (*unit).compare)
 	for _, u := range p.units {
 		p.isHeldBack(u)
 	}
@@ -204,26 +202,29 @@ const parentsChanged = "cannot be restored, because the resource's parents were 
 
 // joinLinks makes one unit of all changes to the parents of a resource that gets one back, so that a move is undone as a whole.
 func (p *Plan) joinLinks() {
-	byChild := map[string][]*trail{}
+	byChild, given := map[string][]*trail{}, []*unit(nil)
 	for _, t := range p.all {
 		if t.Type == fsm.TypeLink {
 			byChild[t.On] = append(byChild[t.On], t)
 		}
+		if t.Type == fsm.TypeLink && t.unit != nil && t.unit.gives() {
+			given = append(given, t.unit)
+		}
 	}
-	for _, t := range p.all {
-		u := t.unit
-		if t.Type != fsm.TypeLink || u == nil || !u.gives() || byChild[t.On] == nil {
+	slices.SortFunc(given, (*unit).compare)
+	for _, u := range given {
+		if byChild[u.On] == nil {
 			continue
 		}
 		var stuck *unit
 		var linked, unlinked uint64 // the revisions at which others have changed its parents
 		oldest := uint64(never)     // at which it lost one that it gets back
-		for _, sibling := range byChild[t.On] {
+		for _, sibling := range byChild[u.On] {
 			if other := sibling.unit; other != nil && other.gives() {
 				oldest = min(oldest, other.entries[len(other.entries)-1].Revision)
 			}
 		}
-		for _, sibling := range byChild[t.On] {
+		for _, sibling := range byChild[u.On] {
 			since := slices.DeleteFunc(p.fold(sibling, sibling.head).changes, func(v *version) bool { return v.Revision < oldest || v.isNoOp() })
 			if n := len(since) - 1; n >= 0 && since[n].after.until > since[0].before.until {
 				linked = since[n].Revision
@@ -236,7 +237,7 @@ func (p *Plan) joinLinks() {
 				u.with, other.phase = append(u.with, other), linking
 			}
 		}
-		delete(byChild, t.On)
+		delete(byChild, u.On)
 		if stuck != nil && (u.stays || stuck.entries[0] == u.entries[0]) {
 			p.keep(u, stuck.reason, stuck.later, "")
 		} else if isMove := slices.ContainsFunc(u.with, func(other *unit) bool { return !other.gives() }); stuck != nil || unlinked != 0 || linked != 0 && !isMove {
@@ -289,6 +290,15 @@ func (p *Plan) schedule(u *unit) bool {
 		return existsLater
 	}
 	return exists || isKept
+}
+
+// compare orders units as they are written. Of two links that would form a cycle, the first is restored.
+func (u *unit) compare(other *unit) int {
+	order := cmp.Or(cmp.Compare(u.phase, other.phase), u.rank()-other.rank(), newestFirst(u.entries[0], other.entries[0]))
+	if order == 0 && u.phase != defining {
+		return cmp.Or(cmp.Compare(u.On, other.On), cmp.Compare(u.Who, other.Who))
+	}
+	return order
 }
 
 // rank orders definitions: what others name comes first, and is deleted last.

@@ -99,6 +99,9 @@ func (p *Plan) push(v *version) {
 	if v.prev, t.head = t.head, v; v.prev != nil && v.prev.entry == v.entry {
 		if v.other = v.prev.other; !v.prev.isMove && v.found == nil && v.prev.found == nil && !t.isDefinition() {
 			v.before, v.isFinal, v.prev = v.prev.before, v.isFinal || v.prev.isFinal, v.prev.prev
+			if v.isNoOp() && !v.stands() { // like any other no-op
+				t.head = v.prev
+			}
 		}
 	} else if v.restores() {
 		v.other = p.rewind(v.prev, v.entry)

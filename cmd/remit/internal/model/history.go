@@ -18,6 +18,7 @@ type Action struct {
 	Verb     Verb
 	From, To string // a removal has only From, unless it is that of a principal from the resource To
 	Names    []Item // that it sets or removes, even if they are so already
+	InCalls  bool   // it makes one call for the memberships and one for the rest, and an undo can revert one of them completely
 }
 
 // A Verb is a kind of action.
@@ -46,8 +47,20 @@ type command struct {
 	moves         []move       // that it has made, or amounts to
 }
 
+// callsPerCommand spreads the numbers of commands, so that each call has its own.
+const callsPerCommand = 2
+
 // Record notes that the command with a number has led to a state.
 func (p *Project) Record(number int, action Action, next State) {
+	if action.InCalls {
+		isMember := func(i Item) bool { return i.Kind == Member }
+		p.record(number*callsPerCommand, Action{Names: slices.DeleteFunc(slices.Clone(action.Names), isMember)}, next.Without(isMember).Add(p.State.Only(Member)))
+		action.Names = slices.DeleteFunc(slices.Clone(action.Names), func(i Item) bool { return !isMember(i) })
+	}
+	p.record(number*callsPerCommand+1, action, next)
+}
+
+func (p *Project) record(number int, action Action, next State) {
 	dormant := p.dormant
 	switch action.Verb {
 	case Moved:

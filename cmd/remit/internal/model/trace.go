@@ -10,7 +10,7 @@ import (
 func (p *Project) Trace(revisions map[int]uint64) string {
 	var lines []string
 	for _, c := range p.commands {
-		prefix := fmt.Sprintf("#%d @%d", c.number, revisions[c.number])
+		prefix := fmt.Sprintf("#%d @%d", c.number, revisions[c.number/callsPerCommand])
 		if c.Verb != "" {
 			lines = append(lines, fmt.Sprintf("%s: %s %s %s %v", prefix, c.Verb, c.From, c.To, c.undoes))
 		}

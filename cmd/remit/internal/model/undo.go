@@ -81,7 +81,7 @@ func (e *edit) gives() bool {
 func (p *Project) Undo(number int, undone []int) *Undo {
 	u := &Undo{Project: *p, now: p.stored(), selected: map[int]bool{}}
 	for _, n := range undone {
-		u.selected[n] = true
+		u.selected[n*callsPerCommand], u.selected[n*callsPerCommand+1] = true, true
 	}
 	u.asked = maps.Clone(u.selected)
 	var blocked []*command // they stay, and so they are later changes for the others
@@ -101,7 +101,7 @@ func (p *Project) Undo(number int, undone []int) *Undo {
 			return !u.selected[c.number] || !slices.ContainsFunc(c.moves, func(m move) bool { return u.isBlocked(c, m) })
 		})
 		if blocked = append(blocked, more...); len(more) == 0 {
-			u.write(number)
+			u.write(number * callsPerCommand)
 			break
 		}
 		for _, c := range more {
@@ -165,7 +165,9 @@ func (u *Undo) fold(i Item, f *fate) {
 	case len(f.blockers) > 0:
 		u.keep(e, ChangedAgain)
 	}
-	n, _ := slices.BinarySearchFunc(u.edits, e, func(a, b *edit) int { return cmp.Or(b.reverts[0].number-a.reverts[0].number, -1) })
+	n, _ := slices.BinarySearchFunc(u.edits, e, func(a, b *edit) int {
+		return cmp.Or(b.reverts[0].number-a.reverts[0].number, cmp.Compare(a.item.Path, b.item.Path), -1)
+	})
 	u.edits = slices.Insert(u.edits, n, e)
 }
 
