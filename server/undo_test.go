@@ -217,6 +217,9 @@ func (api *apiClient) undoAll(req *changesv1.UndoRequest) (calls int) {
 		answer, err := changesv1.NewChangesServiceClient(api.conn).Undo(ctx, req)
 		if err != nil {
 			api.t.Fatal(err)
+		} else if answer.NextCursor != "" && len(answer.Undone) == 0 { // a busy node is still planning, and has written nothing
+			req.Cursor = answer.NextCursor
+			continue
 		}
 		again, err := changesv1.NewChangesServiceClient(api.conn).Undo(ctx, req)
 		if err != nil || again.NextCursor != answer.NextCursor || again.Token != answer.Token {
