@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"regexp"
+	"time"
 
 	"github.com/remit-io/remit/scripts/harness"
 )
@@ -11,6 +12,7 @@ import (
 var (
 	metricType = regexp.MustCompile(`(?m)^# TYPE (remit_\S+) (\S+)$`)
 	metricLine = regexp.MustCompile(`(?m)^(remit_\w+)(?:\{(.*)\})? \S+$`)
+	endedWatch = regexp.MustCompile(`(?m)^remit_call_duration_seconds_count\{.*WatchEvents`)
 	label      = regexp.MustCompile(`(\w+)="((?:[^"\\]|\\.)*)"`)
 )
 
@@ -25,7 +27,13 @@ func (c *comparison) metrics(ctx context.Context) error {
 				return nil, err
 			}
 		}
-		page, err := harness.Request(ctx, caller.node.Web, http.MethodGet, "http://"+caller.node.Metrics+"/metrics", "", "")
+		var page string
+		var err error
+		// A node counts a cancelled watch some time after its client has gone on. If it never does, the comparison says so.
+		_ = harness.Until(ctx, 10*time.Second, 50*time.Millisecond, "", func() (bool, error) {
+			page, err = harness.Request(ctx, caller.node.Web, http.MethodGet, "http://"+caller.node.Metrics+"/metrics", "", "")
+			return err != nil || endedWatch.MatchString(page), nil
+		})
 		names := map[string]any{}
 		for _, m := range metricType.FindAllStringSubmatch(page, -1) {
 			names[m[1]+" of type "+m[2]] = true
