@@ -43,9 +43,9 @@ lint: ## check format, vet, staticcheck, golangci-lint, imports, generated code 
 
 lint-clients: ## check Python with ruff and mypy, and TypeScript with oxlint and tsc (needs Python and Node.js)
 	$(MAKE) -C clients/remit-python lint
-	clients/remit-python/.venv/bin/ruff check scripts/docs scripts/scim clients/permio
-	clients/remit-python/.venv/bin/mypy --strict scripts/docs
-	clients/remit-python/.venv/bin/mypy --strict --ignore-missing-imports --allow-subclassing-any scripts/scim clients/permio
+	clients/remit-python/.venv/bin/ruff check scripts/release/site scripts/tests/scim clients/permio
+	clients/remit-python/.venv/bin/mypy --strict scripts/release/site
+	clients/remit-python/.venv/bin/mypy --strict --ignore-missing-imports --allow-subclassing-any scripts/tests/scim clients/permio
 	$(MAKE) -C clients/remit-typescript lint
 	clients/remit-typescript/node_modules/.bin/oxlint --deny-warnings $(CONSOLE) clients/backstage clients/typescript
 
@@ -53,7 +53,7 @@ lint-clients: ## check Python with ruff and mypy, and TypeScript with oxlint and
 bench: build ## run the benchmarks (BENCHTIME=1s each), then compare checks with an empty gRPC server
 	$(GO) test -p 1 -timeout 60m -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) $(if $(filter %x,$(BENCHTIME)),-short) \
 		$$(grep -rl --include='*_test.go' '^func Benchmark' . | xargs -r -n 1 dirname | sort -u)
-	$(GO) run ./scripts/measure -only throughput $(if $(filter %x,$(BENCHTIME)),-smoke,-rounds 20 -slice $(BENCHTIME))
+	$(GO) run ./scripts/benchmarks -only throughput $(if $(filter %x,$(BENCHTIME)),-smoke,-rounds 20 -slice $(BENCHTIME))
 
 fuzz: ## run every fuzz target (FUZZTIME=10s each)
 	scripts/fuzz
@@ -68,13 +68,13 @@ run: build ## build and run three nodes with sample data (Ctrl-C stops them)
 docs: bin/mkdocs/installed ## build the docs as a searchable site in dist/site (needs Python)
 	bin/mkdocs/bin/mkdocs build
 
-bin/mkdocs/installed: scripts/docs/requirements.txt
+bin/mkdocs/installed: scripts/release/site/requirements.txt
 	python3 -m venv bin/mkdocs
 	bin/mkdocs/bin/pip install -q --no-compile -r $<
 	touch $@
 
 tour: ## run the examples of the docs and compare their output
-	$(GO) run ./scripts/tour
+	$(GO) run ./scripts/tests/tour
 
 console: $(CONSOLE)/node_modules/.installed ## build the web console from its sources (needs Node.js)
 	cd $(CONSOLE) && npm run build
@@ -87,8 +87,8 @@ $(CONSOLE)/node_modules/.installed: $(CONSOLE)/package-lock.json
 	touch $@
 
 test-clients: build ## test the SDKs and example programs against real nodes (CLIENTS="python rust", CLIENTS="-only cases remit")
-	$(GO) run ./scripts/clients $(CLIENTS)
-	$(if $(CLIENTS),,scripts/openapi)
+	$(GO) run ./scripts/tests/clients $(CLIENTS)
+	$(if $(CLIENTS),,scripts/tests/openapi)
 
 example: build ## run the example application with a temporary database, a node and the relay (needs Python and PostgreSQL; PORT=8000)
 	@$(MAKE) --no-print-directory -C clients/workspace-app run
@@ -102,7 +102,7 @@ REPOSITORY ?= .
 packages: package-remit package-remit-python package-remit-typescript ## build the Go, Python and TypeScript SDKs into dist/packages
 
 package-remit:
-	scripts/goproxy $(REPOSITORY) $(PACKAGES)/go
+	scripts/release/goproxy $(REPOSITORY) $(PACKAGES)/go
 
 package-remit-%:
 	mkdir -p $(PACKAGES)
@@ -121,11 +121,11 @@ test-monitoring: ## test the metrics and alerts with a real Prometheus (needs pr
 	REMIT_TEST_PROMETHEUS=prometheus $(GO) test -count=1 -timeout 5m -run TestPrometheus ./cmd/remit/e2e
 
 test-openapi: build ## send valid and invalid requests generated from /openapi.json (needs Python)
-	scripts/openapi
+	scripts/tests/openapi
 
 SDKS ?= python typescript
-WITH_MYSQL = scripts/databases/with-mysql env
-DATABASES = CGO_ENABLED=1 $(GO) -C scripts/databases test -tags libsqlite3 -count=1 -v
+WITH_MYSQL = scripts/tests/databases/with-mysql env
+DATABASES = CGO_ENABLED=1 $(GO) -C scripts/tests/databases test -tags libsqlite3 -count=1 -v
 
 test-databases: build ## test the SDKs' list filters and remit sync in real databases (needs postgresql, pgbouncer, mariadb-server, libsqlite3-dev, and MySQL or micromamba; SDKS=python RUN=TestProjects)
 	REMIT_TEST_SDKS="$(SDKS)" $(WITH_MYSQL) $(DATABASES) -vet=$(if $(REMIT_NIGHTLY),all,off) -timeout $(if $(REMIT_NIGHTLY)$(REMIT_TEST_KEEP)$(REMIT_TEST_PROJECTS),3h,15m) -run '$(RUN)' .
@@ -145,13 +145,13 @@ bench-sync: build ## measure the latency and throughput of remit sync (needs the
 	REMIT_TEST_BACKLOG=$(or $(ROWS),50000) $(DATABASES) -vet=off -timeout 30m -run TestSyncSpeed .
 
 test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control plane (needs those on PATH, or micromamba)
-	scripts/kubernetes/with-programs $(GO) test -count=1 -parallel 6 -timeout 30m ./scripts/kubernetes
+	scripts/tests/kubernetes/with-programs $(GO) test -count=1 -parallel 6 -timeout 30m ./scripts/tests/kubernetes
 
 test-kubernetes: ## run the chart with real nodes on that control plane (also needs root; KUBERNETES="-only upgrade -v")
-	scripts/kubernetes/with-programs $(GO) run ./scripts/kubernetes $(KUBERNETES)
+	scripts/tests/kubernetes/with-programs $(GO) run ./scripts/tests/kubernetes $(KUBERNETES)
 
 tenants: build ## measure many tenants on one node (TENANTS="-organisations 100 -grants 100000")
-	$(GO) run ./scripts/measure -only tenants $(TENANTS)
+	$(GO) run ./scripts/benchmarks -only tenants $(TENANTS)
 
 bin/etcd: scripts/tools/etcd/go.sum
 	$(GO) -C scripts/tools/etcd build -o $(CURDIR)/$@ go.etcd.io/etcd/server/v3
@@ -160,9 +160,9 @@ test-sign-in: bin/idp ## test SSO and SCIM provisioning with a real identity pro
 	REMIT_TEST_IDP=$(CURDIR)/bin/idp $(GO) test -count=1 -timeout 5m -run TestSignIn ./cmd/remit/e2e
 
 test-scim: build bin/scim2-tester/installed ## check SCIM compliance with scim2-tester (needs Python 3.11 or later; SEED=7 repeats a run)
-	$(GO) run ./scripts/scim $(if $(SEED),-- --seed $(SEED))
+	$(GO) run ./scripts/tests/scim $(if $(SEED),-- --seed $(SEED))
 
-bin/scim2-tester/installed: scripts/scim/requirements.txt
+bin/scim2-tester/installed: scripts/tests/scim/requirements.txt
 	python3 -m venv bin/scim2-tester
 	bin/scim2-tester/bin/pip install -q -r $<
 	touch $@
@@ -180,26 +180,26 @@ TRAEFIK := bin/traefik-3.7.1
 test-proxies: build ## protect an application with real nginx, Caddy and Traefik (needs apt-get install nginx caddy; micromamba installs Traefik)
 	@test -x $(TRAEFIK)/bin/traefik || micromamba create -q -y -p $(CURDIR)/$(TRAEFIK) -c conda-forge $(subst -,=,$(notdir $(TRAEFIK))) \
 		|| echo "cannot install Traefik with micromamba: its test is skipped unless traefik is on the PATH"
-	PATH="$(CURDIR)/$(TRAEFIK)/bin:$$PATH:/usr/sbin" REMIT_TEST_PROXIES=$(CURDIR)/bin/remit $(GO) test -count=1 -timeout 10m -v ./scripts/proxies
+	PATH="$(CURDIR)/$(TRAEFIK)/bin:$$PATH:/usr/sbin" REMIT_TEST_PROXIES=$(CURDIR)/bin/remit $(GO) test -count=1 -timeout 10m -v ./scripts/tests/proxies
 
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
 measure: build bin/etcd bin/remit-f84dd6ac ## benchmark clusters against etcd and the last release, in two to three hours (MEASURE="-only large,hang")
-	$(GO) run ./scripts/measure -against bin/remit-f84dd6ac $(MEASURE)
+	$(GO) run ./scripts/benchmarks -against bin/remit-f84dd6ac $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
-	$(GO) run ./scripts/attack $(ATTACK)
+	$(GO) run ./scripts/tests/attack $(ATTACK)
 
 torture: ## inject faults into a real cluster, and check every call; best as root on Linux (SEED=7 MINUTES=10 TORTURE="-broken all")
-	$(GO) -C scripts/torture build -o $(CURDIR)/bin/torture .
+	$(GO) -C scripts/tests/torture build -o $(CURDIR)/bin/torture .
 	bin/torture $(if $(SEED),-seed $(SEED)) $(if $(MINUTES),-minutes $(MINUTES)) $(TORTURE)
 
 simulate: ## simulate clusters under faults in virtual time, and check every call (MINUTES=10, SEED=7 repeats one, BROKEN=all)
-	$(GO) run ./scripts/simulation $(if $(SEED),-seed $(SEED)) $(if $(MINUTES),-minutes $(MINUTES)) $(if $(BROKEN),-broken $(BROKEN)) $(SIMULATE)
+	$(GO) run ./scripts/tests/simulation $(if $(SEED),-seed $(SEED)) $(if $(MINUTES),-minutes $(MINUTES)) $(if $(BROKEN),-broken $(BROKEN)) $(SIMULATE)
 
 compat: build ## test backward compatibility with earlier releases (COMPAT=69e4297, COMPAT="-only commands,data")
-	$(GO) run ./scripts/compat $(COMPAT)
+	$(GO) run ./scripts/tests/compat $(COMPAT)
 
 # The schemas of Kubernetes, in a Python of its own.
 SCHEMAS := bin/kubernetes-validate-1.37.0

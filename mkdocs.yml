@@ -7,7 +7,7 @@ validation:
   omitted_files: warn
   anchors: warn
 hooks:
-  - scripts/docs/links.py
+  - scripts/release/site/links.py
 theme:
   name: material
   font: false

@@ -19,7 +19,7 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cluster/disk"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // storedState is all that a node that starts on a folder takes from it, or why it refuses to.

@@ -12,7 +12,7 @@ import (
 	"github.com/google/uuid"
 
 	"github.com/remit-io/remit/cluster/clustertest"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // rounds is how often a test that draws at random repeats.

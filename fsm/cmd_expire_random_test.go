@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // An expiryHistory plays random commands with expiries on the state and on the model. Its clock jumps.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // A removalHistory draws removals and deletions that are undone, among other operations. Its model still has what was deleted and

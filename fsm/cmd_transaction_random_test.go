@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // withTransactions makes transactions of some of the commands that are drawn. Half of them are those of the cluster itself, or few

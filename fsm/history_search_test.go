@@ -10,7 +10,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/index"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // tenantWriter draws commands for a few tenants. Some of them fail.

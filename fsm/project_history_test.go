@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // A checker answers one question of a history.

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/index"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 func (m *rightsModel) clone() *rightsModel {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // clusterCommands draws commands for several organisations.

@@ -11,7 +11,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/server/internal/turns"
+	"github.com/remit-io/remit/server/internal/fairqueue"
 )
 
 func grantExists(g *changesv1.GrantCondition) *changesv1.Condition {
@@ -148,7 +148,7 @@ func TestConditionsTellNothing(t *testing.T) {
 // Many changes are judged in a turn, and what comes behind that needs one, too. There may be only one.
 func TestManyChangesTakeOneTurn(t *testing.T) {
 	n := newNode(t).run()
-	n.server.pipeline.Reader.Turns = turns.New(1)
+	n.server.pipeline.Reader.Turns = fairqueue.New(1)
 	api := n.localClient()
 	small(api)
 	token := api.apply(grantOf("x", "/x", "reader")).Token

@@ -17,7 +17,7 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/seed"

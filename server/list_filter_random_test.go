@@ -10,11 +10,11 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // TestRandomListFilters_Long compares the rows that filters select with the naive model, for random projects and random tables, however
-// odd. scripts/databases does the same with real databases.
+// odd. scripts/tests/databases does the same with real databases.
 func TestRandomListFilters_Long(t *testing.T) {
 	projects, seen := testsize.Of[uint64](200, 1000), map[string]int{}
 	for seed := uint64(0); seed < projects && !t.Failed(); seed++ {

@@ -24,7 +24,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 	"github.com/remit-io/remit/server/internal/rights"
 	"github.com/remit-io/remit/server/internal/tokens"
 )

@@ -24,7 +24,7 @@ import (
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
-// A world has gRPC servers that answer as a test says, in virtual time. Real nodes are in scripts/clients.
+// A world has gRPC servers that answer as a test says, in virtual time. Real nodes are in scripts/tests/clients.
 type world struct {
 	t *testing.T
 

@@ -1,4 +1,4 @@
-# What the packages answer, with a node and with their doubles. scripts/clients/puppet.go has the commands.
+# What the packages answer, with a node and with their doubles. scripts/tests/clients/puppet.go has the commands.
 # A step has the result that it wants, or the reason with which it fails. The token "last" is that of the last write.
 
 - name: a grant covers its resource and what is below

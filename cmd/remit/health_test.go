@@ -23,7 +23,7 @@ import (
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cluster/wire"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	"github.com/remit-io/remit/scripts/freeport"
+	"github.com/remit-io/remit/scripts/framework/freeport"
 	"github.com/remit-io/remit/server/node"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/model"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 type modelStep struct {

@@ -260,7 +260,7 @@ var comparedProposals = []string{
 	"api/person.go principals", "login/configure.go admin grant", "login/login.go login configure",
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",
 	"api/undo_size.go history limits",                                                         // TestImportTooLargeToUndo_Long
-	"internal/dbsync/reconcile.go undo",                                                       // TestReconcile in scripts/databases
+	"internal/dbsync/reconcile.go undo",                                                       // TestReconcile in scripts/tests/databases
 	"history/undo.go undo",                                                                    // TestUndoFinishesOrFails
 	`api/scope_flag.go kind + " create"`,                                                      // TestScopedNameWithoutScope
 	"access/removal_remains.go where",                                                         // TestRemovePrincipalFromResource

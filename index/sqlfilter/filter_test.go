@@ -19,7 +19,7 @@ func parseFilter(t *testing.T, text string) Filter {
 	return f
 }
 
-// What a filter selects is tested in scripts/databases.
+// What a filter selects is tested in scripts/tests/databases.
 func TestFilterPlaceholders(t *testing.T) {
 	f := parseFilter(t, `operator: OR operands: [
 		{operator: IN columns {name: "d.id" type: INT} values: ["7", "8"]}, {operator: IN columns {name: "tag" type: TEXT} values: "'?"}]`)

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestCondition has what the tests in scripts/databases do not see: what a condition looks like, and wrong patterns.
+// TestCondition has what the tests in scripts/tests/databases do not see: what a condition looks like, and wrong patterns.
 func TestCondition(t *testing.T) {
 	const key = `split_part((p)::text COLLATE "C", '/', 2) || '/' || split_part((p)::text COLLATE "C", '/', 3)`
 	many := make([]string, newPostgres().ranges+1)

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remit-io/remit/scripts/internal/script"
+	"github.com/remit-io/remit/scripts/framework/script"
 )
 
 type part struct {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 const testVersion = "0.1.0-test"

@@ -22,7 +22,7 @@ import (
 	cdx "github.com/CycloneDX/cyclonedx-go"
 	"github.com/google/licensecheck"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 const mainModule = "github.com/remit-io/remit"

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/freeport"
+	"github.com/remit-io/remit/scripts/framework/freeport"
 	"github.com/remit-io/remit/server/node"
 	"github.com/remit-io/remit/server/signin/signintest"
 )

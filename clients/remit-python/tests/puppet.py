@@ -1,6 +1,6 @@
 """Calls the client for each line of JSON that it reads, and prints the result. With --async, it calls AsyncRemit.
 
-scripts/clients/puppet.go of the repository has the commands.
+scripts/tests/clients/puppet.go of the repository has the commands.
 """
 
 import asyncio

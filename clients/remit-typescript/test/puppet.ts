@@ -1,4 +1,4 @@
-// Lets the tests of all clients play this one: see scripts/clients/puppet.go. With --fetch, it works as outside of Node.
+// Lets the tests of all clients play this one: see scripts/tests/clients/puppet.go. With --fetch, it works as outside of Node.
 import { createInterface } from 'node:readline';
 
 import {

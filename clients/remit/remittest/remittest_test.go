@@ -13,7 +13,7 @@ import (
 	"github.com/remit-io/remit/clients/remit/remittest"
 )
 
-// scripts/clients holds all else against a node.
+// scripts/tests/clients holds all else against a node.
 func TestAccessEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := func(hours time.Duration) time.Time { return time.Now().Add(hours * time.Hour) }

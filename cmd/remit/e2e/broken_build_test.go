@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"github.com/remit-io/remit/scripts/mutant"
+	"github.com/remit-io/remit/scripts/framework/mutant"
 )
 
 // noLease takes away that a leader which hears of no majority steps down.

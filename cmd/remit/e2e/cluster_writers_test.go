@@ -19,7 +19,7 @@ import (
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // writtenPermission is what the writers grant.

@@ -3,7 +3,7 @@ package e2e
 import (
 	"testing"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // binaryOf returns the remit of an earlier commit, which is built once and then kept in bin.

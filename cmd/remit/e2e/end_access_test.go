@@ -12,7 +12,7 @@ import (
 	"github.com/remit-io/remit/cluster/clustertest"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // An endWatcher asks a node again and again whether somebody still has access to resources that end one after another.

@@ -17,8 +17,8 @@ import (
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/freeport"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/freeport"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // A fleet is the processes of one cluster. Each start of a node is on other ports,

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/scripts/harness"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // TestImportWhileLeadersAreKilled kills one leader after the other while a table with grants and memberships is imported. Once it says

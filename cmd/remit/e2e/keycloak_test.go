@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/scripts/freeport"
+	"github.com/remit-io/remit/scripts/framework/freeport"
 )
 
 // TestKeycloak is TestSignIn with a realm that is set up as docs/guides/sign-in.md says.

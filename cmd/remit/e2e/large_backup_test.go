@@ -22,8 +22,8 @@ import (
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/proto/reason"
-	"github.com/remit-io/remit/scripts/harness"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // inflate writes a backup with one more project, of many permissions with a name and a description of some length. That is the cheapest

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // One command removes two of five nodes, among them the leader and the node that it asks first, while clients call

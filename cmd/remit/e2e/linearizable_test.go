@@ -10,8 +10,8 @@ import (
 	"time"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
-	"github.com/remit-io/remit/scripts/testsize"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
 // Leaders are paused until the others have elected a new one and written more. Meanwhile clients

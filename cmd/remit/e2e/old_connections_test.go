@@ -21,7 +21,7 @@ import (
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // dials counts the connections that a client opens.

@@ -24,7 +24,7 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 const (

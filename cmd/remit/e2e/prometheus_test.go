@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/clients/remit"
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // TestPrometheus lets a real Prometheus watch three nodes and a relay, with the files of docs/monitoring. It understands all

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // A serviceManager hears what a node says, as systemd does.

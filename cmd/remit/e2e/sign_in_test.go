@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // An identityProvider is a real one. It has the public client cli, anna in the groups admins and security, and ben in security.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/remit-io/remit/scripts/harness"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // A load is clients behind a load balancer. The balancer asks each node every second whether it is ready, as

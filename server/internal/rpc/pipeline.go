@@ -15,8 +15,8 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/comparison"
+	"github.com/remit-io/remit/server/internal/fairqueue"
 	"github.com/remit-io/remit/server/internal/rights"
-	"github.com/remit-io/remit/server/internal/turns"
 	"github.com/remit-io/remit/server/relay"
 	"github.com/remit-io/remit/server/signin"
 	"github.com/remit-io/remit/server/usage"
@@ -96,8 +96,8 @@ type Pipeline struct {
 	Memory        *memoryWatch
 	Clock         *Clock
 
-	Reflections chan struct{} // holds one for each reflection stream
-	LargeWrites *turns.Queue  // which last until the write is applied
+	Reflections chan struct{}    // holds one for each reflection stream
+	LargeWrites *fairqueue.Queue // which last until the write is applied
 
 	lastHeader atomic.Pointer[tokenHeader]
 }
@@ -117,7 +117,7 @@ func New(cfg Config) *Pipeline {
 		Peers:       &Peers{Cluster: cfg.Cluster, Usage: counted},
 		Clock:       &Clock{cluster: cfg.Cluster, logger: cfg.Logger, Read: clocksSince(started)},
 		Reflections: make(chan struct{}, maxReflections),
-		LargeWrites: turns.New(largeWrites * cores),
+		LargeWrites: fairqueue.New(largeWrites * cores),
 	}
 	if cfg.Cluster != nil {
 		p.Peers.self = cfg.Cluster.ID()
@@ -128,7 +128,7 @@ func New(cfg Config) *Pipeline {
 		p.Peers.Leases = leases
 	}
 	p.Authenticator = &authenticator{p.States, p.Peers, &People{Verifier: cfg.People, logger: cfg.Logger, started: started}, make(chan struct{}, maxUnknownKeys)}
-	p.Reader = &Reader{States: p.States, Turns: turns.New(cores)}
+	p.Reader = &Reader{States: p.States, Turns: fairqueue.New(cores)}
 	p.Memory = &memoryWatch{states: p.States, cluster: cfg.Cluster, logger: cfg.Logger}
 	p.Memory.Least.Store(cfg.MemoryLimit)
 	p.Writer = &Writer{States: p.States, Memory: p.Memory, Logger: cfg.Logger, Swept: make(chan struct{}, 1), usage: counted}

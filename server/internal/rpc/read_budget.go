@@ -7,8 +7,8 @@ import (
 
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/internal/convert"
+	"github.com/remit-io/remit/server/internal/fairqueue"
 	"github.com/remit-io/remit/server/internal/problem"
-	"github.com/remit-io/remit/server/internal/turns"
 )
 
 // What a read may do, in steps of some 50 ns.
@@ -36,7 +36,7 @@ type Work struct {
 // Reader is what handlers read with: the states, and turns for reads that are expensive.
 type Reader struct {
 	*States
-	Turns *turns.Queue
+	Turns *fairqueue.Queue
 	Steps atomic.Int64 // that all reads have used
 }
 

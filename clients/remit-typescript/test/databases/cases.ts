@@ -1,4 +1,4 @@
-// The shared cases, which scripts/databases/README.md describes.
+// The shared cases, which scripts/tests/databases/README.md describes.
 import { readFileSync } from 'node:fs';
 
 import type { ColumnType, Expression } from '@remit-io/client';

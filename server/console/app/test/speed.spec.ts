@@ -42,7 +42,7 @@ test('first content with a million grants', async ({ page }) => {
     const snapshot = join(folder, 'snapshot');
     const env = { ...process.env, REMIT_ADDR: node.grpc, REMIT_KEY: rootKey };
     execFileSync(remit, ['snapshot', 'save', snapshot], { env });
-    execFileSync('go', ['run', './scripts/populate', '-organisation', organisation.id, snapshot], {
+    execFileSync('go', ['run', './scripts/framework/populate', '-organisation', organisation.id, snapshot], {
       env,
       cwd: join(remit, '../..'),
     });

@@ -1,0 +1,56 @@
+package checker
+
+import (
+	"maps"
+	"slices"
+)
+
+// expectedReasons are the errors that a call may get although nothing is wrong with it.
+var expectedReasons = []string{
+	"", // the network's
+	// Faults.
+	"API_KEY_UNCONFIRMED", "BACKUP_BEING_READ", "CALLER_UNKNOWN", "DEADLINE_EXCEEDED", "DISK_LOW", "NODE_BUSY", "NODE_NOT_READY", "NODE_REMOVED",
+	"NODE_SHUTTING_DOWN", "NODE_UNREACHABLE", "NODE_WITHOUT_CLUSTER", "NOT_APPLIED", "NOT_EVERYWHERE",
+	"OUTCOME_UNKNOWN", "QUORUM_LOST", "READ_NOT_CONFIRMED", "REVISION_NOT_REACHED",
+	"STATE_TOO_OLD",
+	"REQUEST_TOO_LARGE", // for the time that it may take, on a node that is paused
+	// Other clients, restores and time.
+	"CONDITION_NOT_MET", "EVENT_NOT_FOUND", "INVALID_END", "LINK_NOT_FOUND", "RESTORE_NOT_FOUND", "REVISION_TOKEN_EXPIRED", "UNDO_CONFLICT",
+}
+
+// earlierReasons are those of nodes that have an earlier release.
+var earlierReasons = []string{"LEVEL_TOO_LOW", "REPLICA_UNSUPPORTED", "UNKNOWN_METHOD", "UNKNOWN_PATH"}
+
+// replicaReasons may end the stream of a local replica.
+var replicaReasons = []string{"REPLICA_RELOAD_REQUIRED"}
+
+// manyRefusals is so many that some calls of their kind should have worked.
+const manyRefusals = 30
+
+func (c *court) judgeErrors() {
+	done, refused := map[string]int{}, map[string]int{}
+	for _, call := range c.Calls {
+		kind, reasons := string(call.Kind), call.Retried
+		if call.Kind == Apply && slices.ContainsFunc(slices.Concat(call.Parts...), func(c Change) bool { return c.Verb == Give && c.Until != ForEver }) {
+			kind += " with an end"
+		}
+		if call.Outcome == Done {
+			done[kind]++
+		} else if reasons = append(slices.Clip(reasons), call.Reason); call.Outcome == Refused && call.Reason != "NOT_APPLIED" && !slices.Contains(earlierReasons, call.Reason) {
+			refused[kind]++
+		}
+		for _, reason := range reasons {
+			expected := slices.Contains(expectedReasons, reason) || c.Upgraded && slices.Contains(earlierReasons, reason) ||
+				call.Local && slices.Contains(replicaReasons, reason)
+			c.expect(Errors, expected, "%s got "+reason+": %s", call, call.Error)
+		}
+	}
+	if c.Replicas > 0 {
+		answered := slices.ContainsFunc(c.Calls, func(call *Call) bool { return call.Local && call.Outcome == Done })
+		c.expect(Errors, answered, "none of the %d local replicas answered a check", c.Replicas)
+	}
+	delete(refused, string(Move)) // writers guess the old parent, and judgeWrites verifies each refusal
+	for _, kind := range slices.Sorted(maps.Keys(refused)) {
+		c.expect(Errors, done[kind] > 0 || refused[kind] < manyRefusals, "no %s was done, and %d were refused", kind, refused[kind])
+	}
+}

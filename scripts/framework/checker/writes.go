@@ -1,0 +1,129 @@
+package checker
+
+import (
+	"cmp"
+	"slices"
+)
+
+// judgeWrites compares what clients heard of their writes with what the history has of them.
+func (c *court) judgeWrites() {
+	for _, call := range c.Calls {
+		if call.Label == "" {
+			continue
+		}
+		events, revision := c.events[call.Label], call.Token.Revision
+		if call.Repeats {
+			c.expect(Once, call.Outcome != Done || len(events) == 0 || revision == events[0].Revision, "%s repeats a write, and has the revision %d, not that of %+v",
+				call, revision, events)
+			continue
+		}
+		most := max(len(call.Parts), 1)
+		if call.Outcome == Refused {
+			most = 0
+		}
+		c.expect(Once, len(events) <= most, "%s (%s %s) was made as %+v", call, call.Outcome, call.Reason, events)
+		if len(call.Parts) > 1 {
+			c.judgeParts(call, events)
+		}
+		switch {
+		case call.Outcome == Done:
+			c.judgeAcknowledged(call, events)
+		case call.Outcome == Refused && (call.Reason == "CONDITION_NOT_MET" || call.Kind == Move && call.Reason == "LINK_NOT_FOUND"):
+			c.expect(Together, c.sometime(call, func(s *State) bool { _, holds := s.after(call.Parts[0]); return !holds }),
+				"%s was refused, but its conditions held all the time: %+v", call, call.Parts[0])
+		}
+	}
+}
+
+// judgeOperations checks that the parts of each import form one operation. During an upgrade, the level may be too low for that. A
+// level never drops, so the exception ends with the first operation, or with the first link, which needs an even higher level.
+func (c *court) judgeOperations() {
+	var supported uint64 // the first revision that proves the level
+	operations := map[string]string{}
+	for _, e := range c.History {
+		if e.Operation != "" || slices.ContainsFunc(e.Steps, func(s Step) bool { return s.Fact.IsLink() }) {
+			supported = cmp.Or(supported, e.Revision)
+		}
+		call := c.writes[e.Label]
+		if call == nil || call.Kind != Import {
+			continue
+		}
+		if earlier := operations[e.Label]; earlier != "" {
+			c.expect(Imports, e.Operation == earlier, "%s began as the operation %q, but revision %d has %q", call, earlier, e.Revision, e.Operation)
+			continue
+		}
+		operations[e.Label] = e.Operation
+		mayBeTooEarly := c.Upgraded && (supported == 0 || c.acknowledged.before(call.Begin).Token.Revision < supported)
+		c.expect(Imports, e.Operation != "" || mayBeTooEarly, "revision %d of %s belongs to no operation", e.Revision, call)
+	}
+}
+
+// judgeAcknowledged looks for a write at the revision of its answer. It need not be in the history if it had nothing to change.
+func (c *court) judgeAcknowledged(call *Call, events []Event) {
+	revision := call.Token.Revision
+	_, made := slices.BinarySearchFunc(events, revision, byRevision)
+	if len(events) > 0 {
+		c.expect(Once, events[len(events)-1].Revision <= revision, "%s was answered at revision %d, and made later: %+v", call, revision, events)
+	}
+	switch state := c.timeline.at(revision); {
+	case made || call.Kind == Restore:
+		c.expect(Durable, made, "%s was acknowledged at revision %d, and is not there", call, revision)
+	case call.Kind == Undo && c.isUndone(call.Target, revision): // it has nothing left to do
+	case call.Kind == Undo:
+		want, _ := c.undone(call, state, revision)
+		now := c.wall(call.End) + 1 // the revision may be older than the call
+		late := c.undo(call, state, revision, now)
+		for f := range want {
+			kept := state[f] == want[f] || state[f] == late[f] || c.mayLeaveToExpire(call, Fact(f), state[f], late[f], now)
+			c.expect(Undone, kept, "%s was acknowledged at revision %d, but %s is %s and not %s%s",
+				call, revision, Fact(f), state[f], want[f], lazy(func() string { return c.trace(call, &want, state, revision) }))
+		}
+	default:
+		last := call.Parts[len(call.Parts)-1]
+		c.expect(Durable, isIdle(last)(state), "%s was acknowledged at revision %d, and is not there: %+v", call, revision, last)
+	}
+}
+
+// judgeParts makes sure that the last part of an import was not made without those before it.
+func (c *court) judgeParts(call *Call, events []Event) {
+	last := len(call.Parts) - 1
+	isOfLast := func(e Event) bool {
+		return slices.ContainsFunc(call.Parts[last], func(change Change) bool { return change.Fact == e.Steps[0].Fact })
+	}
+	if call.Outcome != Done && !slices.ContainsFunc(events, isOfLast) {
+		return
+	}
+	whole := *call // which goes on without its client
+	if call.Outcome != Done {
+		whole.End, _ = c.seen.reached(events[len(events)-1].Revision)
+	}
+	for _, part := range call.Parts[:last] {
+		c.expect(Imports, c.sometime(&whole, isIdle(part)), "%s has come to its last part, but one before never was there: %+v", call, part)
+	}
+}
+
+// isIdle returns whether a state takes some changes, and is the same afterwards.
+func isIdle(changes []Change) func(*State) bool {
+	return func(s *State) bool {
+		next, holds := s.after(changes)
+		return holds && next == *s
+	}
+}
+
+// sometime reports whether a state fits that may have been the newest during a call.
+func (c *court) sometime(call *Call, fits func(*State) bool) bool {
+	first := c.timeline.index(c.seen.before(call.Begin).Token.Revision)
+	for i, m := range c.timeline[first:] {
+		if place, found := slices.BinarySearchFunc(c.History, m.revision, byRevision); found && i > 0 {
+			if cause := c.writes[c.History[place].Label]; cause != nil && cause.Begin > call.End {
+				break
+			}
+		}
+		if fits(&m.state) {
+			return true
+		}
+	}
+	return false
+}
+
+func byRevision(e Event, revision uint64) int { return cmp.Compare(e.Revision, revision) }

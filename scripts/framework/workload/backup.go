@@ -1,0 +1,83 @@
+package workload
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+
+	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/scripts/framework/checker"
+)
+
+// A backup is the state at a revision.
+type backup struct {
+	data     []byte
+	revision uint64
+}
+
+// Backup saves all data through a node, for Restore.
+func (w *Workload) Backup(ctx context.Context, node Node) error {
+	call := &checker.Call{Kind: checker.Backup, Node: node.Name, Mode: checker.FullyConsistent, Outcome: checker.Unknown, Begin: w.Now()}
+	var saved backup
+	stream, err := clusterv1.NewClusterServiceClient(node.GRPC).SaveSnapshot(w.withKey(ctx), &clusterv1.SaveSnapshotRequest{})
+	for err == nil {
+		var piece *clusterv1.SaveSnapshotResponse
+		piece, err = stream.Recv()
+		saved = backup{append(saved.data, piece.GetData()...), max(saved.revision, piece.GetRevision())}
+	}
+	if errors.Is(err, io.EOF) {
+		call.Token.Revision, err = saved.revision, nil
+		w.mu.Lock()
+		w.backup = &saved
+		w.mu.Unlock()
+	}
+	w.ended(call, "", err)
+	return err
+}
+
+// Restore replaces all data by the last backup, through a node.
+func (w *Workload) Restore(ctx context.Context, node Node) error {
+	w.mu.Lock()
+	saved, since := w.backup, time.Since(w.restored)
+	w.mu.Unlock()
+	if since < longestEnd*w.Timeout {
+		return errors.New("it is too soon: the judges learn from later events which access the last restore has ended")
+	}
+	if saved == nil {
+		return errors.New("there is no backup yet")
+	}
+	ctx = w.withKey(ctx)
+	cluster := clusterv1.NewClusterServiceClient(node.GRPC)
+	begun, err := cluster.BeginRestore(ctx, &clusterv1.BeginRestoreRequest{Size: uint64(len(saved.data)), StateBytes: uint64(len(saved.data))})
+	if err != nil {
+		return err
+	}
+	offset := 0
+	for piece := range slices.Chunk(saved.data, int(begun.ChunkBytes)) {
+		if _, err := cluster.RestoreChunk(ctx, &clusterv1.RestoreChunkRequest{RestoreId: begun.RestoreId, Offset: uint64(offset), Data: piece}); err != nil {
+			return err
+		}
+		offset += len(piece)
+	}
+	call, sum := &checker.Call{Kind: checker.Restore, Label: begun.RestoreId, Target: saved.revision}, sha256.Sum256(saved.data)
+	defer func() {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.restored = time.Now()
+	}()
+	c := w.client(fmt.Sprint("restore", w.Now()))
+	c.attempt(ctx, call, c.requestID(), attempts, func(ctx context.Context, _ grpc.ClientConnInterface) (string, error) {
+		call.Node, call.REST = node.Name, false
+		var answer *clusterv1.CommitRestoreResponse
+		answer, err = cluster.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.RestoreId, Sha256: sum[:]})
+		call.Token.Revision = answer.GetRevision()
+		return "", err
+	})
+	return err
+}

@@ -1,0 +1,159 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/remit-io/remit/scripts/framework/freeport"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/pages"
+)
+
+const module = "github.com/remit-io/remit"
+
+// A user follows pages in empty folders, outside of the repository.
+type user struct {
+	node       *tlsNode
+	dir        string
+	repository string // a copy of this one, which stands for that on GitHub
+	env        []string
+}
+
+// A way is one to install a package, and the page that is followed then.
+type way struct {
+	name, page string
+	before     string   // commands
+	replace    []string // in the commands under Install
+	after      string   // commands that have to succeed
+}
+
+const (
+	newVenv = "python3 -m venv .venv; . .venv/bin/activate; export PIP_DISABLE_PIP_VERSION_CHECK=1"
+	// onlyClient fails if the server is in the application's build, or Raft in its go.sum. Only the fake may add the server's modules there.
+	onlyClient = `test -z "$(go list -deps . | grep -E 'remit/(server|cluster)'; grep -E 'raft|memberlist|bbolt|prometheus|cobra|/pgx' go.sum)"` +
+		` && rm main_test.go && go mod tidy && ! grep go-jose go.sum`
+)
+
+// ways are those of each package.
+func (u *user) ways(name string) []way {
+	readme, packages := filepath.Join("clients", name, "README.md"), filepath.Join(u.repository, "dist/packages")
+	// Modules that this machine has are not downloaded again. The copy of remit must not stay among them.
+	goEnv := func(proxy string) string {
+		return fmt.Sprintf(`export GOPROXY="%sfile://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)" GONOSUMDB=%s GOFLAGS="-modcacherw -trimpath"; `+
+			`export GOMODCACHE=$PWD.modules`, proxy, module)
+	}
+	switch name {
+	case "remit":
+		return []way{
+			{name: "a git URL", page: readme, before: goEnv("") + " GOPRIVATE=" + module, after: onlyClient},
+			{name: "a folder as GOPROXY", page: readme, before: goEnv("file://" + packages + "/go,"), after: onlyClient},
+		}
+	case "remit-python":
+		return []way{
+			{name: "a git URL", page: readme, before: newVenv},
+			{name: "a wheel", page: "docs/guides/sdks.md", before: newVenv, replace: []string{
+				"git+https://" + module + "#subdirectory=clients/remit-python", "file://$(echo " + packages + "/*.whl)",
+			}},
+		}
+	}
+	return []way{{name: "a package", page: readme, replace: []string{"/path/to/remit", u.repository}}}
+}
+
+// followPages installs the packages as users do, and does what their pages say.
+func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
+	bin, err := filepath.Abs(filepath.Dir(remit))
+	if err != nil {
+		return err
+	}
+	u := &user{node: n, dir: dir, repository: filepath.Join(dir, "remit")}
+	u.env = []string{
+		"PATH=" + bin + ":" + os.Getenv("PATH"), "GIT_CONFIG_COUNT=1",
+		"GIT_CONFIG_KEY_0=url.file://" + u.repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
+	}
+	// With what is not committed yet.
+	copying := `mkdir -p "$0"; git ls-files -z --cached --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"
+		git -C "$0" init -q; git -C "$0" add -A; git -C "$0" -c user.name=remit -c user.email=remit@example.com commit -qm copy
+		make PACKAGES="$0/dist/packages" REPOSITORY="$0" "$@"`
+	args := []string{"-euc", copying, u.repository}
+	for _, name := range t.packages {
+		args = append(args, "package-"+name)
+	}
+	if _, err := harness.Run(harness.Command(ctx, nil, "bash", args...)); err != nil {
+		return err
+	}
+	for _, name := range t.packages {
+		for i, w := range u.ways(name) {
+			started := time.Now()
+			if err := u.follow(ctx, w, filepath.Join(dir, fmt.Sprint(name, "-", i))); err != nil {
+				return fmt.Errorf("%s from %s: %w", name, w.name, err)
+			}
+			fmt.Printf("clients: %s is installed from %s, and does what %s says, in %.0f s\n", name, w.name, w.page, time.Since(started).Seconds())
+		}
+	}
+	return nil
+}
+
+var fileName = regexp.MustCompile(`^(?:#|//) ([\w./\[\]-]+\.\w+)$`)
+
+func (u *user) follow(ctx context.Context, w way, dir string) error {
+	text, err := os.ReadFile(w.page)
+	if err != nil {
+		return err
+	}
+	port, err := freeport.Take(1)
+	if err != nil {
+		return err
+	}
+	page := strings.ReplaceAll(string(text), "8000", strconv.Itoa(port))
+	blocks := pages.Blocks(w.page, page)
+	steps, err := pages.Steps(blocks)
+	if err != nil {
+		return err
+	}
+	_, section, _ := strings.Cut(page, "\n## Install")
+	under := pages.Blocks(w.page, section)
+	first := slices.IndexFunc(under, func(b pages.Block) bool { return b.Language == "sh" })
+	if first < 0 {
+		return fmt.Errorf("%s has no sh block under Install", w.page)
+	}
+	install := strings.NewReplacer(w.replace...).Replace(strings.Join(under[first].Lines, "\n"))
+	quiet := func(commands string) pages.Step {
+		return pages.Step{At: w.page, Command: "(set -e\n" + commands + "\n) >\"$PWD.log\" 2>&1; [ $? = 0 ] || { cat \"$PWD.log\"; exit; }"}
+	}
+	steps = slices.Concat([]pages.Step{{Command: cmp.Or(w.before, ":")}, quiet(install)}, steps, []pages.Step{quiet(cmp.Or(w.after, ":"))})
+
+	errs := []error{os.MkdirAll(dir, 0o755)}
+	for _, b := range blocks {
+		if name := fileName.FindStringSubmatch(b.Lines[0]); name != nil && b.Language != "sh" {
+			file := filepath.Join(dir, name[1])
+			errs = append(errs, os.MkdirAll(filepath.Dir(file), 0o755), os.WriteFile(file, []byte(strings.Join(b.Lines, "\n")+"\n"), 0o644))
+		}
+	}
+	key, err := u.node.newOrganisation(ctx, filepath.Base(dir))
+	if err := errors.Join(append(errs, err)...); err != nil {
+		return err
+	}
+	bash := harness.Group(harness.Command(ctx, append(u.node.with(key), u.env...), "bash"))
+	bash.Dir = dir
+	var commands []string
+	for _, s := range steps {
+		commands = append(commands, s.Command)
+	}
+	printed, err := pages.Run(bash, dir+".sh", commands)
+	if bash.Process != nil {
+		_ = bash.Cancel() // the web servers that the page has started
+	}
+	if err != nil {
+		return err
+	}
+	return pages.Compare(steps, printed)
+}

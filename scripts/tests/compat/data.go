@@ -1,0 +1,130 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
+)
+
+// readAll asks everything with every key, whether it is still valid or not.
+func (c *client) readAll(ctx context.Context) (all []answered, err error) {
+	for _, key := range c.keys {
+		reader := *c
+		reader.key, reader.only, reader.said = key, true, maps.Clone(c.said)
+		answers, err := reader.replay(ctx, "read")
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, answers...)
+	}
+	return all, nil
+}
+
+// data opens what the earlier release wrote: its folder, the folder of a node that was killed, and a backup.
+func (c *comparison) data(ctx context.Context) error {
+	caller, err := c.startSingle(ctx, c.remit, func(n *node) { n.Flags = append(n.Flags, often...) })
+	if err != nil {
+		return err
+	}
+	n := caller.node
+	if _, err := caller.replay(ctx, "write"); err != nil {
+		return err
+	}
+	err = harness.Until(ctx, patience, 50*time.Millisecond, "there is no snapshot beside the log", func() (bool, error) {
+		snapshots, _ := filepath.Glob(filepath.Join(n.Data, "snapshots", "*", "*"))
+		return len(snapshots) > 0, nil
+	})
+	if err != nil {
+		return err
+	}
+	before, err := caller.readAll(ctx)
+	if err != nil {
+		return err
+	}
+	page, err := c.firstPage(ctx, caller)
+	if err != nil {
+		return err
+	}
+	backup, killed := n.Data+".backup", n.Data+"-killed"
+	if err := n.run(ctx, c.remit, "snapshot", "save", backup); err != nil {
+		return err
+	}
+	if err := errors.Join(n.stop(), os.CopyFS(killed, os.DirFS(n.Data))); err != nil {
+		return err
+	}
+
+	opened := func(place string) error {
+		if err := n.StartReady(ctx); err != nil {
+			c.breaks(place, "%v", err)
+			return nil
+		}
+		now, err := caller.readAll(ctx)
+		c.compareAnswers(place, before, now, true)
+		return err
+	}
+	n.Binary = c.today
+	if err := opened("a data folder"); err != nil {
+		return err
+	}
+	c.nextPage(ctx, "a data folder", caller, page)
+	if err := errors.Join(n.stop(), opened("a data folder, opened again"), n.stop()); err != nil {
+		return err
+	}
+
+	n.Binary, n.Data = c.remit, killed
+	if err := n.StartReady(ctx); err != nil {
+		return err
+	}
+	n.Kill()
+	n.Binary = c.today
+	if err := errors.Join(opened("the folder of a killed node"), n.stop()); err != nil {
+		return err
+	}
+	if _, err := harness.Exec(ctx, "", c.today, "recover", "--data-dir", killed, "--yes"); err != nil {
+		c.breaks("a recovered folder", "%v", err)
+	}
+	if err := errors.Join(opened("a recovered folder"), n.stop()); err != nil {
+		return err
+	}
+
+	n.Data += "-restored"
+	if err := n.StartReady(ctx); err != nil {
+		return err
+	}
+	if err := n.run(ctx, c.today, "snapshot", "restore", backup, "--yes"); err != nil {
+		c.breaks("a restored backup", "%v", err)
+	}
+	now, err := caller.readAll(ctx)
+	c.compareAnswers("a restored backup", before, now, true)
+	return err
+}
+
+const principals = `ListPrincipals {"project_name":"production","pagination":{"limit":2`
+
+// firstPage returns the first page of a list. Its cursor goes into the client's memory.
+func (c *comparison) firstPage(ctx context.Context, caller *client) (any, error) {
+	answers, err := caller.call(ctx, principals+`}}`)
+	if err != nil {
+		return nil, err
+	}
+	return answers[0], nil
+}
+
+// nextPage checks that a cursor works that another release gave.
+func (c *comparison) nextPage(ctx context.Context, place string, caller *client, first any) {
+	c.count(place+", next pages of lists", 1)
+	answers, err := caller.call(ctx, principals+`,"cursor":"$pagination.next_cursor"}}`)
+	if err != nil {
+		c.breaks(place, "the next page of a list: %v", err)
+		return
+	}
+	next, _ := answers[0].(map[string]any)
+	if listed, _ := next["principals"].([]any); len(listed) != 2 || text(listed) == text(first.(map[string]any)["principals"]) {
+		c.breaks(place, "a list that began at %s does not go on by its cursor: %.300s", c.name, text(next))
+	}
+}

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"cmp"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"os"
+	"os/exec"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+var (
+	example = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
+	code    = regexp.MustCompile("`[^`]+`")
+	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
+	heading = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	silent  = regexp.MustCompile(`[^\pL\pN_ -]`) // what the address of a heading leaves out
+
+	name   = regexp.MustCompile(`^\w[\w./]*$`) // in code
+	inFile = regexp.MustCompile("`(?:\\w+\\.)*(\\w+)` in `([\\w/]+\\.go)`")
+)
+
+// forDevelopers are the pages whose names have to be those of the code.
+var forDevelopers = []string{"CONTRIBUTING.md", "architecture.md", "glossary.md", "DESIGN.md"}
+
+// repository returns all pages without their examples, and the paths of all files and folders, from the root on.
+func repository(t *testing.T) (pages map[string]string, paths []string) {
+	list, err := exec.Command("git", "-C", "../../..", "ls-files").Output()
+	if err != nil {
+		t.Fatalf("git ls-files: %s", err)
+	}
+	pages = map[string]string{}
+	for name := range strings.Lines(string(list)) {
+		name = strings.TrimSuffix(name, "\n")
+		if path.Ext(name) == ".md" {
+			pages[name] = example.ReplaceAllString(read(t, name), "")
+		}
+		for ; name != "."; name = path.Dir(name) {
+			paths = append(paths, "/"+name)
+		}
+	}
+	slices.Sort(paths)
+	return pages, slices.Compact(paths)
+}
+
+func read(t *testing.T, name string) string {
+	text, err := os.ReadFile("../../../" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+// TestLinks: a link between pages leads to a file, and to a heading of it.
+func TestLinks(t *testing.T) {
+	pages, paths := repository(t)
+	headings := map[string]bool{}
+	for page, text := range pages {
+		for _, h := range heading.FindAllStringSubmatch(text, -1) {
+			address := silent.ReplaceAllString(strings.ToLower(h[1]), "")
+			headings[page+"#"+strings.ReplaceAll(address, " ", "-")] = true
+		}
+	}
+	for page, text := range pages {
+		for _, l := range link.FindAllStringSubmatch(code.ReplaceAllString(text, ""), -1) {
+			file, part, _ := strings.Cut(l[1], "#")
+			target := path.Join(path.Dir(page), file)
+			if file == "" {
+				target = page
+			}
+			switch {
+			case strings.Contains(l[1], ":"): // another site
+			case !slices.Contains(paths, "/"+target):
+				t.Errorf("%s links to %s: there is no %s", page, l[1], target)
+			case part != "" && pages[target] != "" && !headings[target+"#"+part]:
+				t.Errorf("%s links to %s: %s has no such heading", page, l[1], target)
+			}
+		}
+	}
+}
+
+// TestNames: what the pages for developers name exists: files, folders, types, functions, tests and targets of make.
+func TestNames(t *testing.T) {
+	pages, paths := repository(t)
+	names := namesOf(t, paths)
+	makefile := read(t, "Makefile")
+	exists := func(word string) bool {
+		parts := strings.Split(word, ".")
+		_, found := slices.BinarySearch(names, strings.Join(parts[max(len(parts)-2, 0):], "."))
+		return found || !name.MatchString(word) ||
+			slices.ContainsFunc(paths, func(p string) bool { return strings.HasSuffix(p, "/"+strings.TrimSuffix(word, "/")) }) ||
+			// -run takes the beginning of a name.
+			strings.HasPrefix(word, "Test") && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, word) })
+	}
+	for page, text := range pages {
+		if !slices.Contains(forDevelopers, path.Base(page)) {
+			continue
+		}
+		for _, in := range inFile.FindAllStringSubmatch(text, -1) {
+			if _, found := slices.BinarySearch(names, in[1]+" in "+path.Base(in[2])); !found {
+				t.Errorf("%s names %s: it is not there", page, in[0])
+			}
+		}
+		for _, c := range code.FindAllString(text, -1) {
+			words := strings.Fields(strings.Trim(c, "`"))
+			if len(words) == 2 && words[0] == "make" && !strings.Contains(makefile, "\n"+words[1]+":") {
+				t.Errorf("%s names %s: the Makefile has no such target", page, c)
+			}
+			for _, word := range words {
+				isName := len(words) == 1 || strings.HasPrefix(word, "./") || strings.HasPrefix(word, "Test") // else a part of a command
+				if isName && !exists(strings.TrimPrefix(word, "./")) {
+					t.Errorf("%s names %s: there is no %s", page, c, word)
+				}
+			}
+		}
+	}
+}
+
+// TestPackageTree: the tree in architecture.md has every package with an import rule.
+func TestPackageTree(t *testing.T) {
+	drawing := read(t, "docs/architecture.md")
+	for _, r := range rooms {
+		house, inside, _ := strings.Cut(r.folder, "/")
+		if !slices.Contains(closed, house) && !regexp.MustCompile(`(?m)^ *`+cmp.Or(inside, house)+` `).MatchString(drawing) {
+			t.Errorf("docs/architecture.md does not show %s", r.folder)
+		}
+	}
+}
+
+// namesOf returns, in order, all names and texts in the Go files, and what they declare behind its package or type.
+func namesOf(t *testing.T, paths []string) (names []string) {
+	for _, p := range paths {
+		if path.Ext(p) != ".go" || strings.HasSuffix(p, ".pb.go") {
+			continue
+		}
+		file, err := parser.ParseFile(token.NewFileSet(), "../../.."+p, nil, parser.SkipObjectResolution)
+		if err != nil {
+			t.Fatal(err)
+		}
+		add := func(owner string, declared ...*ast.Ident) {
+			for _, d := range declared {
+				names = append(names, owner+"."+d.Name, d.Name+" in "+path.Base(p))
+			}
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.Ident:
+				names = append(names, n.Name)
+			case *ast.BasicLit:
+				text, _ := strconv.Unquote(n.Value)
+				names = append(names, text)
+			case *ast.ValueSpec:
+				add(file.Name.Name, n.Names...)
+			case *ast.FuncDecl:
+				owner := file.Name.Name
+				if n.Recv != nil {
+					owner, _, _ = strings.Cut(strings.TrimPrefix(types.ExprString(n.Recv.List[0].Type), "*"), "[")
+				}
+				add(owner, n.Name)
+			case *ast.TypeSpec:
+				add(file.Name.Name, n.Name)
+				ast.Inspect(n.Type, func(part ast.Node) bool {
+					if field, ok := part.(*ast.Field); ok {
+						add(n.Name.Name, field.Names...)
+					}
+					return true
+				})
+			}
+			return true
+		})
+	}
+	slices.Sort(names)
+	return names
+}

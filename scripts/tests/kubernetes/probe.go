@@ -1,0 +1,159 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
+)
+
+// probe runs the probes of a container until it ends. It closes unhealthy if the container has to be restarted.
+func (r *runner) probe(alive context.Context, s *start, pid int, unhealthy chan<- struct{}) {
+	if r.StartupProbe != nil {
+		passed := false
+		r.watch(alive, r.StartupProbe, s, pid, func(healthy bool) bool { passed = healthy; return false })
+		if !passed {
+			if alive.Err() == nil {
+				close(unhealthy)
+			}
+			return
+		}
+	}
+	if r.ReadinessProbe == nil {
+		r.ready.Store(true)
+	} else {
+		go r.watch(alive, r.ReadinessProbe, s, pid, func(healthy bool) bool {
+			if alive.Err() == nil && r.ready.Swap(healthy) != healthy {
+				r.pod.cluster.log("%s is ready: %t", r.pod.name, healthy)
+			}
+			return true
+		})
+	}
+	if r.LivenessProbe != nil {
+		r.watch(alive, r.LivenessProbe, s, pid, func(healthy bool) bool {
+			if healthy || r.pod.terminating() {
+				return true
+			}
+			r.pod.cluster.log("%s: the container %s does not live", r.pod.name, r.Name)
+			close(unhealthy)
+			return false
+		})
+	}
+}
+
+// watch asks again and again, and says what a container is after enough equal answers, as long as that returns true.
+func (r *runner) watch(alive context.Context, p *probe, s *start, pid int, say func(healthy bool) bool) {
+	period := seconds(p.PeriodSeconds, 10)
+	successes, failures := 0, 0
+	if harness.Sleep(alive, time.Duration(p.InitialDelaySeconds)*time.Second) != nil {
+		return
+	}
+	for next := time.Now(); ; {
+		ctx, cancel := context.WithTimeout(alive, seconds(p.TimeoutSeconds, 1))
+		err := r.handle(ctx, &p.handler, s, pid)
+		cancel()
+		if alive.Err() != nil {
+			return
+		}
+		if err == nil {
+			successes, failures = successes+1, 0
+		} else {
+			successes, failures = 0, failures+1
+		}
+		if successes >= max(p.SuccessThreshold, 1) && !say(true) {
+			return
+		}
+		limit := p.FailureThreshold
+		if limit == 0 {
+			limit = 3
+		}
+		if failures >= limit && !say(false) {
+			return
+		}
+		next = next.Add(period)
+		if now := time.Now(); next.Before(now) {
+			next = now // a slow answer does not bring several at once
+		}
+		if harness.Sleep(alive, time.Until(next)) != nil {
+			return
+		}
+	}
+}
+
+func seconds(n, standard int) time.Duration {
+	if n == 0 {
+		n = standard
+	}
+	return time.Duration(n) * time.Second
+}
+
+// prober asks as the kubelet does, which believes every certificate.
+var prober = &http.Client{
+	Transport:     &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
+	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+}
+
+// handle does what a probe or a hook says.
+func (r *runner) handle(ctx context.Context, h *handler, s *start, pid int) error {
+	switch {
+	case h.Exec != nil:
+		_, err := s.exec(ctx, pid, h.Exec.Command...)
+		return err
+	case h.HTTPGet != nil:
+		port, err := r.port(h.HTTPGet.Port)
+		if err != nil {
+			return err
+		}
+		scheme, host := strings.ToLower(cmp.Or(h.HTTPGet.Scheme, "HTTP")), cmp.Or(h.HTTPGet.Host, r.pod.address)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s://%s:%d%s", scheme, host, port, cmp.Or(h.HTTPGet.Path, "/")), nil)
+		if err != nil {
+			return err
+		}
+		request.Header.Set("User-Agent", "kube-probe/1.34")
+		for _, header := range h.HTTPGet.HTTPHeaders {
+			request.Header.Set(header.Name, header.Value)
+		}
+		answer, err := prober.Do(request)
+		if err != nil {
+			return err
+		}
+		answer.Body.Close()
+		if answer.StatusCode >= 400 {
+			return errors.New(answer.Status)
+		}
+		return nil
+	case h.TCPSocket != nil:
+		port, err := r.port(h.TCPSocket.Port)
+		if err != nil {
+			return err
+		}
+		conn, err := new(net.Dialer).DialContext(ctx, "tcp", fmt.Sprintf("%s:%d", r.pod.address, port))
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	case h.Sleep != nil:
+		return harness.Sleep(ctx, time.Duration(h.Sleep.Seconds)*time.Second)
+	}
+	return errors.New("the stand-in does not know this handler")
+}
+
+// port finds a port by its number or its name.
+func (r *runner) port(of any) (int, error) {
+	if number, ok := of.(float64); ok {
+		return int(number), nil
+	}
+	for _, port := range r.Ports {
+		if port.Name == of {
+			return port.ContainerPort, nil
+		}
+	}
+	return 0, fmt.Errorf("the container %s has no port %v", r.Name, of)
+}

@@ -1,0 +1,112 @@
+package main
+
+import (
+	"cmp"
+	"compress/gzip"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/remit-io/remit/scripts/framework/checker"
+)
+
+const resultFile = "record.json.gz"
+
+// A result is all that a run has seen.
+type result struct {
+	*checker.Record
+	Findings []checker.Finding // of the operator
+	Done     map[string]int    // faults and more, by name
+	// Unfinished says that the history could not be read. That is among the findings.
+	Unfinished bool
+}
+
+// conclude prints the verdict, and keeps the result in a folder if something was found.
+func (r *result) conclude(dir string) error {
+	err := r.judge()
+	if err != nil {
+		return errors.Join(err, r.save(dir))
+	}
+	return nil
+}
+
+func (r *result) judge() error {
+	calls, local, failures, answers := map[string]int{}, map[string]int{}, map[string]int{}, 0
+	for _, call := range r.Calls {
+		if call.Local && call.Outcome == checker.Done {
+			local[call.Node]++
+			answers++
+		} else if call.Local {
+			failures[call.Reason]++
+		}
+		if calls[string(call.Outcome)]++; call.Outcome == checker.Done {
+			calls[string(call.Kind)]++
+		}
+	}
+	fmt.Printf("\nfaults: %s\ncalls:  %d, of which %s\nevents: %d\n", counts(r.Done), len(r.Calls), counts(calls), len(r.History))
+	if r.Replicas > 0 {
+		fmt.Printf("local answers: %d, of which %s\nerrors of replicas' streams: %s\n", answers, counts(local), cmp.Or(counts(failures), "none"))
+	}
+	findings := r.Findings
+	if !r.Unfinished {
+		verdict := checker.Judge(r.Record)
+		findings = append(findings, verdict.Findings...)
+		fmt.Printf("judged: %s\nin calm times, access was seen at most %s after its end. The machine was too busy to judge that in %d of %d\n",
+			counts(verdict.Judged), verdict.LatestEnd.Round(time.Millisecond), verdict.TooBusy, len(r.Calm))
+	}
+	for _, f := range findings {
+		fmt.Println(brokenPrefix + f.String())
+	}
+	if len(findings) > 0 {
+		return errors.New("promises were broken")
+	}
+	fmt.Println("all promises were kept")
+	return nil
+}
+
+const brokenPrefix = "BROKEN "
+
+func counts[Name ~string](all map[Name]int) string {
+	var each []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		each = append(each, fmt.Sprintf("%s %d", name, all[name]))
+	}
+	return strings.Join(each, ", ")
+}
+
+func (r *result) save(dir string) error {
+	file, err := os.Create(filepath.Join(dir, resultFile))
+	if err != nil {
+		return err
+	}
+	packed := gzip.NewWriter(file)
+	return errors.Join(json.NewEncoder(packed).Encode(r), packed.Close(), file.Close())
+}
+
+func load(dir string) (*result, error) {
+	file, err := os.Open(filepath.Join(dir, resultFile))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	packed, err := gzip.NewReader(file)
+	if err != nil {
+		return nil, err
+	}
+	r := &result{Record: &checker.Record{}}
+	return r, json.NewDecoder(packed).Decode(r)
+}
+
+func judgeAgain(dir string) error {
+	r, err := load(dir)
+	if err != nil {
+		return err
+	}
+	return r.judge()
+}

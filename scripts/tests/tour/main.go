@@ -1,0 +1,142 @@
+// Tour checks the examples in the docs against the remit that this repository builds.
+// Run it in the repository's root:
+//
+//	go run ./scripts/tests/tour
+//
+// It builds bin/remit, starts a node and runs every ```console block of the pages, in
+// order, in one bash session: a line that starts with "$ " is a command, which goes on in lines
+// that are indented by four spaces, and what follows is what it prints. A block may
+// start more nodes with scripts/cluster; they get a folder and ports of their own, and
+// are ended if the page does not end them. It runs the ```go block as a program. It
+// compares the table of flags in docs/reference/configuration.md with remit serve --help.
+//
+// Some things differ from run to run and are compared by their place alone: ids (any
+// UUID), tokens (the value of "token" in JSON), secrets, digests, revisions, times, which node
+// leads, and the node's addresses, which the pages write as the default ones.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/remit-io/remit/scripts/framework/freeport"
+	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/pages"
+	"github.com/remit-io/remit/scripts/framework/script"
+)
+
+// toured are the pages. They are read one after the other.
+var toured = []string{
+	"docs/getting-started/quickstart.md", "docs/guides/modelling.md", "docs/getting-started/tour.md", "docs/guides/agents.md", "docs/guides/import.md",
+	"docs/guides/openfga-spicedb.md", "docs/guides/migrate.md",
+}
+
+const (
+	flagsPage = "docs/reference/configuration.md"
+	timeout   = 2 * time.Minute
+	// clusterNodes is how many nodes the pages may start with scripts/cluster.
+	clusterNodes = 4
+)
+
+func main() { script.Main("tour", run) }
+
+func run(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var blocks []pages.Block
+	for _, page := range toured {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			return err
+		}
+		blocks = append(blocks, pages.Blocks(page, string(text))...)
+	}
+	flags, err := os.ReadFile(flagsPage)
+	if err != nil {
+		return err
+	}
+	steps, err := pages.Steps(blocks)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "remit-tour-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	remit, err := filepath.Abs("bin/remit") // which scripts/cluster runs too
+	if err != nil {
+		return err
+	}
+	if _, err := harness.Go(ctx, "", "build", "-o", remit, "./cmd/remit"); err != nil {
+		return err
+	}
+	n, err := startNode(ctx, remit, filepath.Join(dir, "data"))
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, n.Stop()) }()
+	port, err := freeport.Take(10 * clusterNodes) // scripts/cluster takes ten for each
+	if err != nil {
+		return err
+	}
+	n.cluster = []string{"REMIT_CLUSTER_DIR=" + filepath.Join(dir, "cluster"), fmt.Sprint("REMIT_CLUSTER_PORT=", port)}
+	defer n.endCluster()
+
+	return errors.Join(
+		checkSteps(ctx, n, dir, steps),
+		checkPrograms(ctx, n, dir, blocks),
+		checkFlags(ctx, remit, string(flags)),
+	)
+}
+
+// checkSteps runs the commands and says where one prints something else.
+func checkSteps(ctx context.Context, n *node, dir string, steps []pages.Step) error {
+	if _, err := exec.LookPath("curl"); err != nil {
+		var left []pages.Step
+		for _, s := range steps {
+			if !strings.HasPrefix(s.Command, "curl ") {
+				left = append(left, s)
+			}
+		}
+		fmt.Printf("tour: curl is not installed: %d commands are NOT checked\n", len(steps)-len(left))
+		steps = left
+	}
+	outputs, err := runSession(ctx, n, dir, steps)
+	if err != nil {
+		return err
+	}
+	for i := range outputs {
+		outputs[i] = n.asDefault(outputs[i])
+	}
+	if err := pages.Compare(steps, outputs); err != nil {
+		return err
+	}
+	fmt.Printf("tour: %d commands print what %s show\n", len(steps), strings.Join(toured, " and "))
+	return nil
+}
+
+// checkPrograms runs the Go programs, which have to succeed.
+func checkPrograms(ctx context.Context, n *node, dir string, blocks []pages.Block) error {
+	count := 0
+	for _, b := range blocks {
+		if b.Language != "go" {
+			continue
+		}
+		count++
+		if err := runProgram(ctx, n, dir, b); err != nil {
+			return fmt.Errorf("%s: the program does not run: %w", b.At(0), err)
+		}
+	}
+	if count == 0 {
+		return errors.New("the pages have no Go program")
+	}
+	fmt.Printf("tour: the Go program compiles and runs\n")
+	return nil
+}
