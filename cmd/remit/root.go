@@ -11,13 +11,13 @@ import (
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	"github.com/remit-io/remit/cmd/remit/definitions"
 	"github.com/remit-io/remit/cmd/remit/group"
 	"github.com/remit-io/remit/cmd/remit/history"
 	"github.com/remit-io/remit/cmd/remit/internal/dbsync"
 	"github.com/remit-io/remit/cmd/remit/login"
 	"github.com/remit-io/remit/cmd/remit/operate"
 	"github.com/remit-io/remit/cmd/remit/organisation"
+	"github.com/remit-io/remit/cmd/remit/policy"
 	"github.com/remit-io/remit/cmd/remit/role"
 	"github.com/remit-io/remit/cmd/remit/setup"
 	"github.com/remit-io/remit/cmd/remit/transfer"
@@ -51,7 +51,7 @@ func sections() []section {
 			"undo": with(history.NewUndoCommand), "stop": with(history.NewStopCommand), "start": with(history.NewStartCommand),
 		}},
 		{"Policy files:", commands{
-			"diff": with(definitions.NewDiffCommand), "apply": with(definitions.NewApplyCommand), "test": definitions.NewTestCommand,
+			"diff": with(policy.NewDiffCommand), "apply": with(policy.NewApplyCommand), "test": policy.NewTestCommand,
 		}},
 		{"Checks and queries:", commands{
 			"check": with(access.NewCheckCommand), "who": with(access.NewWhoCommand), "where": with(access.NewWhereCommand),
@@ -62,7 +62,7 @@ func sections() []section {
 		{"Single sign-on:", commands{"login": login.NewCommand, "logout": login.NewLogoutCommand}},
 		{"Administration:", commands{
 			"key": with(organisation.NewKeyCommand), "project": with(organisation.NewProjectCommand), "organisation": with(organisation.NewCommand),
-			"limits": with(organisation.NewLimitsCommand), "admin": organisation.NewAdminCommand,
+			"limits": with(organisation.NewLimitsCommand), "admin": newAdminCommand,
 		}},
 		{"Cluster operations:", commands{
 			"health": operate.NewHealthCommand, "members": with(operate.NewMembersCommand), "status": with(operate.NewStatusCommand),

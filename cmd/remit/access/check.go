@@ -9,6 +9,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -169,9 +170,9 @@ func hintAtNames(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 		fmt.Fprintf(cmd.ErrOrStderr(), "hint: "+format+"\n", args...)
 	}
 	for _, principal := range []string{asked.principal, string(asked.actor)} {
-		if principal != "" && hasNoGrants(c, ctx, client, principal) && (c.Project == api.AdminProject || len(groupsOf(c, cmd, principal)) == 0) {
+		if principal != "" && namecheck.HasNoGrants(c, ctx, client, principal) && (c.Project == api.AdminProject || len(groupsOf(c, cmd, principal)) == 0) {
 			hint("%s has no grants in project %s: check the name", cli.Principal(&subject{principal: principal}, cli.Name), c.Project)
-			HintAtAlike(c, cmd, principal)
+			namecheck.HintAtAlike(c, cmd, principal)
 		}
 	}
 	for _, link := range asked.parents {
@@ -186,6 +187,6 @@ func hintAtNames(c *api.Connection, cmd *cobra.Command, client permissionsv1.Per
 		}
 		missing = append(missing, m.GetMissingPermissions()...)
 	}
-	missing = sorted(missing)
+	missing = cli.Distinct(missing)
 	hintAtPermissions(c, cmd, missing[:min(len(missing), maxHintedNames)]...)
 }

@@ -39,7 +39,7 @@ func withExceptions(c *api.Connection, l *api.List, uris, closed []string) {
 	for i, uri := range uris {
 		var names []string
 		for _, out := range leftOut(uri, closed) {
-			names = append(names, shown(c, out))
+			names = append(names, c.Shown(out))
 		}
 		isNeeded = isNeeded || len(names) > 0
 		if column[i] = cli.CellList(names[:min(len(names), shownClosed)]); len(names) > shownClosed {
@@ -56,10 +56,4 @@ func withExceptions(c *api.Connection, l *api.List, uris, closed []string) {
 	for i := range l.Rows {
 		l.Rows[i] = slices.Insert(l.Rows[i], at, column[i])
 	}
-}
-
-// sorted returns the names of all pages in order, each once.
-func sorted(names []string) []string {
-	slices.Sort(names)
-	return slices.Compact(names)
 }

@@ -3,10 +3,12 @@ package access
 import (
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/cli"
 )
 
 func TestLeftOut(t *testing.T) {
-	closed := sorted([]string{"/a", "/a-b/x", "/a/x", "/a/x/y", "/a/y", "/ab/x", "/b/x"})
+	closed := cli.Distinct([]string{"/a", "/a-b/x", "/a/x", "/a/x/y", "/a/y", "/ab/x", "/b/x"})
 	for uri, want := range map[string][]string{
 		"/":        {"/a", "/a-b/x", "/ab/x", "/b/x"},
 		"/a":       {"/a/x", "/a/y"},

@@ -13,6 +13,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -178,11 +180,11 @@ func (cl *closing) nothingToKeep(name string) error {
 		Message: fmt.Sprintf("%s has no access to %s to keep, so nothing changed", cli.Name(name), cli.Name(cl.uri)),
 		Hint:    "check the name; --dry-run shows who would lose access",
 	}
-	there, _ := accessOf(cl.c).ListHolders(cl.cmd.Context(), &accessv1.ListHoldersRequest{
+	there, _ := cl.c.Access().ListHolders(cl.cmd.Context(), &accessv1.ListHoldersRequest{
 		ProjectName: cl.c.Project, ResourceUri: cl.uri, AcceptClosedResources: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
 	})
 	var meant []string
-	if strings.HasPrefix(name, groupPrefix) {
+	if strings.HasPrefix(name, fsm.GroupPrefix) {
 		meant = cl.c.FullNames(cl.cmd.Context(), name, cl.uri)
 	}
 	switch {
@@ -202,7 +204,7 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 		return false, cli.Usagef("the list of principals that keep access contains an empty name")
 	}
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		answer, err := accessOf(cl.c).ListResources(cl.cmd.Context(), &accessv1.ListResourcesRequest{
+		answer, err := cl.c.Access().ListResources(cl.cmd.Context(), &accessv1.ListResourcesRequest{
 			ProjectName: cl.c.Project, PrincipalId: name, Below: cl.uri, Stored: true, Pagination: page,
 			IncludeSources: true, AcceptClosedResources: true, // for a node of an earlier release, which lists effective access
 			Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
@@ -231,9 +233,9 @@ func (cl *closing) keepOne(name string) (found bool, err error) {
 // keepSources copies the sources of a holder that closing blocks. Grants inside the resource count anyway, and so do links below it.
 func (cl *closing) keepSources(name string, h *accessv1.Holder) error {
 	isBelow := h.GetResourceUri() != cl.uri
-	if isRedacted(h) && !isBelow {
+	if sources.IsRedacted(h) && !isBelow {
 		return &cli.Failure{
-			Message: fmt.Sprintf("%s has %s, which cannot be kept, so nothing changed", cli.Name(name), redactedAccess(h)),
+			Message: fmt.Sprintf("%s has %s, which cannot be kept, so nothing changed", cli.Name(name), sources.Redacted(h)),
 			Hint:    "omit --keep, and run remit grant on the resource before you close it",
 		}
 	}
@@ -285,7 +287,7 @@ func (cl *closing) add(name string, s *accessv1.Source, uri string) {
 			continue
 		}
 		cl.grants = append(cl.grants, grant)
-		cl.kept = append(cl.kept, fmt.Sprintf("%s keeps %s on %s%s", cli.Name(name), what(given), cli.Name(uri), cli.AndUntil(given.Until)))
+		cl.kept = append(cl.kept, fmt.Sprintf("%s keeps %s on %s%s", cli.Name(name), sources.Gives(given), cli.Name(uri), cli.AndUntil(given.Until)))
 	}
 }
 

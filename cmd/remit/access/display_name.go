@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -41,7 +42,7 @@ does not have to be unique, and does not affect access. Use --remove instead of 
 			preview.Deed = "remove the display name of " + resource
 			changed, unchanged := "removed the display name of "+resource, resource+" has no display name"
 			if !remove {
-				warnOfPaths(c, cmd, args[0])
+				namecheck.WarnOfPaths(c, cmd, args[0])
 				request.DisplayName = fsm.CleanDisplayName(args[1], fsm.MaxLevel) // to report what is stored
 			}
 			if request.DisplayName != "" {

@@ -35,7 +35,7 @@ func noteOtherProjects(c *api.Connection, cmd *cobra.Command, client permissions
 		held, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 			ProjectName: project, PrincipalId: principal, Pagination: one,
 		})
-		in, groupsErr := accessOf(c).ListGroups(ctx, &accessv1.ListGroupsRequest{ProjectName: project, Member: principal, Pagination: one})
+		in, groupsErr := c.Access().ListGroups(ctx, &accessv1.ListGroupsRequest{ProjectName: project, Member: principal, Pagination: one})
 		if err != nil || groupsErr != nil {
 			more = true
 			break

@@ -96,6 +96,6 @@ func (e *ending) describe(c *api.Connection, until string) (what, extend string)
 		return "key " + cli.Name(e.GetKeyName()), ""
 	}
 	who := &subject{e.GetPrincipalId(), e.GetEveryone()}
-	return fmt.Sprintf("%s on %s", e.rights.names(), cli.Name(shown(c, e.GetResourceUri()))),
+	return fmt.Sprintf("%s on %s", e.rights.names(), cli.Name(c.Shown(e.GetResourceUri()))),
 		c.Command("grant", who.names(), who.flags(e.rights.flags(c, "--until", until)...)...)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	"github.com/remit-io/remit/fsm"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -23,7 +24,7 @@ const maxHeld = 10
 // explainCheck says whether a principal has a permission on a resource, and why.
 func explainCheck(c *api.Connection, cmd *cobra.Command, asked *question, request *accessv1.ExplainRequest) error {
 	request.ProjectName = c.Project
-	answer, err := accessOf(c).Explain(cmd.Context(), request)
+	answer, err := c.Access().Explain(cmd.Context(), request)
 	if err != nil {
 		return err
 	}
@@ -67,7 +68,7 @@ func reasonLines(ctx context.Context, c *api.Connection, asked *question, reques
 
 func sourceLines(c *api.Connection, answer *accessv1.ExplainResponse) (lines []string) {
 	for _, s := range answer.GetSources() {
-		lines = append(lines, "by "+source(c, s))
+		lines = append(lines, "by "+sources.Describe(c, s))
 		if s.GetGranted() != nil {
 			lines[len(lines)-1] += ", granted " + when(s.GetGranted())
 		}
@@ -132,7 +133,7 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 	case accessv1.DenialReason_HELD_ELSEWHERE:
 		var held []string
 		for _, uri := range d.GetHeldOn() {
-			held = append(held, shown(c, uri))
+			held = append(held, c.Shown(uri))
 		}
 		lines = append(lines, fmt.Sprintf("%s has %s on %s", principal, permission, cli.NameList(held)))
 		if d.GetHeldConditionally() { // which remit where would not list
@@ -161,13 +162,13 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 		lines = append(lines, needs(c, unmet, asked))
 	}
 	if closed := answer.GetClosedResource(); closed != "" {
-		lines = append(lines, cli.Name(shown(c, closed))+" is closed")
+		lines = append(lines, cli.Name(c.Shown(closed))+" is closed")
 		if d.GetClosedOff() != nil {
-			lines[len(lines)-1] += ": " + source(c, d.GetClosedOff()) + " does not apply there"
+			lines[len(lines)-1] += ": " + sources.Describe(c, d.GetClosedOff()) + " does not apply there"
 		}
 	}
 	if closed := d.GetClosedParent(); closed != nil {
-		lines = append(lines, cli.Name(shown(c, closed.GetResourceUri()))+" is closed, which blocks "+source(c, closed.GetSource()))
+		lines = append(lines, cli.Name(c.Shown(closed.GetResourceUri()))+" is closed, which blocks "+sources.Describe(c, closed.GetSource()))
 	}
 	if event := d.GetRevoked(); event != nil {
 		deed := "revoked"
@@ -180,19 +181,19 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 	case accessv1.DenialReason_NO_SUCH_PERMISSION, accessv1.DenialReason_CONDITION_NOT_MET: // another grant would go around the condition
 		return lines
 	}
-	if scope := scopeOfGroup(ctx, c, who.principal); scope != "" && !api.IsBelow(asked.GetResourceUri(), scope) {
+	if scope := c.ScopeOfGroup(ctx, who.principal); scope != "" && !api.IsBelow(asked.GetResourceUri(), scope) {
 		return append(lines, fmt.Sprintf("%s can be granted access only on %s and below it", principal, cli.Name(scope)))
 	}
 	if len(d.GetRoles()) > 0 {
 		lines = append(lines, "roles with this permission: "+cli.NameList(cli.Names(d.GetRoles())))
 	}
 	return append(lines, "to allow it: "+c.Command("grant", who.names(),
-		who.flags("--permission", asked.GetPermission(), "--on", shown(c, asked.GetResourceUri()))...))
+		who.flags("--permission", asked.GetPermission(), "--on", c.Shown(asked.GetResourceUri()))...))
 }
 
 // needs says which value of the question does not meet a condition.
 func needs(c *api.Connection, unmet *accessv1.UnmetCondition, asked *accessv1.ExplainRequest) string {
-	text := fmt.Sprintf("role %s on %s requires %s, but ", cli.Name(unmet.GetRole().GetName()), cli.Name(shown(c, unmet.GetResourceUri())), cli.Printable(unmet.GetCondition()))
+	text := fmt.Sprintf("role %s on %s requires %s, but ", cli.Name(unmet.GetRole().GetName()), cli.Name(c.Shown(unmet.GetResourceUri())), cli.Printable(unmet.GetCondition()))
 	condition, _ := fsm.ParseCondition(unmet.GetCondition()) // a newer node can have others
 	names := []string{unmet.GetName()}
 	if condition.Other != "" {

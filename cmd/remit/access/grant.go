@@ -1,21 +1,20 @@
+// Package access has the commands that grant and revoke, and that say who may do what, where and why.
 package access
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -90,7 +89,7 @@ func (r *rights) flags(c *api.Connection, more ...string) (flags []string) {
 	for _, permission := range r.permissions {
 		flags = append(flags, "--permission", permission)
 	}
-	return append(append(flags, "--on", shown(c, string(r.on))), more...)
+	return append(append(flags, "--on", c.Shown(string(r.on))), more...)
 }
 
 // String names the rights and where they are, as a sentence does.
@@ -151,7 +150,7 @@ usr_123, the command prints a warning, except with -o json.`,
 			if who.take(args); who.everyone {
 				cmd.PrintErrf("warning: this makes %s and everything below it public, including to anonymous users\n", cli.Name(string(r.on)))
 			} else {
-				warnOfGrant(c, cmd, client, who.principal, &r)
+				namecheck.WarnOfGrant(c, cmd, client, who.principal, string(r.on), r.roles)
 			}
 			request := &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{
 				ProjectName: c.Project,
@@ -201,45 +200,4 @@ func grantUntil(
 	}
 	result, err := c.ApplyUntil(cmd, until, &changesv1.Change{Change: &changesv1.Change_Grant{Grant: request}})
 	return result.GetGrant(), err
-}
-
-// warnOfGrant warns of what is probably a mistake in a grant: a new principal or resource
-// that looks like another one, and a key outside of remit admin.
-func warnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, principal string, r *rights) {
-	uri := string(r.on)
-	ctx, cancel := api.Aside(cmd.Context())
-	defer cancel()
-	warn(cmd, keyWarning(ctx, c, principal))
-	if c.Output == cli.AsJSON {
-		return
-	}
-	if c.Project != api.AdminProject {
-		WarnOfGroup(c, cmd, principal, uri)
-	}
-	if hasNoGrants(c, ctx, client, principal) && !isMember(ctx, c, principal) {
-		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, client, principal, r))
-	}
-	around, _ := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
-		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true,
-	})
-	for _, other := range around.GetLookAlikes() {
-		warnOfName(cmd, "resource", firstSegments(uri, strings.Count(other, "/")), []string{other})
-	}
-	if len(around.GetLookAlikes()) == 0 {
-		warnOfName(cmd, "resource", uri, nil)
-	}
-}
-
-// firstSegments is the beginning of a resource's path.
-func firstSegments(uri string, n int) string {
-	segments := strings.Split(uri, "/") // the first one is empty
-	return strings.Join(segments[:min(n+1, len(segments))], "/")
-}
-
-// hasNoGrants reports whether a principal has no grants, as far as the key may see.
-func hasNoGrants(c *api.Connection, ctx context.Context, client permissionsv1.PermissionsServiceClient, principal string) bool {
-	held, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-		ProjectName: c.Project, PrincipalId: principal, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
-	})
-	return err == nil && len(held.GetAssignments()) == 0 && held.GetPagination().GetNextCursor() == ""
 }

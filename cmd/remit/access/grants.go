@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -61,7 +62,7 @@ An empty --project lists grants in all projects that your key can read.`,
 				}
 				return api.OfProject(c, func(cmd *cobra.Command, client accessv1.AccessServiceClient, _ []string) error {
 					return listEndings(c, cmd, client, ending, &list)
-				})(cmd, accessOf(c), nil)
+				})(cmd, c.Access(), nil)
 			}
 			who.take(args)
 			if c.Output != cli.AsJSON && c.Project != "" && c.Project != api.AdminProject && !who.everyone {
@@ -127,7 +128,7 @@ func allGrants(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permi
 			l.Rows = append(l.Rows, row)
 		}
 		if len(l.Rows) == 0 {
-			defer HintAtAlike(c, cmd, who.principal, below)
+			defer namecheck.HintAtAlike(c, cmd, who.principal, below)
 		}
 		return list.Print(cmd, l)
 	})
@@ -162,7 +163,7 @@ func grantsOn(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permis
 				where = "on " + cli.Name(uri) + " or its ancestors"
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s has no grants %s.\n", who, where)
-			HintAtAlike(c, cmd, who.principal, uri)
+			namecheck.HintAtAlike(c, cmd, who.principal, uri)
 			return nil
 		}
 		return (&api.Paging{}).Print(cmd, l)

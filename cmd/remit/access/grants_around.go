@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
@@ -158,8 +159,8 @@ func (h *grantsAround) kept(c *api.Connection, who *subject) []string {
 			lines = append(lines, fmt.Sprintf("%s still has %s", who, r))
 		}
 	}
-	if len(lines) > shownKept || h.more {
-		lines = append(lines[:min(len(lines), shownKept)], fmt.Sprintf("%s has more grants there: %s lists them all", who,
+	if len(lines) > sources.MaxShown || h.more {
+		lines = append(lines[:min(len(lines), sources.MaxShown)], fmt.Sprintf("%s has more grants there: %s lists them all", who,
 			c.Command("grants", who.names(), who.flags()...)))
 	}
 	return lines

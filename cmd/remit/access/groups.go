@@ -1,8 +1,6 @@
 package access
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"strings"
 
@@ -22,11 +20,6 @@ func addGroupFlag(cmd *cobra.Command, groups *[]string) {
 	cmd.Flags().Var((*groupNames)(groups), "group", "additional `group` that the principal belongs to, such as engineering; can be repeated")
 }
 
-// GroupName returns the whole name of a group. It begins with group: and the user may leave that out.
-func GroupName(name string) string { return groupPrefix + strings.TrimPrefix(name, groupPrefix) }
-
-const groupPrefix = "group:"
-
 // groupNames are the values of a flag that names groups.
 type groupNames []string
 
@@ -38,20 +31,15 @@ func (g *groupNames) Set(name string) error {
 	if name == "" {
 		return errors.New("must not be empty")
 	}
-	*g = append(*g, GroupName(name))
+	*g = append(*g, cli.GroupName(name))
 	return nil
-}
-
-// accessOf is a client of the access service, for a command that has dialled.
-func accessOf(c *api.Connection) accessv1.AccessServiceClient {
-	return accessv1.NewAccessServiceClient(c.Node())
 }
 
 // groupsOf names groups that a principal is in, as far as the key may see.
 func groupsOf(c *api.Connection, cmd *cobra.Command, principal string) []string {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	in, _ := accessOf(c).ListGroups(ctx, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: principal})
+	in, _ := c.Access().ListGroups(ctx, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: principal})
 	return cli.Names(in.GetGroups())
 }
 
@@ -61,47 +49,6 @@ func noteGroups(c *api.Connection, cmd *cobra.Command, principal string) {
 		cmd.PrintErrf("note: %s is in %s, and also has access through groups: %s shows it\n",
 			cli.Name(principal), cli.NameList(names), c.Command("where", []string{principal}))
 	}
-}
-
-// isMember reports whether a principal is in a group, as far as the key may see.
-func isMember(ctx context.Context, c *api.Connection, principal string) bool {
-	if c.Project == api.AdminProject {
-		return false
-	}
-	in, _ := api.Collect(ctx, api.First(1), accessOf(c).ListGroups, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: principal})
-	return len(in.GetGroups()) > 0
-}
-
-// WarnOfGroup warns if a new grant or member may be meant for a group, and is not. On is the resource of the grant, or the scope of the
-// group that gets the member.
-func WarnOfGroup(c *api.Connection, cmd *cobra.Command, principal, on string) {
-	ctx, cancel := api.Aside(cmd.Context())
-	defer cancel()
-	_, err := accessOf(c).GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: GroupName(principal)})
-	found, err := cli.Exists(err)
-	warning := ""
-	if err == nil {
-		warning = groupWarning(ctx, c, principal, found)
-	}
-	if strings.HasPrefix(principal, groupPrefix) && !found && (warning != "" || api.IsDenied(err)) {
-		if meant := c.FullNames(ctx, principal, on); len(meant) > 0 {
-			warning = cmp.Or(warning, "this key is not allowed to see whether "+cli.Name(principal)+" exists") + "; " + api.DidYouMean(meant)
-		}
-	}
-	warn(cmd, warning)
-}
-
-// scopeOfGroup returns the scope of a principal, or "" if it has none. A name that ends with a scope is taken at its word, unless the
-// node shows an unscoped group of that name.
-func scopeOfGroup(ctx context.Context, c *api.Connection, principal string) string {
-	scope := api.ScopeInName(principal)
-	if scope == "" || !strings.HasPrefix(principal, groupPrefix) {
-		return ""
-	}
-	if got, err := accessOf(c).GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: principal}); err == nil {
-		return got.GetGroup().GetScope()
-	}
-	return scope
 }
 
 // checkInGroups decides a check for a principal that is in more groups. The published call cannot name them.
@@ -116,7 +63,7 @@ func checkInGroups(c *api.Connection, cmd *cobra.Command, groups []string, asked
 			})
 		}
 	}
-	answer, err := accessOf(c).BatchCheck(cmd.Context(), batch)
+	answer, err := c.Access().BatchCheck(cmd.Context(), batch)
 	if err != nil {
 		return nil, err
 	}

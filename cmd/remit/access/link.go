@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -37,7 +38,7 @@ confirmation if anyone would lose access.`,
 			if err != nil {
 				return err
 			}
-			warnOfPaths(c, cmd, uri, string(to))
+			namecheck.WarnOfPaths(c, cmd, uri, string(to))
 			request := &changesv1.LinkResourceRequest{ProjectName: c.Project, ResourceUri: uri, ParentUri: string(to), PreviousParentUri: api.Given(string(from))}
 			change := &changesv1.Change{Change: &changesv1.Change_LinkResource{LinkResource: request}}
 			if done, err := flags.review(c, cmd, change, from != ""); done || err != nil {

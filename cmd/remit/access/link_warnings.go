@@ -11,16 +11,6 @@ import (
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
-// warnOfPaths warns about paths that are valid, but probably mistyped.
-func warnOfPaths(c *api.Connection, cmd *cobra.Command, uris ...string) {
-	if c.Output == cli.AsJSON {
-		return
-	}
-	for _, uri := range uris {
-		warnOfName(cmd, "resource", uri, nil)
-	}
-}
-
 func warnOfClosedLink(cmd *cobra.Command, uri string) {
 	cmd.PrintErrf("warning: %s is closed, so its links have no effect until you open it with remit resource open\n", cli.Name(uri))
 }
@@ -29,7 +19,7 @@ func warnOfClosedLink(cmd *cobra.Command, uri string) {
 func warnOfPublicParent(c *api.Connection, cmd *cobra.Command, child, parent string) {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	public, _ := accessOf(c).ListResources(ctx, &accessv1.ListResourcesRequest{
+	public, _ := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
 		ProjectName: c.Project, Everyone: true, Below: parent, AcceptClosedResources: true, AcceptPagedClosedResources: true,
 		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(1))},
 	})
@@ -54,7 +44,7 @@ func hintAtMissingLink(c *api.Connection, cmd *cobra.Command, child, parent stri
 func peekAt(c *api.Connection, cmd *cobra.Command, uri string) *accessv1.Resource {
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	found, _ := accessOf(c).DescribeResources(ctx, &accessv1.DescribeResourcesRequest{ProjectName: c.Project, ResourceUris: []string{uri}})
+	found, _ := c.Access().DescribeResources(ctx, &accessv1.DescribeResourcesRequest{ProjectName: c.Project, ResourceUris: []string{uri}})
 	if len(found.GetResources()) == 0 {
 		return nil
 	}

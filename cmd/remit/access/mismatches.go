@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	usagev1 "github.com/remit-io/remit/proto/usage/v1"
@@ -77,7 +78,7 @@ func printMismatches(c *api.Connection, cmd *cobra.Command, answer *usagev1.GetM
 	header, rows := []string{"CHECKS", "PERMISSION", "EXPECTED", "WHY", "FOR EXAMPLE"}, [][]string(nil)
 	for _, m := range answer.GetMismatches() {
 		example := m.GetExamples()[0]
-		text := cli.Principal(example, cli.Name) + " on " + cli.Name(shown(c, example.GetResourceUris()[0]))
+		text := cli.Principal(example, cli.Name) + " on " + cli.Name(c.Shown(example.GetResourceUris()[0]))
 		if supplied := suppliedParents(example); len(supplied) == 1 {
 			text += " with parent " + cli.Name(supplied[0])
 		} else if len(supplied) > 1 {
@@ -95,7 +96,7 @@ func printMismatches(c *api.Connection, cmd *cobra.Command, answer *usagev1.GetM
 	for _, check := range answer.GetChecks() {
 		var resources []string
 		for _, uri := range check.GetResourceUris() {
-			resources = append(resources, shown(c, uri))
+			resources = append(resources, c.Shown(uri))
 		}
 		row := []string{strconv.FormatInt(check.GetCount(), 10), cli.Principal(check, cli.Cell), cli.CellList(check.GetPermissions()),
 			cli.CellList(resources), word(check.GetExpected()), cli.Instant(check.GetLastTime())}
@@ -145,9 +146,9 @@ func word(allowed bool) string {
 // cause says why remit answers what it does.
 func cause(c *api.Connection, m *usagev1.Mismatch) string {
 	if m.GetClosedResource() != "" {
-		return cli.Name(shown(c, m.GetClosedResource())) + " is closed"
+		return cli.Name(c.Shown(m.GetClosedResource())) + " is closed"
 	}
-	on := cli.Name(shown(c, cmp.Or(m.GetResourceUri(), "/")))
+	on := cli.Name(c.Shown(cmp.Or(m.GetResourceUri(), "/")))
 	switch m.GetDenialReason() {
 	case accessv1.DenialReason_NO_SUCH_PERMISSION:
 		return "no such permission"
@@ -155,7 +156,7 @@ func cause(c *api.Connection, m *usagev1.Mismatch) string {
 		return "the principal has no grants"
 	case accessv1.DenialReason_DENIAL_REASON_UNSPECIFIED:
 		if m.GetSource() != nil {
-			return source(c, m.GetSource())
+			return sources.Describe(c, m.GetSource())
 		}
 	}
 	return "not granted on " + on

@@ -26,7 +26,7 @@ does not apply if a value that it needs is missing.`
 // A question is whom check, filter and where ask about, and what the question says about itself.
 type question struct {
 	subject
-	actor   Actor // who acts for the subject; empty if it acts itself
+	actor   cli.Actor // who acts for the subject; empty if it acts itself
 	groups  []string
 	values  values
 	parents parents
@@ -59,27 +59,6 @@ func (q *question) lacks(what string) string {
 		return fmt.Sprintf("%s does not have %s", q, what)
 	}
 	return fmt.Sprintf("%s and %s do not both have %s", q, cli.Name(string(q.actor)), what)
-}
-
-// Actor is the value of a flag that names who acts.
-type Actor string
-
-// String returns it.
-func (a *Actor) String() string { return string(*a) }
-
-// Type is that of a text.
-func (a *Actor) Type() string { return "string" }
-
-// Set reads it.
-func (a *Actor) Set(name string) error {
-	switch {
-	case name == "":
-		return errors.New("must not be empty: specify an actor, such as agent:invoices")
-	case strings.HasPrefix(name, groupPrefix):
-		return errors.New("a group cannot be an actor: specify a principal, such as agent:invoices")
-	}
-	*a = Actor(name)
-	return nil
 }
 
 // values are those of a question, by name.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -257,7 +258,7 @@ func newRemovalCommand(c *api.Connection, cmd *cobra.Command, removalOf func(arg
 		defer api.HintAtUndo(c, cmd, tokens...)
 		if len(tokens) == 0 && len(closed.uris) == 0 && c.Output != cli.AsJSON {
 			on := r.change.GetRemovePrincipalFromResource().GetResourceUri()
-			defer hintInScope(c, cmd, on, []string{args[0], on})
+			defer namecheck.HintInScope(c, cmd, on, []string{args[0], on})
 		}
 		return c.Print(cmd, answer, func() error {
 			if provider, _ := c.ProviderOf(cmd.Context(), r.change.GetRemovePrincipal().GetPrincipalId()); provider != "" {

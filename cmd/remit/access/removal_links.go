@@ -23,7 +23,7 @@ func (r *removal) unlinked(c *api.Connection, cmd *cobra.Command, verb string) [
 	defer cancel()
 	links, more := map[[2]string]bool{}, false
 	for _, children := range []bool{false, true} {
-		found, err := api.Collect(ctx, api.First(countedLinks), accessOf(c).ListLinks, &accessv1.ListLinksRequest{
+		found, err := api.Collect(ctx, api.First(countedLinks), c.Access().ListLinks, &accessv1.ListLinksRequest{
 			ProjectName: c.Project, ResourceUri: resource.GetResourceUri(), Children: children, IncludeBelow: true,
 		})
 		for _, l := range found.GetLinks() {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -22,7 +23,7 @@ func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, client permissio
 	if err != nil || provider == "" && c.Output == cli.AsJSON {
 		return err
 	}
-	left, err := readRemaining(cmd.Context(), c, accessOf(c), principal, provider)
+	left, err := readRemaining(cmd.Context(), c, c.Access(), principal, provider)
 	if err != nil && provider == "" { // only grants to everyone can remain, which are no news
 		return nil
 	} else if err != nil {
@@ -51,7 +52,7 @@ func noteRemainingAccess(c *api.Connection, cmd *cobra.Command, client permissio
 func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri string) {
 	name, on := cli.Name(principal), cli.Name(uri)
 	// Pages can be empty while the node looks through links.
-	answer, err := api.Collect(cmd.Context(), api.First(api.MaxPage), accessOf(c).ListResources, &accessv1.ListResourcesRequest{
+	answer, err := api.Collect(cmd.Context(), api.First(api.MaxPage), c.Access().ListResources, &accessv1.ListResourcesRequest{
 		ProjectName: c.Project, PrincipalId: principal, Below: uri, Stored: true, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	})
 	if err != nil {
@@ -65,15 +66,15 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 	var kept, providers []string
 	var everyone *accessv1.Source
 	for _, h := range answer.GetHolders() {
-		if isRedacted(h) && !slices.Contains(kept, redactedAccess(h)) {
-			kept = append(kept, redactedAccess(h))
+		if sources.IsRedacted(h) && !slices.Contains(kept, sources.Redacted(h)) {
+			kept = append(kept, sources.Redacted(h))
 		}
 		for _, s := range h.GetSources() {
 			if s.GetEveryone() {
 				everyone = cmp.Or(everyone, s)
 				continue
 			}
-			kept = append(kept, source(c, s))
+			kept = append(kept, sources.Describe(c, s))
 			if len(s.GetGroups()) > 0 {
 				if provider, _ := c.ProviderOf(cmd.Context(), s.Groups[0]); provider != "" {
 					providers = append(providers, provider)
@@ -81,11 +82,11 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 			}
 		}
 	}
-	for _, grant := range kept[:min(len(kept), shownKept)] {
+	for _, grant := range kept[:min(len(kept), sources.MaxShown)] {
 		cmd.PrintErrf("warning: %s still has %s\n", name, grant)
 	}
 	list := c.Command("where", []string{principal}, "--below", uri)
-	if isCut := answer.GetPagination().GetNextCursor() != ""; len(kept) > shownKept || everyone == nil && isCut {
+	if isCut := answer.GetPagination().GetNextCursor() != ""; len(kept) > sources.MaxShown || everyone == nil && isCut {
 		cmd.PrintErrf("warning: %s has more access there: %s lists it\n", name, list)
 	} else if isCut { // access through links is listed after the grants to everyone
 		cmd.PrintErrf("note: more access may remain there: %s lists it\n", list)
@@ -93,13 +94,13 @@ func noteRemainingOn(c *api.Connection, cmd *cobra.Command, principal, uri strin
 	if everyone != nil && c.Output != cli.AsJSON {
 		noteEveryone(cmd, principal, everyone)
 	}
-	for _, provider := range sorted(providers) {
+	for _, provider := range cli.Distinct(providers) {
 		cmd.PrintErrf("hint: groups from %s are managed by the provider: remove %s from them in %s\n", provider, name, provider)
 	}
 }
 
 func noteEveryone(cmd *cobra.Command, principal string, first *accessv1.Source) {
-	cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", cli.Name(principal), what(first), cli.Name(first.GetResourceUri())+chain(first))
+	cmd.PrintErrf("note: %s keeps what is granted to everyone, such as %s on %s\n", cli.Name(principal), sources.Gives(first), cli.Name(first.GetResourceUri())+sources.Chain(first))
 }
 
 // remaining is what a principal has beside its own grants and the groups of the project.
@@ -116,7 +117,7 @@ type someGrants struct {
 }
 
 func (g *someGrants) words(c *api.Connection) string {
-	text := what(g.first) + " on " + cli.Name(shown(c, g.first.GetResourceUri()))
+	text := sources.Gives(g.first) + " on " + cli.Name(c.Shown(g.first.GetResourceUri()))
 	if g.count > 1 {
 		text += " and " + cli.Count(g.count-1, "more grant")
 	}
@@ -150,7 +151,7 @@ func (r *remaining) add(s *accessv1.Source, provider string) {
 	if s.GetEveryone() && r.everyone == nil {
 		r.everyone = s
 	}
-	if len(s.GetGroups()) == 0 || provider == "" || !strings.HasPrefix(s.Groups[0], GroupName(provider+"/")) {
+	if len(s.GetGroups()) == 0 || provider == "" || !strings.HasPrefix(s.Groups[0], cli.GroupName(provider+"/")) {
 		return
 	}
 	group := s.Groups[0]

@@ -28,7 +28,7 @@ type scopedPart struct {
 func scopedThere(ctx context.Context, c *api.Connection, uri string) (there scopedPart) {
 	ctx, cancel := api.Aside(ctx)
 	defer cancel()
-	client, list := accessOf(c), api.First(countedScoped)
+	client, list := c.Access(), api.First(countedScoped)
 	roles, rolesErr := api.Collect(ctx, list, client.ListScopedRoles, &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: uri})
 	if api.IsTooOld(rolesErr) {
 		return there

@@ -75,7 +75,7 @@ all access to it.`,
 // readResource completes a page of a resource's children, with data that is at least as fresh.
 func readResource(ctx context.Context, c *api.Connection, uri string, children *accessv1.ListLinksResponse) (*shownResource, error) {
 	read := func(uris ...string) ([]*accessv1.Resource, error) {
-		response, err := accessOf(c).DescribeResources(ctx, &accessv1.DescribeResourcesRequest{
+		response, err := c.Access().DescribeResources(ctx, &accessv1.DescribeResourcesRequest{
 			ProjectName: c.Project, ResourceUris: uris, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: children.GetToken(),
 		})
 		return response.GetResources(), err

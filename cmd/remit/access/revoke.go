@@ -9,17 +9,16 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
+	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
-const (
-	// maxCallRights is how many permissions one call can have, and how many roles.
-	maxCallRights = 1000
-	// shownKept is how many remaining grants a revoke shows.
-	shownKept = 10
-)
+// maxCallRights is how many permissions one call can have, and how many roles.
+const maxCallRights = 1000
 
 // NewRevokeCommand returns the command that revokes roles and permissions.
 func NewRevokeCommand(c *api.Connection) *cobra.Command {
@@ -63,7 +62,7 @@ extend access, grant it again with a later --until.`,
 			if c.Output != cli.AsJSON && c.Project != api.AdminProject && !who.everyone {
 				defer func() {
 					if err == nil {
-						noteShared(c, cmd, who.principal, string(r.on))
+						sources.NoteShared(c, cmd, who.principal, string(r.on))
 					}
 					noteGroups(c, cmd, who.principal)
 				}()
@@ -155,7 +154,7 @@ func proposeLookAlikes(
 		meant := &rights{on: cli.Resource(on), roles: r.roles, permissions: r.permissions}
 		cmd.PrintErrln("hint: a similar name has grants: " + c.Command("revoke", who.names(), who.flags(meant.flags(c, more...)...)...))
 	}
-	if strings.HasPrefix(who.principal, groupPrefix) && c.Project != api.AdminProject {
+	if strings.HasPrefix(who.principal, fsm.GroupPrefix) && c.Project != api.AdminProject {
 		if meant := c.FullNames(ctx, who.principal, string(r.on)); len(meant) > 0 {
 			cmd.PrintErrln("hint: " + api.DidYouMean(meant))
 			return
@@ -163,25 +162,24 @@ func proposeLookAlikes(
 	}
 	request := &permissionsv1.GetAllAssignmentsForPrincipalRequest{ProjectName: c.Project, PrincipalId: who.principal, Everyone: who.everyone}
 	all, _ := api.Collect(ctx, api.First(api.MaxPage), client.GetAllAssignmentsForPrincipal, request)
-	if all.GetPagination().GetNextCursor() != "" && hasLookAlike(ctx, c, string(r.on)) { // everyone can have grants in all tenants
-		all, _ = api.Collect(ctx, api.First(lookAlikeNames), client.GetAllAssignmentsForPrincipal, request)
+	if all.GetPagination().GetNextCursor() != "" && namecheck.HasLookAlike(ctx, c, string(r.on)) { // everyone can have grants in all tenants
+		all, _ = api.Collect(ctx, api.First(namecheck.MaxNames), client.GetAllAssignmentsForPrincipal, request)
 	}
 	parents := map[string]bool{}
 	for _, a := range all.Assignments {
 		uri := a.GetResourceUri()
 		if below {
-			uri = firstSegments(uri, strings.Count(string(r.on), "/"))
+			uri = namecheck.FirstSegments(uri, strings.Count(string(r.on), "/"))
 		}
 		if !parents[uri] && lookalike.Are(uri, string(r.on)) {
 			parents[uri] = true
 			propose(who, uri)
 		}
 	}
-	if len(all.Assignments) > 0 || who.everyone || isMember(ctx, c, who.principal) {
+	if len(all.Assignments) > 0 || who.everyone {
 		return
 	}
-	others, _ := lookAlikes(ctx, who.principal, "", principalsNear(c, client, who.principal, r))
-	for _, other := range others {
+	for _, other := range namecheck.SimilarPrincipals(ctx, c, client, who.principal, r.roles) {
 		propose(&subject{principal: other}, string(r.on))
 	}
 }

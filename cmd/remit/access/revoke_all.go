@@ -13,6 +13,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -194,7 +195,7 @@ func revokedLine(who *subject, r *rights, at cli.End) string {
 
 // summary says what was granted. If that is a lot, it says on how many resources.
 func summary(all []*permissionsv1.Assignment) string {
-	if len(all) > shownKept {
+	if len(all) > sources.MaxShown {
 		return fmt.Sprintf("grants on %d resources", len(all))
 	}
 	var each []string

@@ -8,6 +8,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
@@ -79,19 +81,19 @@ supplies a link that remit does not store.` + listFilterText,
 			if err != nil {
 				return err
 			}
-			all.ClosedResources = sorted(all.ClosedResources)
+			all.ClosedResources = cli.Distinct(all.ClosedResources)
 			return c.Print(cmd, all, func() error {
 				l := api.List{Header: []string{"RESOURCE", "THROUGH"}, Nothing: fmt.Sprintf("%s on %s or below it.",
 					asked.lacks(anyIfNone(permission)), cli.Name(cmp.Or(string(below), "/")))}
 				for _, h := range all.GetHolders() {
-					l.Rows = append(l.Rows, []string{cli.Cell(shown(c, h.GetResourceUri())), through(c, h)})
+					l.Rows = append(l.Rows, []string{cli.Cell(c.Shown(h.GetResourceUri())), sources.Through(c, h)})
 				}
 				withExceptions(c, &l, all.GetResourceUris(), all.GetClosedResources())
 				if all.GetRedacted() {
 					cmd.PrintErrln("note: THROUGH omits access through " + api.Unreadable + ". No resource is omitted.")
 				}
 				if len(l.Rows) == 0 {
-					defer HintAtAlike(c, cmd, asked.principal, string(below))
+					defer namecheck.HintAtAlike(c, cmd, asked.principal, string(below))
 				}
 				return list.Print(cmd, l)
 			})

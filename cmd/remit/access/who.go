@@ -8,6 +8,8 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
@@ -56,7 +58,7 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 			if err != nil {
 				return err
 			}
-			all.UnresolvedGroups, all.ClosedResources = sorted(all.UnresolvedGroups), sorted(all.ClosedResources)
+			all.UnresolvedGroups, all.ClosedResources = cli.Distinct(all.UnresolvedGroups), cli.Distinct(all.ClosedResources)
 			nobody := "Nobody"
 			if all.GetRedacted() { // also with JSON, since a script may be older than that field
 				nobody = "Nobody that you can see"
@@ -73,13 +75,13 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 				var uris []string
 				for _, h := range all.GetHolders() {
 					uris = append(uris, h.GetResourceUri())
-					who, where := cli.Principal(h, cli.Cell), cli.Cell(shown(c, h.GetResourceUri()))
-					l.Rows = append(l.Rows, []string{who, where, through(c, h)})
+					who, where := cli.Principal(h, cli.Cell), cli.Cell(c.Shown(h.GetResourceUri()))
+					l.Rows = append(l.Rows, []string{who, where, sources.Through(c, h)})
 				}
 				withExceptions(c, &l, uris, all.GetClosedResources())
 				noteUnresolved(c, cmd, all.GetUnresolvedGroups())
 				if len(l.Rows) == 0 {
-					defer HintAtAlike(c, cmd, string(on))
+					defer namecheck.HintAtAlike(c, cmd, string(on))
 				}
 				return list.Print(cmd, l)
 			})
@@ -123,4 +125,12 @@ func noteUnresolved(c *api.Connection, cmd *cobra.Command, groups []string) {
 	if len(ofProviders) > 0 {
 		cmd.PrintErrln("note: only the identity provider knows the members of " + cli.NameList(ofProviders) + ". Use remit login scim to provision its groups.")
 	}
+}
+
+// anyIfNone names the permission that a question is about.
+func anyIfNone(permission string) string {
+	if permission == "" {
+		return "any permission"
+	}
+	return cli.Name(permission)
 }

@@ -39,6 +39,7 @@ import (
 
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -215,6 +216,11 @@ func (c *Connection) Say(cmd *cobra.Command, response proto.Message, format stri
 
 // Node is the connection of the running call of Dialled, for the clients of other services.
 func (c *Connection) Node() grpc.ClientConnInterface { return c.node }
+
+// Access is a client of the access service on that connection.
+func (c *Connection) Access() accessv1.AccessServiceClient {
+	return accessv1.NewAccessServiceClient(c.node)
+}
 
 // Dial returns a connection to the node, or to the first of several that can be reached. It is made with the
 // first call.

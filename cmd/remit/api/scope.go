@@ -117,3 +117,11 @@ func BelowOrganisation(resource string) string {
 	}
 	return resource
 }
+
+// Shown returns a resource as the user writes it. It is the inverse of Resource.
+func (s *Scope) Shown(uri string) string {
+	if s.Admin {
+		return BelowOrganisation(uri)
+	}
+	return uri
+}

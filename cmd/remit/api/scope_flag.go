@@ -8,7 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
+	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
 // ScopeFlag is the value of --scope: the resource that owns a role or group. It is empty if the flag is not given.
@@ -121,4 +123,17 @@ func (l *Listing) NoteScoped(c *Connection, cmd *cobra.Command, kind string, has
 	return "No unscoped " + kind + "s.", func() {
 		cmd.PrintErrf("note: scoped %ss are not listed: %s lists them\n", kind, c.Command(kind+" list", nil, "--scope", scope))
 	}
+}
+
+// ScopeOfGroup returns the scope of a principal, or "" if it has none. A name that ends with a scope is taken at its word, unless the
+// node shows an unscoped group of that name.
+func (c *Connection) ScopeOfGroup(ctx context.Context, principal string) string {
+	scope := ScopeInName(principal)
+	if scope == "" || !strings.HasPrefix(principal, fsm.GroupPrefix) {
+		return ""
+	}
+	if got, err := c.Access().GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: principal}); err == nil {
+		return got.GetGroup().GetScope()
+	}
+	return scope
 }

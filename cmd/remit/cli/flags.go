@@ -215,3 +215,12 @@ func whyInvalid(err error) error {
 	}
 	return err
 }
+
+// ForAdmins replaces the help texts of a command that remit admin reuses.
+func ForAdmins(cmd *cobra.Command, short, long, example string) *cobra.Command {
+	cmd.Short, cmd.Long, cmd.Example = short, long, example
+	if on := cmd.Flags().Lookup("on"); on != nil {
+		on.Usage = "/ for the whole organisation, or a part of it, such as /project/staging"
+	}
+	return cmd
+}

@@ -77,3 +77,8 @@ func GroupsOfPerson(person interface {
 	}
 	return Named("Groups", person.GetGroups()...)
 }
+
+// GroupName returns the full name of a group, whose group: prefix the user may omit.
+func GroupName(name string) string {
+	return fsm.GroupPrefix + strings.TrimPrefix(name, fsm.GroupPrefix)
+}

@@ -4,10 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/remit-io/remit/fsm"
 )
 
 // Resource is the value of a flag that names one resource.
@@ -111,4 +114,31 @@ func Count(n int, thing string) string {
 		return "1 " + thing
 	}
 	return fmt.Sprintf("%d %ss", n, thing)
+}
+
+// Actor is the value of a flag that names an actor.
+type Actor string
+
+// String returns it.
+func (a *Actor) String() string { return string(*a) }
+
+// Type names the value in the help.
+func (a *Actor) Type() string { return "string" }
+
+// Set reads it.
+func (a *Actor) Set(name string) error {
+	switch {
+	case name == "":
+		return errors.New("must not be empty: specify an actor, such as agent:invoices")
+	case strings.HasPrefix(name, fsm.GroupPrefix):
+		return errors.New("a group cannot be an actor: specify a principal, such as agent:invoices")
+	}
+	*a = Actor(name)
+	return nil
+}
+
+// Distinct sorts names in place, and removes the duplicates.
+func Distinct(names []string) []string {
+	slices.Sort(names)
+	return slices.Compact(names)
 }

@@ -23,83 +23,51 @@ import (
 	"github.com/remit-io/remit/server/seed"
 )
 
-// NewApplyCommand returns the command that makes a project what a file says.
-func NewApplyCommand(c *api.Connection) *cobra.Command {
-	var (
-		path    string
-		prune   bool
-		most    uint
-		preview = api.Preview{}
-		confirm = cli.Confirmation{Verb: "apply"}
-	)
-	cmd := &cobra.Command{
-		Use:        "apply [PLAN]",
-		SuggestFor: []string{"import", "sync"},
-		Short:      "Apply a policy file to a project",
-		Long: `Updates a project to match a policy file. The changes are atomic: if one fails, none is applied. If
-the project already matches, nothing changes.
+// ApplyOptions are the flags of remit apply.
+type ApplyOptions struct {
+	Path         string
+	Prune        bool
+	MaxDeletions uint // ignored unless the flag is set
+	Preview      api.Preview
+	Confirm      cli.Confirmation
+}
 
-Everything that the file declares is set to exactly what the file says. Anything else is kept,
-unless the file owns it and you use --prune. Scoped roles and groups are pruned only if the file has
-a scopes section and owns their scope. Links and display names likewise need their sections.
-
-PLAN is a plan saved by remit diff --out. The command then applies exactly that plan. It applies
-nothing if anything in the plan, or the plan's effect on access, has changed since it was saved.
-
-With --max-deletions, nothing is applied if the number of deletions would exceed the limit. Use it
-for unattended runs, such as in CI.
-
-In a terminal, the command asks for confirmation if anyone would lose access.`,
-		Example: `  remit apply -f rights.yaml
-  remit apply -f rights.yaml --prune --max-deletions 50 --project staging
-  remit apply plan.json --reason "reviewed by anna"`,
-		Args: cli.LastOptional("PLAN"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			var f *file
-			var planned *plan
-			var err error
-			switch hasPlan := len(args) > 0 && args[0] != ""; {
-			case hasPlan && (path != "" || prune):
-				return cli.Usagef("a plan already contains all changes: it cannot be combined with -f or --prune")
-			case hasPlan:
-				if planned, err = readPlan(cmd, args[0]); err == nil {
-					err = choose(cmd, args[0], planned.project)
-				}
-			default:
-				if f, err = readFile(cmd, path); err == nil {
-					err = choose(cmd, path, f.project.text)
-				}
-			}
-			if err != nil {
+// Apply updates a project to match a policy file, or applies the saved plan that the argument names.
+func Apply(cmd *cobra.Command, c *api.Connection, o *ApplyOptions, args []string) error {
+	var f *file
+	var planned *plan
+	var err error
+	switch hasPlan := len(args) > 0 && args[0] != ""; {
+	case hasPlan && (o.Path != "" || o.Prune):
+		return cli.Usagef("a plan already contains all changes: it cannot be combined with -f or --prune")
+	case hasPlan:
+		if planned, err = readPlan(cmd, args[0]); err == nil {
+			err = choose(cmd, args[0], planned.project)
+		}
+	default:
+		if f, err = readFile(cmd, o.Path); err == nil {
+			err = choose(cmd, o.Path, f.project.text)
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
+		p := planned
+		if p == nil {
+			if p, err = makePlan(cmd.Context(), c, cmd, node, f, o.Prune); err != nil {
 				return err
 			}
-			return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
-				p := planned
-				if p == nil {
-					if p, err = makePlan(cmd.Context(), c, cmd, node, f, prune); err != nil {
-						return err
-					}
-				} else {
-					p.warnOfPatterns(cmd)
-				}
-				if cmd.Flags().Changed("max-deletions") {
-					if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), most); err != nil {
-						return err
-					}
-				}
-				return p.make(cmd, c, node, &preview, &confirm)
-			})(cmd, args)
-		},
-	}
-	c.AddFlags(cmd)
-	addFileFlag(cmd, &path)
-	cmd.Flags().BoolVar(&prune, "prune", false, pruneUsage)
-	cmd.Flags().UintVar(&most, "max-deletions", 0, "apply nothing if more than this `number` of grants, memberships, links and definitions would be deleted (default: no limit)")
-	c.AddReasonFlags(cmd)
-	preview.AddFlag(cmd)
-	confirm.AddFlag(cmd)
-	c.AddEverywhereFlag(cmd)
-	return cmd
+		} else {
+			p.warnOfPatterns(cmd)
+		}
+		if cmd.Flags().Changed("max-deletions") {
+			if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), o.MaxDeletions); err != nil {
+				return err
+			}
+		}
+		return p.make(cmd, c, node, &o.Preview, &o.Confirm)
+	})(cmd, args)
 }
 
 // make makes the changes, once nobody objects to who loses access.

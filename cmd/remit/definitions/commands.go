@@ -20,11 +20,6 @@ const (
 	maxPlan = 64 << 20
 )
 
-func addFileFlag(cmd *cobra.Command, path *string) {
-	cmd.Flags().StringVarP(path, "file", "f", "", "policy `file`, such as rights.yaml, or - for standard input")
-	cli.MarkFiles(cmd.Flags(), "file")
-}
-
 // readFile reads a file that is right as far as that can be known without a node.
 func readFile(cmd *cobra.Command, path string) (*file, error) {
 	f, err := parseFile(cmd, path)
@@ -150,5 +145,3 @@ func (l looker) lookAndCheck(cmd *cobra.Command, f *file, prune bool) error {
 	}
 	return l.lookAround(f)
 }
-
-const pruneUsage = "also delete everything that the file owns but does not declare, regardless of who created it"

@@ -15,61 +15,33 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-// NewDiffCommand returns the command that shows what a file would change.
-func NewDiffCommand(c *api.Connection) *cobra.Command {
-	var (
-		path, out string
-		prune     bool
-	)
-	cmd := &cobra.Command{
-		Use:        "diff",
-		SuggestFor: []string{"plan", "compare"},
-		Short:      "Preview the changes that a policy file would make",
-		Long: `Compares a project with a policy file, without changing anything. It shows what remit apply would
-change, and who would gain or lose access.
-
---out also saves the changes as a plan. remit apply then applies exactly that plan, or rejects it if
-anything in it, or its effect on access, has changed since it was saved.
-
-The exit code is 0 if there are no changes, 1 if there are changes, and 2 on error.`,
-		Example: `  remit diff -f rights.yaml
-  remit diff -f rights.yaml --prune --project staging
-  remit diff -f rights.yaml --out plan.json`,
-		Args: cli.ExactArgs(),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			f, err := readFile(cmd, path)
-			if err != nil {
-				return err
-			}
-			if err := choose(cmd, path, f.project.text); err != nil {
-				return err
-			}
-			return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
-				p, err := makePlan(cmd.Context(), c, cmd, node, f, prune)
-				if err != nil {
-					return err
-				}
-				if out != "" {
-					if err := p.fitsOneCall(); err != nil {
-						return err
-					}
-				}
-				result := p.show(cmd, c, node)
-				if out != "" && (result == nil || errors.Is(result, cli.ErrDiffers)) {
-					if err := p.write(out); err != nil {
-						return err
-					}
-				}
-				return result
-			})(cmd, args)
-		},
+// Diff shows what a policy file would change, and saves that as a plan unless out is empty.
+func Diff(cmd *cobra.Command, c *api.Connection, path, out string, prune bool) error {
+	f, err := readFile(cmd, path)
+	if err != nil {
+		return err
 	}
-	c.AddFlags(cmd)
-	addFileFlag(cmd, &path)
-	cmd.Flags().BoolVar(&prune, "prune", false, pruneUsage)
-	cmd.Flags().StringVar(&out, "out", "", "save a plan for remit apply to this `file`")
-	cli.MarkFiles(cmd.Flags(), "out")
-	return cmd
+	if err := choose(cmd, path, f.project.text); err != nil {
+		return err
+	}
+	return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
+		p, err := makePlan(cmd.Context(), c, cmd, node, f, prune)
+		if err != nil {
+			return err
+		}
+		if out != "" {
+			if err := p.fitsOneCall(); err != nil {
+				return err
+			}
+		}
+		result := p.show(cmd, c, node)
+		if out != "" && (result == nil || errors.Is(result, cli.ErrDiffers)) {
+			if err := p.write(out); err != nil {
+				return err
+			}
+		}
+		return result
+	})(cmd, nil)
 }
 
 // show prints a plan, and who would gain and lose access. It fails if there is something to change.

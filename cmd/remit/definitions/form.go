@@ -1,5 +1,4 @@
-// Package definitions has the commands that keep rights in a file, which can lie in Git: they compare a project with it, make the
-// project what it says, and answer its questions without a node.
+// Package definitions reads, writes and tests policy files, compares them with a project, and applies the differences.
 package definitions
 
 import (

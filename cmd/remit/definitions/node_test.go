@@ -21,7 +21,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -31,6 +30,9 @@ import (
 )
 
 const rootKey = "remit_root_key_of_the_tests_of_definitions"
+
+// Commands returns diff, apply and test. An external test file sets it, because their package imports this one.
+var Commands func() []*cobra.Command
 
 // A session runs the commands against a real node.
 type session struct {
@@ -85,8 +87,7 @@ func (s *session) remit(args ...string) (stdout, stderr string, err error) {
 	s.Helper()
 	var out, errs bytes.Buffer
 	root := &cobra.Command{Use: "remit", SilenceErrors: true, SilenceUsage: true}
-	c := &api.Connection{}
-	root.AddCommand(NewDiffCommand(c), NewApplyCommand(c), NewTestCommand())
+	root.AddCommand(Commands()...)
 	root.SetIn(strings.NewReader(""))
 	root.SetOut(&out)
 	root.SetErr(&errs)

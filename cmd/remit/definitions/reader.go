@@ -10,7 +10,6 @@ import (
 
 	"go.yaml.in/yaml/v4"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/conditions"
 	"github.com/remit-io/remit/fsm"
@@ -257,7 +256,7 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 func (r *reader) groups(n *yaml.Node, scope string) {
 	lines := map[string]int{}
 	r.entries(n, "group names to members", func(key name, value *yaml.Node) {
-		full, ok := r.fullName(name{access.GroupName(key.text), key.at}, scope)
+		full, ok := r.fullName(name{cli.GroupName(key.text), key.at}, scope)
 		if !ok {
 			return
 		}

@@ -9,17 +9,17 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
 // warnings returns what is valid, but probably a mistake, among what the file adds to a project. So a file that was applied has none.
 func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.ClientConnInterface, now *project, prune bool) (all mistakes) {
 	uses := f.newUses(now, time.Now())
-	added := access.File{Uses: slices.Values(uses), Place: "line", Everyone: "the file's everyone section"}
-	var permissions, roles, groups []access.Mention
+	added := namecheck.File{Uses: slices.Values(uses), Place: "line", Everyone: "the file's everyone section"}
+	var permissions, roles, groups []namecheck.Mention
 	for _, p := range f.permissions {
 		if now.permissions[p.text] == nil {
 			permissions = append(permissions, p.mention())
@@ -35,7 +35,7 @@ func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.Client
 			groups = append(groups, g.mention())
 		}
 	}
-	var found []access.Warning
+	var found []namecheck.Warning
 	if len(uses) > 0 {
 		found = added.Warnings(ctx, c, node)
 	}
@@ -90,35 +90,35 @@ func staying[V any](existing map[string]V, isPruned func(name string) bool) []st
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(existing)), isPruned)
 }
 
-func (n name) mention() access.Mention {
-	return access.Mention{Name: n.text, Line: n.at.line, Column: n.at.column}
+func (n name) mention() namecheck.Mention {
+	return namecheck.Mention{Name: n.text, Line: n.at.line, Column: n.at.column}
 }
 
 // newUses returns the memberships, closed resources, links and grants that the project does not have yet.
-func (f *file) newUses(now *project, today time.Time) (all []access.Use) {
+func (f *file) newUses(now *project, today time.Time) (all []namecheck.Use) {
 	for _, g := range f.groups {
 		for _, m := range g.members {
 			if _, isMember := now.members[g.text][m.text]; !isMember && !isOver(m.until, today) {
-				all = append(all, access.Use{Principal: m.mention()})
+				all = append(all, namecheck.Use{Principal: m.mention()})
 			}
 		}
 	}
 	for _, g := range f.grants {
 		isGiven := slices.ContainsFunc(g.rights, func(r right) bool { return !isOver(r.until, today) })
 		if isGiven && len(now.grants[grantKey{g.principal.text, g.resource.text}]) == 0 {
-			all = append(all, access.Use{Principal: g.principal.mention(), Resource: g.resource.mention()})
+			all = append(all, namecheck.Use{Principal: g.principal.mention(), Resource: g.resource.mention()})
 		}
 	}
 	for _, l := range f.links {
 		for _, parent := range l.parents {
 			if !slices.Contains(now.parents[l.text], parent.text) {
-				all = append(all, access.Use{Resource: l.mention()}, access.Use{Resource: parent.mention()})
+				all = append(all, namecheck.Use{Resource: l.mention()}, namecheck.Use{Resource: parent.mention()})
 			}
 		}
 	}
 	for _, c := range f.closed {
 		if !now.closed[c.text] {
-			all = append(all, access.Use{Resource: c.mention()})
+			all = append(all, namecheck.Use{Resource: c.mention()})
 		}
 	}
 	return all

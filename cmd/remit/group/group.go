@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -65,7 +65,7 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
   remit group create eng anna ben --scope /ws/1`,
 		Args: cli.MinArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
-			name := access.GroupName(args[0])
+			name := cli.GroupName(args[0])
 			add := c.Command("group add", []string{args[0], "MEMBER"})
 			if !replace {
 				present, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
@@ -86,7 +86,7 @@ full name is group:GROUP@SCOPE, and its scope never changes.`,
 					}
 				}
 			}
-			access.WarnOfNewGroup(c, cmd, name)
+			namecheck.WarnOfNewGroup(c, cmd, name)
 			request := &accessv1.CreateGroupRequest{ProjectName: c.Project, Name: name, Description: description}
 			preview.Deed = cli.CreateOrReplace(replace) + " " + cli.Name(name)
 			if len(args) > 1 {
@@ -168,7 +168,7 @@ remit grants to list the group's grants.`,
 		Args: cli.ExactArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			got, err := client.GetGroup(cmd.Context(), &accessv1.GetGroupRequest{
-				ProjectName: c.Project, Name: access.GroupName(args[0]), Consistency: fresh.Consistency, Token: fresh.Token,
+				ProjectName: c.Project, Name: cli.GroupName(args[0]), Consistency: fresh.Consistency, Token: fresh.Token,
 			})
 			if err != nil {
 				return err
@@ -222,7 +222,7 @@ warns first. The command asks for confirmation; use --yes in scripts.`,
   remit group delete engineering --yes`,
 		Args: cli.ExactArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
-			name := access.GroupName(args[0])
+			name := cli.GroupName(args[0])
 			change := &changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: name}}}
 			if done, err := preview.Try(c, cmd, change); done || err != nil {
 				return err

@@ -7,9 +7,10 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
+	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -33,13 +34,13 @@ an existing membership. To bring an expiry forward, use remit group remove --at.
   remit group add eng carl --scope /ws/1`,
 		Args: cli.MinArgs("GROUP", "MEMBER"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
-			if done, err := preview.Only(c, cmd, additions(access.GroupName(args[0]), args[1:], until)...); done || err != nil {
+			if done, err := preview.Only(c, cmd, additions(cli.GroupName(args[0]), args[1:], until)...); done || err != nil {
 				return err
 			}
 			if len(args) == 2 && c.Output != cli.AsJSON {
-				access.WarnOfGroup(c, cmd, args[1], api.ScopeInName(args[0]))
+				namecheck.WarnOfGroup(c, cmd, args[1], api.ScopeInName(args[0]))
 			}
-			added, err := addMembers(c, cmd, client, access.GroupName(args[0]), args[1:], until, "")
+			added, err := addMembers(c, cmd, client, cli.GroupName(args[0]), args[1:], until, "")
 			if err != nil {
 				return err
 			}
@@ -51,7 +52,7 @@ an existing membership. To bring an expiry forward, use remit group remove --at.
 						defer cmd.PrintErrln("hint: to bring the expiry forward, run: " + c.Command("group remove", args, "--at", until.String()))
 					}
 				}
-				return say(cmd, "added %s to %s"+until.Phrase(), none, added.Added, access.GroupName(args[0]))
+				return say(cmd, "added %s to %s"+until.Phrase(), none, added.Added, cli.GroupName(args[0]))
 			})
 		}),
 	}
@@ -79,7 +80,7 @@ func additions(group string, members []string, until cli.End) (changes []*change
 func addMembers(
 	c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, group string, members []string, until cli.End, again string,
 ) (*accessv1.AddGroupMembersResponse, error) {
-	access.WarnOfMembers(c, cmd, group, members)
+	namecheck.WarnOfMembers(c, cmd, group, members)
 	all := &accessv1.AddGroupMembersResponse{Added: new(int32)}
 	how := api.Parts{Done: "added", Things: "members", Most: maxCallMembers, Again: again}
 	_, err := api.InParts(cmd, how, members, func(part []string) error {
@@ -130,7 +131,7 @@ extend a membership, add the member again with a later --until.`,
   remit group remove engineering ben --at 2027-01-05`,
 		Args: cli.MinArgs("GROUP", "MEMBER"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
-			group := access.GroupName(args[0])
+			group := cli.GroupName(args[0])
 			var changes []*changesv1.Change
 			for part := range slices.Chunk(args[1:], maxCallMembers) {
 				changes = append(changes, &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_RemoveMembers{
@@ -160,9 +161,9 @@ extend a membership, add the member again with a later --until.`,
 			defer preview.HintAtUndo(c, cmd, tokens...)
 			return c.Print(cmd, all, func() error {
 				if all.Removed != nil && *all.Removed == 0 {
-					defer access.HintAtMembers(c, cmd, group, args[1:])
+					defer namecheck.HintAtMembers(c, cmd, group, args[1:])
 				}
-				defer access.NoteRemaining(c, cmd, group, args[1:])
+				defer sources.NoteRemaining(c, cmd, group, args[1:])
 				if !at.IsZero() {
 					return say(cmd, "%[2]s keeps %[1]s until "+at.String(), "%[2]s has none of these members beyond that time: nothing changed", all.Removed, group)
 				}
@@ -217,7 +218,7 @@ principal once.`,
 		Args: cli.ExactArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
 			all, err := api.Collect(cmd.Context(), &list, client.ListGroupMembers, &accessv1.ListGroupMembersRequest{
-				ProjectName: c.Project, Name: access.GroupName(args[0]), Recursive: nested,
+				ProjectName: c.Project, Name: cli.GroupName(args[0]), Recursive: nested,
 			})
 			if err != nil {
 				return err
@@ -225,7 +226,7 @@ principal once.`,
 			l := api.List{
 				Header: []string{"MEMBER", "GROUP"},
 				Nothing: fmt.Sprintf("%s has no members. Add some: %s",
-					cli.Name(access.GroupName(args[0])), c.Command("group add", []string{args[0], "usr_123"})),
+					cli.Name(cli.GroupName(args[0])), c.Command("group add", []string{args[0], "usr_123"})),
 			}
 			for _, m := range all.GetMembers() {
 				l.Until = append(l.Until, cli.Until(m.GetUntil()))

@@ -11,11 +11,11 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -80,7 +80,7 @@ func newKeyCreateCommand(c *api.Connection) *cobra.Command {
 		format  string
 		cluster bool
 		until   cli.End
-		actor   access.Actor
+		actor   cli.Actor
 		scope   api.ScopeFlag
 		preview = api.Preview{Whole: true} // the grants of an id that the real key will not have say nothing
 	)
@@ -119,7 +119,7 @@ To create a key that works in all projects, use remit admin key create.`,
 			case actor != "" && role != "":
 				return cli.Usagef("--actor cannot be combined with --admin-role: a key that is bound to an actor has no admin role")
 			}
-			access.WarnOfLookAlikes(c, cmd, "key", args[0], "", keysNamed(c, client))
+			namecheck.WarnOfLookAlikes(c, cmd, "key", args[0], "", keysNamed(c, client))
 			request := &organisationv1.CreateAPIKeyRequest{ProjectName: c.Project, Name: args[0], Role: role, Operator: cluster, Format: format}
 			tenant, err := newTenantAccess(c, cmd, client, string(scope), role)
 			if err != nil {
@@ -387,7 +387,7 @@ func keyInvalidation(request *organisationv1.InvalidateAPIKeyRequest, at cli.End
 	return &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_InvalidateKey{InvalidateKey: request}}
 }
 
-func keysNamed(c *api.Connection, client organisationv1.OrganisationServiceClient) access.NameSearch {
+func keysNamed(c *api.Connection, client organisationv1.OrganisationServiceClient) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
 		answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project, Search: &text, Pagination: page})
 		return cli.Names(answer.GetApiKeys()), answer.GetPagination(), err

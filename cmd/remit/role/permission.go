@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -124,7 +124,7 @@ colons and hyphens.`,
 					}
 				}
 			}
-			access.WarnOfLookAlikes(c, cmd, "permission", args[0], "", permissionsNamed(c, client))
+			namecheck.WarnOfLookAlikes(c, cmd, "permission", args[0], "", permissionsNamed(c, client))
 			request := &permissionsv1.CreatePermissionRequest{
 				ProjectName: c.Project,
 				Name:        args[0],
@@ -208,7 +208,7 @@ unchanged. A renamed permission stays in its roles and grants.`,
 				description = present.GetDescription()
 			}
 			if rename != "" {
-				access.WarnOfLookAlikes(c, cmd, "permission", rename, args[0], permissionsNamed(c, client))
+				namecheck.WarnOfLookAlikes(c, cmd, "permission", rename, args[0], permissionsNamed(c, client))
 			}
 			request := &permissionsv1.UpdatePermissionRequest{
 				ProjectName: c.Project,
@@ -331,7 +331,7 @@ func NewPermissionListCommand(c *api.Connection) *cobra.Command {
 	return cmd
 }
 
-func permissionsNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient) access.NameSearch {
+func permissionsNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
 		answer, err := client.ListPermissions(ctx, &permissionsv1.ListPermissionsRequest{ProjectName: c.Project, Search: &text, Pagination: page})
 		return cli.Names(answer.GetPermissions()), answer.GetPagination(), err

@@ -13,8 +13,8 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -139,7 +139,7 @@ can include unscoped ones.`,
 					return err
 				}
 			}
-			access.WarnOfLookAlikes(c, cmd, "role", args[0], "", rolesNamed(c, client, args[0]))
+			namecheck.WarnOfLookAlikes(c, cmd, "role", args[0], "", rolesNamed(c, client, args[0]))
 			request := &permissionsv1.CreateRoleRequest{
 				ProjectName: c.Project,
 				Name:        args[0],
@@ -362,7 +362,7 @@ and asks for confirmation.`,
 }
 
 // rolesNamed searches the roles that could be taken for this one: those of its scope, or else the unscoped ones.
-func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient, name string) access.NameSearch {
+func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient, name string) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
 		if scope := api.ScopeInName(name); scope != "" {
 			answer, err := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles(ctx, &accessv1.ListScopedRolesRequest{

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -98,7 +98,7 @@ If a role is updated concurrently, the last write wins.`,
 				}
 			}
 			if change.rename != "" {
-				access.WarnOfLookAlikes(c, cmd, "role", change.rename, args[0], rolesNamed(c, client, change.rename))
+				namecheck.WarnOfLookAlikes(c, cmd, "role", change.rename, args[0], rolesNamed(c, client, change.rename))
 			}
 			preview.Deed = changeOrRename("role", args[0], change.rename)
 			changes := conditions

@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -14,15 +14,15 @@ import (
 func lookAlikes(
 	ctx context.Context, c *api.Connection, client clients, place string, entries, links []entry, definitions ...[]*changesv1.Change,
 ) (warnings []string) {
-	file := access.File{Place: place, Everyone: "true in the everyone column", Uses: func(yield func(access.Use) bool) {
+	file := namecheck.File{Place: place, Everyone: "true in the everyone column", Uses: func(yield func(namecheck.Use) bool) {
 		for _, e := range entries {
-			if !yield(access.Use{Principal: access.Mention{Name: e.principal, Line: e.line}, Resource: access.Mention{Name: e.resource, Line: e.line}}) {
+			if !yield(namecheck.Use{Principal: namecheck.Mention{Name: e.principal, Line: e.line}, Resource: namecheck.Mention{Name: e.resource, Line: e.line}}) {
 				return
 			}
 		}
 		for _, e := range links {
 			for _, uri := range []string{e.resource, e.parent} {
-				if !yield(access.Use{Resource: access.Mention{Name: uri, Line: e.line}}) {
+				if !yield(namecheck.Use{Resource: namecheck.Mention{Name: uri, Line: e.line}}) {
 					return
 				}
 			}

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/table"
 	"github.com/remit-io/remit/fsm"
@@ -195,7 +194,7 @@ func (r *reader) readAll(row table.Row) (entries []entry, causes []string) {
 // withKind makes the principal a group if the row says that it is one.
 func (r *reader) withKind(e entry, row table.Row) entry {
 	if e.principal != "" && slices.ContainsFunc(r.kinds, func(place int) bool { return isOneOf(row.Cells[place], groupWords) }) {
-		e.principal, e.toGroup = access.GroupName(e.principal), true
+		e.principal, e.toGroup = cli.GroupName(e.principal), true
 	}
 	return e
 }
@@ -244,7 +243,7 @@ func (e *entry) settle() (cause string) {
 	case isGrant && e.principal != "" && e.group != "":
 		return "it has a principal, a group and a grant, but a row must be either a grant or a membership: exclude a column with --ignore-column"
 	case isGrant && e.group != "":
-		e.principal, e.group, e.toGroup = access.GroupName(e.group), "", true
+		e.principal, e.group, e.toGroup = cli.GroupName(e.group), "", true
 	}
 	switch {
 	case e.principal == "":
@@ -279,7 +278,7 @@ func checkResource(e *entry) (err error) {
 // checkNames looks whether the role, the permission and the group exist.
 func (r *reader) checkNames(e *entry) error {
 	if e.group != "" {
-		e.group = access.GroupName(e.group)
+		e.group = cli.GroupName(e.group)
 	}
 	toGroup := ""
 	if e.toGroup || e.group != "" && fsm.IsGroup(e.principal) {

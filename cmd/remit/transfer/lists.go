@@ -9,7 +9,6 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 )
@@ -117,7 +116,7 @@ func (n *names) several(text string, f field, split string) []string {
 	if f != permission && strings.Contains(text, "@/") { // a scope is a path, in which + and / separate nothing
 		separators = usual
 	} else if f == group {
-		if provider, err := n.providerOf(access.GroupName(text)); provider != "" || err != nil {
+		if provider, err := n.providerOf(cli.GroupName(text)); provider != "" || err != nil {
 			return []string{text} // corp/security is one group
 		}
 	} else if !strings.HasPrefix(text, "/") { // read/write is two, but sales/admins is the path of a group

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
-	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
@@ -61,7 +60,7 @@ func (n *names) search(text string, f field) (string, error) {
 	case n.of[f] == nil || n.failed != nil:
 		return "", nil
 	case f == group:
-		text = access.GroupName(text)
+		text = cli.GroupName(text)
 	case f == permission:
 		text = nameFromWords(text)
 	}

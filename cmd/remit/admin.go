@@ -1,4 +1,4 @@
-package organisation
+package main
 
 import (
 	"github.com/spf13/cobra"
@@ -6,12 +6,13 @@ import (
 	"github.com/remit-io/remit/cmd/remit/access"
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/organisation"
 	"github.com/remit-io/remit/cmd/remit/role"
 )
 
-// NewAdminCommand returns the commands about who may manage an organisation. They work like those
-// for a project, on the built-in project api.AdminProject, and have texts of their own.
-func NewAdminCommand() *cobra.Command {
+// newAdminCommand returns the commands that manage admin permissions. They are the project commands, run on the built-in project
+// api.AdminProject, with their own help texts.
+func newAdminCommand() *cobra.Command {
 	c := &api.Connection{Scope: api.Scope{Admin: true}}
 	cmd := &cobra.Command{
 		Use:   "admin",
@@ -32,53 +33,53 @@ In the API, these grants belong to the built-in project named remit.`,
   remit admin key create ops --admin-role owner`,
 	}
 	return cli.CommandGroup(cmd,
-		explained(access.NewGrantCommand(c), "Grant admin roles and permissions to a key, user or group",
+		cli.ForAdmins(access.NewGrantCommand(c), "Grant admin roles and permissions to a key, user or group",
 			`Grants admin roles and permissions to an API key, or to a user or group from an identity provider,
 on the organisation or a part of it. You can grant only what you have yourself.`,
 			`  remit admin grant key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --role editor --on /
   remit admin grant group:corp/security --role auditor --on /
   remit admin grant key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --permission apiKeys.create --on /project/staging`),
-		explained(access.NewRevokeCommand(c), "Revoke admin roles and permissions",
+		cli.ForAdmins(access.NewRevokeCommand(c), "Revoke admin roles and permissions",
 			`Revokes admin roles and permissions that were granted to a key on exactly this part of the
 organisation. Without --role and --permission, it revokes everything there and asks for
 confirmation; use --yes in scripts.`,
 			`  remit admin revoke key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --role editor --on /
   remit admin revoke key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --on / --below`),
-		explained(access.NewCheckCommand(c), "Check whether a key has an admin permission",
+		cli.ForAdmins(access.NewCheckCommand(c), "Check whether a key has an admin permission",
 			`Checks whether a key has all the given admin permissions. The exit code is 0 if the check is
 allowed, 1 if it is denied, and 2 on error.`,
 			`  remit admin check key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 role.create --on /
   remit admin check key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 apiKeys.create --on /project/staging`),
-		explained(access.NewWhoCommand(c), "List the keys that have an admin permission",
+		cli.ForAdmins(access.NewWhoCommand(c), "List the keys that have an admin permission",
 			`Lists the keys that have an admin permission on a part of the organisation, and the grants that
 provide it.`,
 			`  remit admin who role.create --on /
   remit admin who --on /project/staging --below`),
-		explained(access.NewGrantsCommand(c), "List a key's admin grants",
+		cli.ForAdmins(access.NewGrantsCommand(c), "List a key's admin grants",
 			`Lists the admin roles and permissions granted to a key. For your own key, you can also use
 remit whoami.`,
 			`  remit admin grants key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11
   remit admin grants key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --on /project/staging --inherited`),
-		explained(access.NewPrincipalsCommand(c), "List the keys that have admin grants",
+		cli.ForAdmins(access.NewPrincipalsCommand(c), "List the keys that have admin grants",
 			"Lists the keys that have admin grants, in the form key:ID.",
 			`  remit admin principals
   remit admin principals --limit 1000 -o json`),
-		newAdminRoleCommand(c), newAdminPermissionCommand(c), newAdminKeyCommand(c))
+		newAdminRoleCommand(c), newAdminPermissionCommand(c), organisation.NewAdminKeyCommand(c))
 }
 
 // newAdminRoleCommand has no commands to change roles: they are built in.
 func newAdminRoleCommand(c *api.Connection) *cobra.Command {
-	cmd := explained(&cobra.Command{Use: "role"}, "Show the admin roles",
+	cmd := cli.ForAdmins(&cobra.Command{Use: "role"}, "Show the admin roles",
 		"The admin roles are owner, editor, viewer and auditor. They cannot be changed.",
 		`  remit admin role list
   remit admin role get editor`)
 	c.AddFlags(cmd)
 	return cli.CommandGroup(cmd,
-		explained(role.NewGetCommand(c), "Show an admin role and its permissions",
+		cli.ForAdmins(role.NewGetCommand(c), "Show an admin role and its permissions",
 			"Shows an admin role with all of its permissions.",
 			`  remit admin role get editor
   remit admin role get editor -o json`),
-		explained(role.NewListCommand(c), "List the admin roles",
+		cli.ForAdmins(role.NewListCommand(c), "List the admin roles",
 			"Lists the admin roles, each with some of its permissions.",
 			`  remit admin role list
   remit admin role list -o json`))
@@ -86,49 +87,18 @@ func newAdminRoleCommand(c *api.Connection) *cobra.Command {
 
 // newAdminPermissionCommand is like newAdminRoleCommand.
 func newAdminPermissionCommand(c *api.Connection) *cobra.Command {
-	cmd := explained(&cobra.Command{Use: "permission"}, "Show the admin permissions",
+	cmd := cli.ForAdmins(&cobra.Command{Use: "permission"}, "Show the admin permissions",
 		"Admin permissions control what a key can do in remit itself. They cannot be changed.",
 		`  remit admin permission list
   remit admin permission get apiKeys.create`)
 	c.AddFlags(cmd)
 	return cli.CommandGroup(cmd,
-		explained(role.NewPermissionGetCommand(c), "Show an admin permission",
+		cli.ForAdmins(role.NewPermissionGetCommand(c), "Show an admin permission",
 			"Shows an admin permission with its description.",
 			`  remit admin permission get apiKeys.create
   remit admin permission get apiKeys.create -o json`),
-		explained(role.NewPermissionListCommand(c), "List the admin permissions",
+		cli.ForAdmins(role.NewPermissionListCommand(c), "List the admin permissions",
 			"Lists the admin permissions with their descriptions.",
 			`  remit admin permission list --limit 100
   remit admin permission list --search role`))
-}
-
-func newAdminKeyCommand(c *api.Connection) *cobra.Command {
-	cmd := explained(&cobra.Command{Use: "key"}, "Create, list and invalidate organisation keys and cluster keys",
-		`An organisation key works in all projects of its organisation. A cluster key can also operate the
-cluster. To manage project keys, use remit key.`,
-		`  remit admin key create ops --admin-role owner
-  remit admin key list`)
-	c.AddFlags(cmd)
-	return cli.CommandGroup(cmd,
-		explained(newKeyCreateCommand(c), "Create an organisation key or a cluster key",
-			`Creates an organisation key, or a cluster key with --cluster.`+keyCreateText,
-			`  remit admin key create ops --admin-role owner
-  BACKUP_KEY=$(remit admin key create backup --cluster)`),
-		explained(newKeyListCommand(c), "List organisation keys and cluster keys",
-			"Lists organisation keys and cluster keys, without their secrets.",
-			`  remit admin key list
-  remit admin key list --search ops`),
-		explained(newKeyInvalidateCommand(c), "Permanently invalidate an organisation key or a cluster key",
-			keyInvalidateText,
-			`  remit admin key invalidate 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11
-  remit admin key invalidate 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 -o json`))
-}
-
-// explained gives a command texts for admins.
-func explained(cmd *cobra.Command, short, long, example string) *cobra.Command {
-	cmd.Short, cmd.Long, cmd.Example = short, long, example
-	if on := cmd.Flags().Lookup("on"); on != nil {
-		on.Usage = "/ for the whole organisation, or a part of it, such as /project/staging"
-	}
-	return cmd
 }

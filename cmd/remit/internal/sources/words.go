@@ -1,5 +1,5 @@
-// Package access has the commands that grant and revoke, and that say who may do what, where and why.
-package access
+// Package sources describes the grants that give a principal access, and reports those that remain after a revocation.
+package sources
 
 import (
 	"slices"
@@ -11,16 +11,8 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
-// anyIfNone names the permission that a question is about.
-func anyIfNone(permission string) string {
-	if permission == "" {
-		return "any permission"
-	}
-	return cli.Name(permission)
-}
-
-// what says what a grant gives.
-func what(s *accessv1.Source) string {
+// Gives says what a grant gives.
+func Gives(s *accessv1.Source) string {
 	var all []string
 	for i, role := range s.GetRoles() {
 		text := "role " + cli.Name(role.GetName())
@@ -38,20 +30,20 @@ func what(s *accessv1.Source) string {
 	return strings.Join(all, ", ")
 }
 
-// source says what a grant gives, on which resource and through which groups and links.
-func source(c *api.Connection, s *accessv1.Source) string {
-	text := what(s) + " on " + cli.Name(shown(c, s.GetResourceUri()))
+// Describe says what a grant gives, on which resource and through which groups and links.
+func Describe(c *api.Connection, s *accessv1.Source) string {
+	text := Gives(s) + " on " + cli.Name(c.Shown(s.GetResourceUri()))
 	if s.GetEveryone() {
 		text += " for everyone"
 	}
 	if len(s.GetGroups()) > 0 {
 		text += " through " + cli.NameList(s.GetGroups())
 	}
-	return text + chain(s) + cli.AndUntil(s.GetUntil())
+	return text + Chain(s) + cli.AndUntil(s.GetUntil())
 }
 
-// chain names the links of a source, as " via /a -> /b -> /c": each resource inherits from the next, by a link or by its path.
-func chain(s *accessv1.Source) string {
+// Chain names the links of a source, as " via /a -> /b -> /c": each resource inherits from the next, by a link or by its path.
+func Chain(s *accessv1.Source) string {
 	var names []string
 	for _, link := range s.GetLinks() {
 		if link.GetParentUri() == "" {
@@ -69,33 +61,25 @@ func chain(s *accessv1.Source) string {
 	return " via " + strings.Join(slices.Compact(names), " -> ")
 }
 
-// isRedacted reports whether all sources of a holder are on linked resources that the caller cannot read.
-func isRedacted(h *accessv1.Holder) bool { return len(h.GetSources()) == 0 && !h.GetMoreSources() }
+// IsRedacted reports whether all sources of a holder are on linked resources that the caller cannot read.
+func IsRedacted(h *accessv1.Holder) bool { return len(h.GetSources()) == 0 && !h.GetMoreSources() }
 
-// redactedAccess says what such a holder has.
-func redactedAccess(h *accessv1.Holder) string {
+// Redacted says what such a holder has.
+func Redacted(h *accessv1.Holder) string {
 	return "access to " + cli.Name(h.GetResourceUri()) + " through " + api.Unreadable
 }
 
-// through says which grants make somebody a holder.
-func through(c *api.Connection, h *accessv1.Holder) string {
+// Through says which grants make somebody a holder.
+func Through(c *api.Connection, h *accessv1.Holder) string {
 	var all []string
 	for _, s := range h.GetSources() {
 		if h.GetEveryone() { // which the row says
 			s.Everyone = false
 		}
-		all = append(all, source(c, s))
+		all = append(all, Describe(c, s))
 	}
 	if h.GetMoreSources() {
 		all = append(all, "…")
 	}
 	return strings.Join(all, "; ")
-}
-
-// shown returns a resource as the user writes it.
-func shown(c *api.Connection, uri string) string {
-	if c.Admin {
-		return api.BelowOrganisation(uri)
-	}
-	return uri
 }

@@ -1,4 +1,4 @@
-package access
+package sources
 
 import (
 	"cmp"
@@ -11,6 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -19,6 +21,8 @@ import (
 )
 
 const (
+	// MaxShown is how many remaining grants a command shows.
+	MaxShown = 10
 	// notedMembers is for how many members that left a group the remaining access is looked up.
 	notedMembers = 10
 	// notedResources is how many resources of one principal are looked at.
@@ -34,8 +38,8 @@ type accessNotes struct {
 	partial bool // whether some access was not looked at, or has no note
 }
 
-// noteShared says on stderr what a principal keeps on a resource and below it through groups, everyone and links.
-func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string) {
+// NoteShared says on stderr what a principal keeps on a resource and below it through groups, everyone and links.
+func NoteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string) {
 	pattern, err := index.ParsePattern(pattern)
 	if err != nil {
 		return
@@ -43,13 +47,13 @@ func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string
 	below, _, _ := strings.Cut(pattern+"/", "/"+index.Wildcard+"/")
 	below = "/" + strings.Trim(below, "/")
 	withAccessNotes(c, cmd, func(r *accessNotes) {
-		r.add(&subject{principal: principal}, below, []string{pattern}, func(s *accessv1.Source) bool {
+		r.add(cli.Holder(principal), below, []string{pattern}, func(s *accessv1.Source) bool {
 			// The output of revoke has the principal's own grants, except those that enter through a link below the resource.
 			entersBelow := len(s.GetLinks()) > 0 && !index.Covers(s.Links[0].GetResourceUri(), pattern) && !index.Covers(pattern, s.GetResourceUri())
 			return s.GetEveryone() || len(s.GetGroups()) > 0 || entersBelow
 		})
-		if strings.HasPrefix(principal, groupPrefix) { // its members have what everyone has, and it does not
-			r.add(&subject{everyone: true}, below, []string{pattern}, func(*accessv1.Source) bool { return true })
+		if strings.HasPrefix(principal, fsm.GroupPrefix) { // its members have what everyone has, and it does not
+			r.add(fsm.Everyone, below, []string{pattern}, func(*accessv1.Source) bool { return true })
 		}
 	})
 }
@@ -58,15 +62,15 @@ func noteShared(c *api.Connection, cmd *cobra.Command, principal, pattern string
 func NoteRemaining(c *api.Connection, cmd *cobra.Command, group string, members []string) {
 	withAccessNotes(c, cmd, func(r *accessNotes) {
 		var places []string
-		below := cmp.Or(scopeOfGroup(r.ctx, c, group), "/")
-		for _, h := range r.holdings(&subject{principal: group}, below) {
+		below := cmp.Or(c.ScopeOfGroup(r.ctx, group), "/")
+		for _, h := range r.holdings(cli.Holder(group), below) {
 			places = append(places, h.GetResourceUri())
 		}
 		if len(places) == 0 {
 			return
 		}
 		for _, member := range members[:min(len(members), notedMembers)] {
-			r.add(&subject{principal: member}, below, places, func(s *accessv1.Source) bool {
+			r.add(cli.Holder(member), below, places, func(s *accessv1.Source) bool {
 				return len(s.GetGroups()) == 0 || s.GetGroups()[0] != group // a membership that has yet to expire is no other way
 			})
 		}
@@ -90,9 +94,9 @@ func withAccessNotes(c *api.Connection, cmd *cobra.Command, collect func(*access
 }
 
 // holdings returns where a principal has any permission on a resource and below it, also on conditions.
-func (r *accessNotes) holdings(who *subject, below string) []*accessv1.Holder {
-	answer, err := accessOf(r.c).ListResources(r.ctx, &accessv1.ListResourcesRequest{
-		ProjectName: r.c.Project, PrincipalId: who.principal, Everyone: who.everyone, Below: below,
+func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder {
+	answer, err := r.c.Access().ListResources(r.ctx, &accessv1.ListResourcesRequest{
+		ProjectName: r.c.Project, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below,
 		IncludeSources: true, IncludeConditional: true, AcceptClosedResources: true,
 		Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(notedResources)}, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	})
@@ -103,27 +107,27 @@ func (r *accessNotes) holdings(who *subject, below string) []*accessv1.Holder {
 }
 
 // add notes the wanted grants that give a principal access on or below any of the places.
-func (r *accessNotes) add(who *subject, below string, places []string, isWanted func(*accessv1.Source) bool) {
+func (r *accessNotes) add(who cli.Holder, below string, places []string, isWanted func(*accessv1.Source) bool) {
 	for _, h := range r.holdings(who, below) {
 		if !slices.ContainsFunc(places, func(place string) bool { _, meet := index.Meet(place, h.GetResourceUri()); return meet }) {
 			continue
 		}
-		if isRedacted(h) {
-			r.note(who, redactedAccess(h))
+		if IsRedacted(h) {
+			r.note(who, Redacted(h))
 		}
 		for _, s := range h.GetSources() {
-			s.Everyone = s.GetEveryone() && !who.everyone // which the note says
+			s.Everyone = s.GetEveryone() && !who.GetEveryone() // which the note says
 			if isWanted(s) {
-				r.note(who, source(r.c, s))
+				r.note(who, Describe(r.c, s))
 			}
 		}
 	}
 }
 
-func (r *accessNotes) note(who *subject, access string) {
+func (r *accessNotes) note(who cli.Holder, access string) {
 	switch note := fmt.Sprintf("%s still has %s", who, access); {
 	case slices.Contains(r.notes, note):
-	case len(r.notes) == shownKept:
+	case len(r.notes) == MaxShown:
 		r.partial = true
 	default:
 		r.notes = append(r.notes, note)

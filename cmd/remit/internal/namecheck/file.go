@@ -1,4 +1,4 @@
-package access
+package namecheck
 
 import (
 	"cmp"
@@ -137,7 +137,7 @@ func (r *review) holders() {
 			return cli.Names(answer.GetGroups()), answer.GetPagination(), err
 		})
 		for _, name := range slices.Concat(names, r.Groups) {
-			groups[strings.TrimPrefix(name, groupPrefix)] = true
+			groups[strings.TrimPrefix(name, fsm.GroupPrefix)] = true
 		}
 		checksGroups, isAll = err == nil || api.IsDenied(err), all // a tenant's key can get its own
 	}
@@ -149,11 +149,11 @@ func (r *review) holders() {
 		if who == "" || who == fsm.Everyone || done[who] {
 			continue
 		}
-		short, isGroup := strings.CutPrefix(who, groupPrefix)
+		short, isGroup := strings.CutPrefix(who, fsm.GroupPrefix)
 		isListed := isAll && api.ScopeInName(who) == catalogue.Unscoped // the list has no scoped groups
 		if checksGroups && !isGroup && !groups[short] && !isListed && !asked[who] && unlistedNames.spend() {
 			asked[who] = true
-			if exists, _ := r.hasGroup(groupPrefix + who); exists { // a warning is optional
+			if exists, _ := r.hasGroup(fsm.GroupPrefix + who); exists { // a warning is optional
 				groups[short] = true
 			}
 		}
@@ -181,7 +181,7 @@ func (r *review) holders() {
 				near = catalogue.NewSuggestions(maps.Keys(groups))
 			}
 			if meant := near.Nearest(short); meant != "" {
-				warning += "; did you mean " + cli.Apart(groupPrefix+meant, who) + "?"
+				warning += "; did you mean " + cli.Apart(fsm.GroupPrefix+meant, who) + "?"
 			}
 		}
 		r.warn(use.Principal, warning)
@@ -253,7 +253,7 @@ func (r *review) principals() {
 			continue
 		}
 		done[who.Name] = true
-		found, err := r.access.Search(r.ctx, &accessv1.SearchRequest{ProjectName: r.c.Project, Search: strings.TrimPrefix(who.Name, groupPrefix)})
+		found, err := r.access.Search(r.ctx, &accessv1.SearchRequest{ProjectName: r.c.Project, Search: strings.TrimPrefix(who.Name, fsm.GroupPrefix)})
 		known := slices.Concat(found.GetPrincipals(), found.GetGroups())
 		if err != nil || slices.Contains(known, who.Name) {
 			continue
@@ -306,7 +306,7 @@ func (r *review) checkPattern(use Use) (at Mention, warning string) {
 	at = use.Resource
 	switch isNew, alike := r.lookAround(use); {
 	case len(alike) > 0:
-		at.Name = firstSegments(at.Name, strings.Count(alike[0], "/"))
+		at.Name = FirstSegments(at.Name, strings.Count(alike[0], "/"))
 		return at, r.alike("resource", at, Mention{Name: alike[0]})
 	case isNew:
 		return at, nameWarning("resource", at.Name, "")

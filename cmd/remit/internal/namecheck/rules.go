@@ -1,4 +1,5 @@
-package access
+// Package namecheck warns about names that are valid but probably mistakes, such as a new principal that looks like an existing one.
+package namecheck
 
 import (
 	"context"
@@ -8,11 +9,12 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
-// This file has the rules for names that are valid, but probably a mistake. Commands about one name and commands that read a file
-// look names up in different ways, and check them here. Each rule returns its warning, or "".
+// Commands about one name and commands that read a file look names up in different ways, and share the rules in this file. Each rule
+// returns its warning, or "".
 
 // inQuotationMarks is a name between marks that a word processor has put there, or that cmd.exe does not take for such.
 var inQuotationMarks = regexp.MustCompile(`^["'“”„‟‘’‚‛«»‹›].*["'“”„‟‘’‚‛«»‹›]$`)
@@ -50,9 +52,9 @@ func nameWarning(kind, name, everyone string) string {
 
 // groupWarning is about a principal that may be meant for a group, and is not. Exists says whether there is a group of its name.
 func groupWarning(ctx context.Context, c *api.Connection, principal string, exists bool) string {
-	switch isGroup := strings.HasPrefix(principal, groupPrefix); {
+	switch isGroup := strings.HasPrefix(principal, fsm.GroupPrefix); {
 	case exists && !isGroup:
-		return fmt.Sprintf("this refers to a principal named %s, not to %s", cli.Name(principal), cli.Name(GroupName(principal)))
+		return fmt.Sprintf("this refers to a principal named %s, not to %s", cli.Name(principal), cli.Name(cli.GroupName(principal)))
 	case !exists && isGroup:
 		if provider, err := c.ProviderOf(ctx, principal); provider == "" && err == nil { // otherwise tokens bring it
 			return fmt.Sprintf("%s does not exist in remit: this applies only to checks that name the group", cli.Name(principal))

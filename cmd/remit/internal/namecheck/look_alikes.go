@@ -1,14 +1,17 @@
-package access
+package namecheck
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -32,9 +35,8 @@ func warnOfName(cmd *cobra.Command, kind, name string, alike []string) {
 	}
 }
 
-// lookAlikeNames bounds how far a command looks for names that look like a new one. It does so only
-// to warn.
-const lookAlikeNames = 1000
+// MaxNames is how many names a command reads at most in search of look-alikes.
+const MaxNames = 1000
 
 // A NameSearch lists a page of the names that hold a text.
 type NameSearch func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error)
@@ -56,7 +58,7 @@ func WarnOfLookAlikes(c *api.Connection, cmd *cobra.Command, kind, name, present
 // lookAlikes returns the names that look like one, and whether that one exists. In a project so large that the node ends a page before
 // it is full, it does not ask for the rest.
 func lookAlikes(ctx context.Context, name, present string, search NameSearch) (alike []string, known bool) {
-	part := api.Paging{Limit: lookAlikeNames}
+	part := api.Paging{Limit: MaxNames}
 	_, _ = part.Each(func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		found, next, err := search(ctx, strings.TrimSpace(name), page)
 		for _, other := range found {
@@ -88,9 +90,9 @@ func principalsIn(c *api.Connection, scope string) NameSearch {
 		if isRead {
 			return names, nil, nil
 		}
-		answer, err := accessOf(c).ListHolders(ctx, &accessv1.ListHoldersRequest{
+		answer, err := c.Access().ListHolders(ctx, &accessv1.ListHoldersRequest{
 			ProjectName: c.Project, ResourceUri: scope, IncludeBelow: true, ExpandGroups: true, Stored: true, AcceptClosedResources: true,
-			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(lookAlikeNames))},
+			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(MaxNames))},
 		})
 		for _, h := range answer.GetHolders() {
 			names = append(names, h.GetPrincipalId())
@@ -98,15 +100,15 @@ func principalsIn(c *api.Connection, scope string) NameSearch {
 				names = append(names, s.GetGroups()...)
 			}
 		}
-		names, isRead = sorted(names), true
+		names, isRead = cli.Distinct(names), true
 		return names, nil, err
 	}
 }
 
 // principalsNear searches the principals that could be taken for that of a grant: those of its tenant, if a scoped name tells which
 // that is, and otherwise all.
-func principalsNear(c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, r *rights) NameSearch {
-	for _, name := range append(slices.Clone(r.roles), principal) {
+func principalsNear(c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, roles []string) NameSearch {
+	for _, name := range append(slices.Clone(roles), principal) {
 		if scope := api.ScopeInName(name); scope != "" {
 			return principalsIn(c, scope)
 		}
@@ -126,7 +128,7 @@ func WarnOfNewGroup(c *api.Connection, cmd *cobra.Command, name string) {
 	}
 	WarnOfLookAlikes(c, cmd, "group", name, "",
 		func(ctx context.Context, _ string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
-			answer, err := accessOf(c).ListScopedGroups(ctx, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope, Pagination: page})
+			answer, err := c.Access().ListScopedGroups(ctx, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope, Pagination: page})
 			return cli.Names(answer.GetGroups()), answer.GetPagination(), err
 		})
 }
@@ -148,14 +150,14 @@ func HintAtAlike(c *api.Connection, cmd *cobra.Command, names ...string) {
 		cmd.PrintErrln("hint: to refer to everyone, use --everyone instead of a name")
 		return
 	}
-	hintInScope(c, cmd, "", names)
+	HintInScope(c, cmd, "", names)
 }
 
 // HintAtMembers is HintAtAlike for principals that are not in a group.
 func HintAtMembers(c *api.Connection, cmd *cobra.Command, group string, members []string) {
 	scope := api.ScopeInName(group)
-	hintInScope(c, cmd, scope, members)
-	if len(members) == 1 && strings.HasPrefix(members[0], groupPrefix) {
+	HintInScope(c, cmd, scope, members)
+	if len(members) == 1 && strings.HasPrefix(members[0], fsm.GroupPrefix) {
 		ctx, cancel := api.Aside(cmd.Context())
 		defer cancel()
 		if meant := c.FullNames(ctx, members[0], scope); len(meant) > 0 {
@@ -164,7 +166,8 @@ func HintAtMembers(c *api.Connection, cmd *cobra.Command, group string, members 
 	}
 }
 
-func hintInScope(c *api.Connection, cmd *cobra.Command, scope string, names []string) {
+// HintInScope is HintAtAlike with principals compared only with those of a scope, unless that is empty.
+func HintInScope(c *api.Connection, cmd *cobra.Command, scope string, names []string) {
 	eachUnknown(c, cmd, scope, names, func(name string, alike []string) {
 		for _, other := range alike {
 			cmd.PrintErrf("hint: %s looks like %s: did you mean that?\n", cli.Apart(name, other), cli.Apart(other, name))
@@ -183,11 +186,11 @@ func eachUnknown(c *api.Connection, cmd *cobra.Command, scope string, names []st
 		switch isPath := strings.HasPrefix(name, "/"); {
 		case name == "", !isPath && isInUse(ctx, c, name):
 			continue
-		case isPath && !hasLookAlike(ctx, c, name):
+		case isPath && !HasLookAlike(ctx, c, name):
 		case scope != "" && !isPath:
 			known, _, _ = inScope(ctx, name, nil)
 		default:
-			found, _ := accessOf(c).Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
+			found, _ := c.Access().Search(ctx, &accessv1.SearchRequest{ProjectName: c.Project, Search: name})
 			known = slices.Concat(found.GetPrincipals(), found.GetGroups(), found.GetResourceUris())
 		}
 		if !slices.Contains(known, name) {
@@ -203,9 +206,96 @@ func isInUse(ctx context.Context, c *api.Connection, principal string) bool {
 	return len(held.GetAssignments()) > 0 || isMember(ctx, c, principal)
 }
 
-// hasLookAlike reports whether a search may find a resource that looks like this one. The node looks only at its siblings for that.
-func hasLookAlike(ctx context.Context, c *api.Connection, uri string) bool {
+// HasLookAlike reports whether a search may find a resource that looks like this one. The node looks only at its siblings for that.
+func HasLookAlike(ctx context.Context, c *api.Connection, uri string) bool {
 	around, err := permissionsv1.NewPermissionsServiceClient(c.Node()).GetUserPermissionsAndRolesOnResource(ctx,
 		&permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{ProjectName: c.Project, Everyone: true, ResourceUri: uri, IncludeLookAlikes: true})
 	return err != nil || len(around.GetLookAlikes()) > 0
+}
+
+// WarnOfGroup warns if a new grant or member may be meant for a group, and is not. On is the resource of the grant, or the scope of the
+// group that gets the member.
+func WarnOfGroup(c *api.Connection, cmd *cobra.Command, principal, on string) {
+	ctx, cancel := api.Aside(cmd.Context())
+	defer cancel()
+	_, err := c.Access().GetGroup(ctx, &accessv1.GetGroupRequest{ProjectName: c.Project, Name: cli.GroupName(principal)})
+	found, err := cli.Exists(err)
+	warning := ""
+	if err == nil {
+		warning = groupWarning(ctx, c, principal, found)
+	}
+	if strings.HasPrefix(principal, fsm.GroupPrefix) && !found && (warning != "" || api.IsDenied(err)) {
+		if meant := c.FullNames(ctx, principal, on); len(meant) > 0 {
+			warning = cmp.Or(warning, "this key is not allowed to see whether "+cli.Name(principal)+" exists") + "; " + api.DidYouMean(meant)
+		}
+	}
+	warn(cmd, warning)
+}
+
+// isMember reports whether a principal is in a group, as far as the key may see.
+func isMember(ctx context.Context, c *api.Connection, principal string) bool {
+	if c.Project == api.AdminProject {
+		return false
+	}
+	in, _ := api.Collect(ctx, api.First(1), c.Access().ListGroups, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: principal})
+	return len(in.GetGroups()) > 0
+}
+
+// WarnOfGrant warns of what is probably a mistake in a grant: a new principal or resource
+// that looks like another one, and a key outside of remit admin.
+func WarnOfGrant(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, principal, uri string, roles []string) {
+	ctx, cancel := api.Aside(cmd.Context())
+	defer cancel()
+	warn(cmd, keyWarning(ctx, c, principal))
+	if c.Output == cli.AsJSON {
+		return
+	}
+	if c.Project != api.AdminProject {
+		WarnOfGroup(c, cmd, principal, uri)
+	}
+	if HasNoGrants(c, ctx, client, principal) && !isMember(ctx, c, principal) {
+		WarnOfLookAlikes(c, cmd, "principal", principal, "", principalsNear(c, client, principal, roles))
+	}
+	around, _ := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
+		ProjectName: c.Project, UserId: principal, ResourceUri: uri, IncludeLookAlikes: true,
+	})
+	for _, other := range around.GetLookAlikes() {
+		warnOfName(cmd, "resource", FirstSegments(uri, strings.Count(other, "/")), []string{other})
+	}
+	if len(around.GetLookAlikes()) == 0 {
+		warnOfName(cmd, "resource", uri, nil)
+	}
+}
+
+// FirstSegments is the beginning of a resource's path.
+func FirstSegments(uri string, n int) string {
+	segments := strings.Split(uri, "/") // the first one is empty
+	return strings.Join(segments[:min(n+1, len(segments))], "/")
+}
+
+// HasNoGrants reports whether a principal has no grants, as far as the key may see.
+func HasNoGrants(c *api.Connection, ctx context.Context, client permissionsv1.PermissionsServiceClient, principal string) bool {
+	held, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
+		ProjectName: c.Project, PrincipalId: principal, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
+	})
+	return err == nil && len(held.GetAssignments()) == 0 && held.GetPagination().GetNextCursor() == ""
+}
+
+// WarnOfPaths warns about paths that are valid, but probably mistyped.
+func WarnOfPaths(c *api.Connection, cmd *cobra.Command, uris ...string) {
+	if c.Output == cli.AsJSON {
+		return
+	}
+	for _, uri := range uris {
+		warnOfName(cmd, "resource", uri, nil)
+	}
+}
+
+// SimilarPrincipals returns the principals that look like one without grants. A member of a group is known, and gets none.
+func SimilarPrincipals(ctx context.Context, c *api.Connection, client permissionsv1.PermissionsServiceClient, principal string, roles []string) []string {
+	if isMember(ctx, c, principal) {
+		return nil
+	}
+	alike, _ := lookAlikes(ctx, principal, "", principalsNear(c, client, principal, roles))
+	return alike
 }

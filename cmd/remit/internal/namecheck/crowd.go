@@ -1,4 +1,4 @@
-package access
+package namecheck
 
 import (
 	"github.com/remit-io/remit/server/lookalike"
