@@ -2,7 +2,7 @@ PYTHON ?= python3
 DIST ?= dist
 BIN := .venv/bin
 
-.PHONY: install lint test test-node test-databases package
+.PHONY: install generate lint test test-node test-databases package
 
 install: .venv/installed
 
@@ -12,9 +12,13 @@ install: .venv/installed
 	$(BIN)/pip install --quiet --no-deps --no-build-isolation --editable .
 	touch $@
 
+generate: install
+	$(BIN)/python tools/generate_async.py
+
 lint: install
+	$(BIN)/python tools/generate_async.py --check
 	$(BIN)/ruff check
-	$(BIN)/ruff format --check src tests
+	$(BIN)/ruff format --check src tests tools
 	$(BIN)/mypy
 
 test: install

@@ -1,3 +1,4 @@
+# Code generated from _client.py by `make generate`. DO NOT EDIT.
 """The asyncio client."""
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The synchronous client."""
+"""The synchronous client. After a change, run `make generate` to update the asyncio one."""
 
 from __future__ import annotations
 
@@ -20,7 +20,6 @@ from ._questions import Everyone, Question, Values, Who
 from ._settings import DEFAULT_TIMEOUT, Authority, read_settings
 from ._steps import Steps
 from ._sync_runner import SyncRunner
-from ._sync_sender import SyncSender
 from ._watch import Watch, WatchFilters
 from ._where import Where
 
@@ -68,7 +67,7 @@ class Remit:
     ) -> None:
         settings = read_settings(url, key, project, ca, insecure, timeout)
         self._core = Core(settings, cache, look_up=transport is None)
-        self._runner = PerProcess(lambda: SyncRunner(SyncSender(transport, settings.tls)))
+        self._runner = PerProcess(lambda: SyncRunner(transport, settings.tls))
 
     @property
     def token(self) -> str:

@@ -5,8 +5,11 @@ from concurrent import futures
 from contextlib import suppress
 from typing import TypeVar, cast
 
+import httpx
+
 from ._steps import ClosedError, Follow, Outcome, Send, Sleep, Step, Steps, Wait
 from ._sync_sender import SyncSender
+from ._tls import TlsSource
 
 T = TypeVar("T")
 
@@ -14,8 +17,8 @@ T = TypeVar("T")
 class SyncRunner:
     """The connections and the follower of one process."""
 
-    def __init__(self, sender: SyncSender) -> None:
-        self._sender = sender
+    def __init__(self, transport: httpx.BaseTransport | None, tls: TlsSource) -> None:
+        self._sender = SyncSender(transport, tls)
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self._follower: threading.Thread | None = None
