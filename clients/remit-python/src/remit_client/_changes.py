@@ -10,9 +10,13 @@ from ._questions import Everyone, as_names
 Until: TypeAlias = datetime | timedelta | None
 
 
-def _freeze(change: object, *fields: str) -> None:
-    for field in fields:
-        object.__setattr__(change, field, as_names(getattr(change, field)))
+class _WithNames:
+    """Stores a change's lists of names as tuples."""
+
+    def __post_init__(self) -> None:
+        for field in ("permissions", "roles", "members", "conditions"):
+            if hasattr(self, field):
+                object.__setattr__(self, field, as_names(getattr(self, field)))
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,7 @@ class DeletePermission:
 
 
 @dataclass(frozen=True)
-class CreateRole:
+class CreateRole(_WithNames):
     """Create a role, or replace its permissions and the roles that it includes."""
 
     name: str
@@ -51,12 +55,9 @@ class CreateRole:
     roles: Sequence[str] = ()
     description: str = ""
 
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
-
 
 @dataclass(frozen=True)
-class CreateScopedRole:
+class CreateScopedRole(_WithNames):
     """Create a role that can be used only on or below a resource, its scope, or replace that role's definition.
 
     Other changes take its full name, as does `roles`: see `scoped_name`.
@@ -69,12 +70,9 @@ class CreateScopedRole:
     roles: Sequence[str] = ()
     description: str = ""
 
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
-
 
 @dataclass(frozen=True)
-class UpdateRole:
+class UpdateRole(_WithNames):
     """Replace the description, permissions and included roles of an existing role. Both names are full names."""
 
     name: str
@@ -83,9 +81,6 @@ class UpdateRole:
     new_name: str = ""
     permissions: Sequence[str]  # without a default, because a rename that omits it would empty the role
     roles: Sequence[str] = ()
-
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
 
 
 @dataclass(frozen=True)
@@ -96,18 +91,15 @@ class DeleteRole:
 
 
 @dataclass(frozen=True)
-class SetRoleConditions:
+class SetRoleConditions(_WithNames):
     """Replace the conditions of a role, such as `amount <= 500`. A role without conditions always applies."""
 
     name: str
     conditions: Sequence[str]
 
-    def __post_init__(self) -> None:
-        _freeze(self, "conditions")
-
 
 @dataclass(frozen=True)
-class Grant:
+class Grant(_WithNames):
     """Grant permissions and roles to a principal on a resource and everything below it."""
 
     principal: str | Everyone
@@ -117,12 +109,9 @@ class Grant:
     roles: Sequence[str] = ()
     until: Until = None
 
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
-
 
 @dataclass(frozen=True)
-class Revoke:
+class Revoke(_WithNames):
     """Revoke what a principal was granted on exactly this resource."""
 
     principal: str | Everyone
@@ -130,9 +119,6 @@ class Revoke:
     _: KW_ONLY
     permissions: Sequence[str] = ()
     roles: Sequence[str] = ()
-
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
 
 
 @dataclass(frozen=True)
@@ -165,7 +151,7 @@ class DeleteGroup:
 
 
 @dataclass(frozen=True)
-class AddMembers:
+class AddMembers(_WithNames):
     """Add principals or groups to a group."""
 
     name: str
@@ -173,19 +159,13 @@ class AddMembers:
     _: KW_ONLY
     until: Until = None
 
-    def __post_init__(self) -> None:
-        _freeze(self, "members")
-
 
 @dataclass(frozen=True)
-class RemoveMembers:
+class RemoveMembers(_WithNames):
     """Remove members from a group."""
 
     name: str
     members: Sequence[str]
-
-    def __post_init__(self) -> None:
-        _freeze(self, "members")
 
 
 @dataclass(frozen=True)
@@ -279,7 +259,7 @@ class StartPrincipal:
 
 
 @dataclass(frozen=True)
-class RequireGrant:
+class RequireGrant(_WithNames):
     """A precondition: all of these are granted on exactly this resource. If none is listed, any grant matches."""
 
     principal: str
@@ -288,12 +268,9 @@ class RequireGrant:
     permissions: Sequence[str] = ()
     roles: Sequence[str] = ()
 
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
-
 
 @dataclass(frozen=True)
-class RequireNoGrant:
+class RequireNoGrant(_WithNames):
     """A precondition: none of these is granted on exactly this resource. If none is listed, nothing is."""
 
     principal: str
@@ -301,9 +278,6 @@ class RequireNoGrant:
     _: KW_ONLY
     permissions: Sequence[str] = ()
     roles: Sequence[str] = ()
-
-    def __post_init__(self) -> None:
-        _freeze(self, "permissions", "roles")
 
 
 @dataclass(frozen=True)

@@ -160,18 +160,16 @@ class Core:
         fields |= {"permission": permission, "below": below, "accept_closed_resources": True}
         too_large: RemitError | None = None
         while True:
+            freshness = self._own.freshness(token, consistent)
             try:
-                return (yield from self._read_list(fields, self._own.freshness(token, consistent), deadline))
+                return _where_in((yield from self._read_pages("POST", LIST_RESOURCES, fields, freshness, deadline)))
             except RemitError as error:
-                # An older node rejects this field, so it is sent only when it is needed.
-                if error.reason == "ANSWER_TOO_LARGE" and not too_large:
-                    too_large, fields["accept_paged_closed_resources"] = error, True
-                    continue
                 if too_large and error.reason == "INVALID_BODY":
                     raise too_large from None
-                if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
+                if too_large or error.reason != "ANSWER_TOO_LARGE":
                     raise
-            yield Sleep(FIRST_PAUSE)
+                # An older node rejects this field, so it is sent only when it is needed.
+                too_large, fields["accept_paged_closed_resources"] = error, True
 
     def list_filter(
         self,
@@ -207,20 +205,7 @@ class Core:
 
     def read_pages(self, method: str, path: str, fields: Json, options: ReadOptions) -> Steps[list[Json]]:
         """Return all pages of a list. None is older than the first, whose token therefore stands for the list."""
-        first, deadline = self._begin_read(options)
-        pages: list[Json] = []
-        while not pages or next_cursor(pages[-1]):
-            page = {"limit": PAGE_SIZE, **({"cursor": next_cursor(pages[-1])} if pages else {})}
-            paged = fields | (page if method == "GET" else {"pagination": page})
-            freshness = Freshness(token_in(pages[0])) if pages else first
-            try:
-                pages.append((yield from self._read(path, paged, freshness, deadline, method)))
-            except RemitError as error:
-                if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
-                    raise
-                pages.clear()
-                yield Sleep(FIRST_PAUSE)
-        return pages
+        return self._read_pages(method, path, fields, *self._begin_read(options))
 
     def request(self, call: Call, request_id: str | uuid.UUID | None, options: ReadOptions) -> Steps[Json]:
         """Make a call that may be a read or a write. Headers carry the token, as not every request has the field."""
@@ -315,23 +300,20 @@ class Core:
             self._own.keep(token_in(answer.message))
         return answer.message
 
-    def _read_list(self, fields: Json, freshness: Freshness, deadline: float) -> Steps[Where]:
-        resources: list[str] = []
-        closed: list[str] = []
-        page: Json = {"limit": PAGE_SIZE}
-        while True:
-            message = yield from self._read(LIST_RESOURCES, {**fields, "pagination": page}, freshness, deadline)
-            resources += texts(message, "resource_uris")
-            closed += texts(message, "closed_resources")
-            pagination = field(message, "pagination", dict)
-            if not pagination.get("next_cursor"):
-                break
-            page = {"limit": PAGE_SIZE, "cursor": field(pagination, "next_cursor", str)}
-            freshness = Freshness(token_in(message))  # all pages are of the revision of the first one
-        try:
-            return Where(resources, closed)
-        except InvalidArgumentError as error:
-            raise unexpected("it contains an invalid resource") from error
+    def _read_pages(self, method: str, path: str, fields: Json, first: Freshness, deadline: float) -> Steps[list[Json]]:
+        pages: list[Json] = []
+        while not pages or next_cursor(pages[-1]):
+            page = {"limit": PAGE_SIZE, **({"cursor": next_cursor(pages[-1])} if pages else {})}
+            paged = fields | (page if method == "GET" else {"pagination": page})
+            freshness = Freshness(token_in(pages[0])) if pages else first
+            try:
+                pages.append((yield from self._read(path, paged, freshness, deadline, method)))
+            except RemitError as error:
+                if error.reason != "LIST_EXPIRED" or self._clock() + FIRST_PAUSE >= deadline:
+                    raise
+                pages.clear()
+                yield Sleep(FIRST_PAUSE)
+        return pages
 
     def _begin_read(self, options: ReadOptions) -> tuple[Freshness, float]:
         reject_unknown(options, ReadOptions, "reads")
@@ -418,6 +400,15 @@ def _question_fields(about: Json, permission: str, resource: str) -> Json:
             f"invalid resource {resource!r}: expected a str such as '/documents/7', or pass key= to filter()"
         )
     return {**about, "permission": permission, "resource_uri": resource}
+
+
+def _where_in(pages: list[Json]) -> Where:
+    resources = [uri for page in pages for uri in texts(page, "resource_uris")]
+    closed = [uri for page in pages for uri in texts(page, "closed_resources")]
+    try:
+        return Where(resources, closed)
+    except InvalidArgumentError as error:
+        raise unexpected("it contains an invalid resource") from error
 
 
 def _description_in(message: Json) -> ResourceDescription:
