@@ -1,5 +1,4 @@
-import { type Answer, field, isObject, isObjects, isString, isStrings } from './answer.js';
-import type { Limits } from './attempts.js';
+import { type Answer, field, isObject, isObjects, isString } from './answer.js';
 import { type Change, changeFields, type Grant, rejectMisplaced, type Revocation } from './changes.js';
 import { dryRun, type DryRunOptions, type Effect } from './effect.js';
 import { hasReason, invalid, numbered, type RemitError } from './errors.js';
@@ -21,7 +20,7 @@ import type {
   WhereOptions,
   WriteOptions,
 } from './options.js';
-import { getPages, recordsOf } from './pages.js';
+import { getPages, postPages, recordsOf, stringsOf } from './pages.js';
 import { Queries } from './queries.js';
 import { batchCheck, check, filter, type QuestionFields } from './questions.js';
 import { rawRequest, type RequestOptions } from './raw.js';
@@ -34,7 +33,6 @@ import { quote } from './text.js';
 import type { HttpMethod } from './transport.js';
 import { startWatch, type Watch, type WatchOptions } from './watch.js';
 
-const pageLimit = 1000;
 const describedPerCall = 100;
 
 /** One check in a call to `Remit.checkMany`. */
@@ -145,12 +143,7 @@ export class Remit extends Queries {
       permission: name(permission, 'permission'),
       below: options.below,
     };
-    const answer = await this.#session.read(
-      'access-service/v1/list-filter',
-      request,
-      options,
-      this.#session.begin(options),
-    );
+    const answer = await this.#session.read('access-service/v1/list-filter', request, options);
     return { expression: parseExpression(field(answer, 'filter', isObject)), token: field(answer, 'token', isString) };
   }
 
@@ -171,11 +164,13 @@ export class Remit extends Queries {
     for (let tooLarge: RemitError | undefined; ;) {
       try {
         // An older node rejects this field, so it is sent only when it is needed.
-        return await this.#list({ ...question, accept_paged_closed_resources: tooLarge && true }, options, limits);
+        const body = { ...question, accept_closed_resources: true, accept_paged_closed_resources: tooLarge && true };
+        const pages = await postPages(this.#session, 'access-service/v1/resources', body, options, limits);
+        return new ResourceList(stringsOf(pages, 'resource_uris'), stringsOf(pages, 'closed_resources'));
       } catch (error) {
         if (tooLarge && hasReason(error, 'INVALID_BODY')) throw tooLarge;
-        if (!tooLarge && hasReason(error, 'ANSWER_TOO_LARGE')) tooLarge = error;
-        else if (!hasReason(error, 'LIST_EXPIRED') || performance.now() >= limits.deadline) throw error;
+        if (tooLarge || !hasReason(error, 'ANSWER_TOO_LARGE')) throw error;
+        tooLarge = error;
       }
     }
   }
@@ -306,20 +301,6 @@ export class Remit extends Queries {
   /** Closes the connections. Subsequent calls fail. A process can exit without calling it. */
   close(): void {
     this.#session.close();
-  }
-
-  async #list(question: object, options: QuestionOptions, limits: Limits): Promise<ResourceList> {
-    const resources: string[][] = [];
-    const closed: string[][] = [];
-    let cursor: string | undefined;
-    do {
-      const body = { ...question, accept_closed_resources: true, pagination: { limit: pageLimit, cursor } };
-      const page = await this.#session.read('access-service/v1/resources', body, options, limits);
-      resources.push(field(page, 'resource_uris', isStrings));
-      closed.push(field(page, 'closed_resources', isStrings));
-      cursor = field(field(page, 'pagination', isObject), 'next_cursor', isString);
-    } while (cursor !== '');
-    return new ResourceList(resources.flat(), closed.flat());
   }
 
   async #scoped(kind: 'roles' | 'groups', scope: string, options: ReadOptions): Promise<Answer[]> {

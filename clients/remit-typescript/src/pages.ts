@@ -1,5 +1,5 @@
 // Reads all pages of a list, within one deadline.
-import { type Answer, field, isObject, isObjects, isString } from './answer.js';
+import { type Answer, field, isObject, isObjects, isString, isStrings } from './answer.js';
 import type { Limits } from './attempts.js';
 import { hasReason } from './errors.js';
 import type { ReadOptions } from './options.js';
@@ -26,10 +26,15 @@ export function getPages(
   );
 }
 
-export function postPages(session: Session, path: string, body: object, options: ReadOptions): Promise<Pages> {
-  const limits = session.begin(options);
+export function postPages(
+  session: Session,
+  path: string,
+  body: object,
+  options: ReadOptions,
+  limits = session.begin(options),
+): Promise<Pages> {
   return allPages(options, limits, (cursor, freshness) =>
-    session.read(path, { ...body, pagination: { limit: 1000, cursor } }, freshness, limits),
+    session.read(path, { ...body, pagination: { limit: 1000, cursor: cursor || undefined } }, freshness, limits),
   );
 }
 
@@ -61,6 +66,10 @@ export function cursorOf(page: Answer): string {
 
 export function recordsOf(pages: readonly Answer[], name: string): Answer[] {
   return pages.flatMap((page) => field(page, name, isObjects));
+}
+
+export function stringsOf(pages: readonly Answer[], name: string): string[] {
+  return pages.flatMap((page) => field(page, name, isStrings));
 }
 
 export function listingOf<T>(pages: Pages, name: string, convert: (record: Answer) => T): Listing<T> {

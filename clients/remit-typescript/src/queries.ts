@@ -8,7 +8,7 @@ import {
   type ResourceGrants,
   type StoredGrant,
 } from './access.js';
-import { field, isObject, isString, isStrings, optional } from './answer.js';
+import { field, isObject, isString, optional } from './answer.js';
 import {
   type Group,
   type Member,
@@ -30,7 +30,7 @@ import type {
   RolesOptions,
   WhoOptions,
 } from './options.js';
-import { getPages, type Listing, listingOf, type Pages, postPages } from './pages.js';
+import { getPages, type Listing, listingOf, type Pages, postPages, stringsOf } from './pages.js';
 import { valid } from './resource.js';
 import { validScope } from './scopes.js';
 import type { Session } from './session.js';
@@ -60,7 +60,7 @@ export abstract class Queries {
     const pages = await this.#holders(resource, fields, options);
     return {
       ...listingOf(pages, 'holders', parseHolder),
-      unresolvedGroups: [...new Set(pages.flatMap((page) => field(page, 'unresolved_groups', isStrings)))],
+      unresolvedGroups: [...new Set(stringsOf(pages, 'unresolved_groups'))],
       closedResource: optional(pages[0], 'closed_resource', isString) || undefined,
       redacted: pages.some((page) => page.redacted === true),
     };
@@ -74,12 +74,7 @@ export abstract class Queries {
     options: QuestionOptions = {},
   ): Promise<Explanation> {
     const body = { ...about(subject, resource, options), permission: name(permission, 'permission') };
-    const answer = await this.#session.read(
-      `${accessService}/explanation`,
-      body,
-      options,
-      this.#session.begin(options),
-    );
+    const answer = await this.#session.read(`${accessService}/explanation`, body, options);
     return parseExplanation(answer, (body.acting ?? body).principal_id ?? everyone, body.acting?.actor_id);
   }
 
@@ -88,7 +83,7 @@ export abstract class Queries {
     const body = about(subject, resource, options);
     const pages = await postPages(this.#session, `${accessService}/held-permissions`, body, options);
     return {
-      items: pages.flatMap((page) => field(page, 'permissions', isStrings)),
+      items: stringsOf(pages, 'permissions'),
       token: field(pages[0], 'token', isString),
     };
   }
@@ -127,7 +122,7 @@ export abstract class Queries {
   /** Returns a role by its full name, or fails with `ROLE_NOT_FOUND`. */
   async role(role: string, options: ReadOptions = {}): Promise<Role & { token: string }> {
     const path = `${permissionsService}/roles/${pathSegment(role, 'role')}`;
-    const answer = await this.#session.get(path, {}, options, this.#session.begin(options));
+    const answer = await this.#session.get(path, {}, options);
     return { ...parseRole(answer), token: field(answer, 'token', isString) };
   }
 
@@ -141,7 +136,7 @@ export abstract class Queries {
   /** Returns a group by its full name, or fails with `GROUP_NOT_FOUND`. */
   async group(group: string, options: ReadOptions = {}): Promise<Group & { token: string }> {
     const path = `${accessService}/groups/${pathSegment(group, 'group')}`;
-    const answer = await this.#session.get(path, {}, options, this.#session.begin(options));
+    const answer = await this.#session.get(path, {}, options);
     return { ...parseGroup(field(answer, 'group', isObject)), token: field(answer, 'token', isString) };
   }
 

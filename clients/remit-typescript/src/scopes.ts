@@ -1,5 +1,5 @@
 // Scoped roles and groups: their full names, and what the lists of them return.
-import { type Answer, field, isObject, isObjects, isString, isStrings } from './answer.js';
+import { type Answer, field, isObject, isString, isStrings, namesOf } from './answer.js';
 import { invalid, type RemitError } from './errors.js';
 import { valid } from './resource.js';
 import { quote } from './text.js';
@@ -66,7 +66,6 @@ export function roleOf(record: Answer): ScopedRole {
 export function contentOf(record: Answer): Pick<ScopedRole, 'permissions' | 'roles'> {
   const included = isObject(record.included_roles) ? record.included_roles : { roles: [], permissions: [] };
   const inherited = new Set(field(included, 'permissions', isStrings));
-  const all = field(record, 'permissions', isObjects).map((permission) => field(permission, 'name', isString));
-  const permissions = all.filter((name) => !inherited.has(name));
+  const permissions = namesOf(record, 'permissions').filter((name) => !inherited.has(name));
   return { permissions, roles: field(included, 'roles', isStrings) };
 }

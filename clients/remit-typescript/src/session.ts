@@ -81,13 +81,18 @@ export class Session {
     return results;
   }
 
-  /** Asks a node, without the cache. */
-  read(path: string, body: object, options: ReadOptions, limits: Limits): Promise<Answer> {
+  /** Asks a node, without the cache. Pass `limits` if the call has several requests. */
+  read(path: string, body: object, options: ReadOptions, limits = this.begin(options)): Promise<Answer> {
     return this.#ask(path, body, freshnessOf(options, this.#token), limits);
   }
 
   /** Like `read`, for a call that takes its fields as a query. */
-  get(path: string, query: Record<string, string>, options: ReadOptions, limits: Limits): Promise<Answer> {
+  get(
+    path: string,
+    query: Record<string, string>,
+    options: ReadOptions,
+    limits = this.begin(options),
+  ): Promise<Answer> {
     return this.#ask(path, query, freshnessOf(options, this.#token), limits, 'GET');
   }
 
