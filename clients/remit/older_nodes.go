@@ -9,26 +9,20 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
-func linksUnsupported() *Error {
-	return &Error{Code: codes.Unimplemented, Reason: LinksUnsupported,
-		Message: "the node runs an older release that does not support links or display names: upgrade every node"}
-}
-
-func listFiltersUnsupported() *Error {
-	return &Error{Code: codes.Unimplemented, Reason: ListFiltersUnsupported,
-		Message: "the node runs an older release that does not support list filters: upgrade every node"}
-}
-
-func scopesUnsupported() *Error {
-	return &Error{Code: codes.Unimplemented, Reason: ScopesUnsupported,
-		Message: "the node runs an older release that does not support scopes: upgrade every node"}
-}
-
-// optionIgnored is the error for a response that does not confirm an option, and so means something else.
-func optionIgnored(feature string) *Error {
-	return &Error{Code: codes.Unimplemented, Reason: "UNIMPLEMENTED",
+// unsupported is the error for a feature that a node is too old for.
+func unsupported(reason, feature string) *Error {
+	return &Error{Code: codes.Unimplemented, Reason: reason,
 		Message: "the node runs an older release that does not support " + feature + ": upgrade every node"}
 }
+
+func linksUnsupported() *Error { return unsupported(LinksUnsupported, "links or display names") }
+
+func listFiltersUnsupported() *Error { return unsupported(ListFiltersUnsupported, "list filters") }
+
+func scopesUnsupported() *Error { return unsupported(ScopesUnsupported, "scopes") }
+
+// optionIgnored is the error for a response that does not confirm an option, and so means something else.
+func optionIgnored(feature string) *Error { return unsupported("UNIMPLEMENTED", feature) }
 
 // explainOlderNode replaces the error of a node that does not know a change, and so reports it as empty.
 func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
@@ -46,9 +40,9 @@ func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
 }
 
 // explainUnknownMethod replaces the error of a node that does not know a call.
-func explainUnknownMethod(err *Error, unsupported func() *Error) *Error {
+func explainUnknownMethod(err *Error, explained func() *Error) *Error {
 	if err.Code == codes.Unimplemented {
-		return unsupported()
+		return explained()
 	}
 	return err
 }

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -253,27 +252,15 @@ func (c *Client) Where(ctx context.Context, who Subject, permission string, opti
 		return List{}, &Error{Code: codes.InvalidArgument, Reason: "INCOMPLETE_REQUEST", Message: "permission is required, such as document.read"}
 	}
 	o := questionOptionsOf(options)
-	r := c.reading(o)
-	var list List
-	for cursor := ""; ; {
-		request := &accessv1.ListResourcesRequest{
-			ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values, AcceptClosedResources: true,
-			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(100)), Cursor: &cursor}, AcceptPagedClosedResources: true,
-			Parents: linkMessages(o.parents),
-		}
-		request.PrincipalId, request.Everyone, request.Acting = who.fields()
-		page := new(accessv1.ListResourcesResponse)
-		err := r.ask(ctx, accessv1.AccessService_ListResources_FullMethodName, request, &request.Consistency, &request.Token, page)
-		switch {
-		case err != nil && err.Reason == "LIST_EXPIRED" && cursor != "":
-			list, cursor = List{}, ""
-			continue
-		case err != nil:
-			return List{}, err
-		}
-		list.Resources, list.Closed = append(list.Resources, page.ResourceUris...), append(list.Closed, page.ClosedResources...)
-		if cursor = page.Pagination.GetNextCursor(); cursor == "" {
-			return list, nil
-		}
+	request := &accessv1.ListResourcesRequest{
+		ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values, Parents: linkMessages(o.parents),
+		AcceptClosedResources: true, AcceptPagedClosedResources: true,
 	}
+	request.PrincipalId, request.Everyone, request.Acting = who.fields()
+	pages, err := readPages[accessv1.ListResourcesResponse](ctx, c.reading(o), accessv1.AccessService_ListResources_FullMethodName, request, pageSize)
+	var list List
+	for _, p := range pages {
+		list.Resources, list.Closed = append(list.Resources, p.ResourceUris...), append(list.Closed, p.ClosedResources...)
+	}
+	return list, asError(err)
 }

@@ -94,7 +94,7 @@ func (c *Client) Apply(ctx context.Context, changes []Change, options ...WriteOp
 	}
 	for i, result := range answer.GetResults() {
 		// To continue it here would also remove what later changes of the transaction have granted.
-		if method := unfinished(result); method != "" {
+		if method, _, more := batchOf(result); more {
 			failed = &Error{Code: codes.FailedPrecondition, Reason: RemovalIncomplete, Message: fmt.Sprintf(
 				"the transaction was applied, but change %d was too large to finish: call %s for the rest", i+1, method)}
 			return "", failed.with("change", strconv.Itoa(i+1))
@@ -103,19 +103,20 @@ func (c *Client) Apply(ctx context.Context, changes []Change, options ...WriteOp
 	return answer.GetToken(), asError(failed)
 }
 
-// unfinished names the method that continues a removal or move, if more remains.
-func unfinished(result *changesv1.Result) string {
-	switch {
-	case result.GetRemovePrincipal().GetMore():
-		return "RemovePrincipal"
-	case result.GetRemovePrincipalFromResource().GetMore():
-		return "RemovePrincipalFromResource"
-	case result.GetRemoveResource().GetMore():
-		return "RemoveResource"
-	case result.GetMoveResource().GetMore():
-		return "MoveResource"
+// batchOf reads the result of a removal or move, and names the method that continues it. An older node returns no
+// count for a repeated request, and then does not know whether more remains.
+func batchOf(result *changesv1.Result) (method string, counted, more bool) {
+	switch r := result.GetResult().(type) {
+	case *changesv1.Result_RemovePrincipal:
+		return "RemovePrincipal", r.RemovePrincipal.Removed != nil, r.RemovePrincipal.More
+	case *changesv1.Result_RemovePrincipalFromResource:
+		return "RemovePrincipalFromResource", r.RemovePrincipalFromResource.Removed != nil, r.RemovePrincipalFromResource.More
+	case *changesv1.Result_RemoveResource:
+		return "RemoveResource", r.RemoveResource.Removed != nil, r.RemoveResource.More
+	case *changesv1.Result_MoveResource:
+		return "MoveResource", r.MoveResource.Moved != nil, r.MoveResource.More
 	}
-	return ""
+	return "", false, false
 }
 
 // apply makes one call, which changes about so many grants.
@@ -143,46 +144,34 @@ func (c *Client) apply(ctx context.Context, w *write, size int, changes ...*chan
 // RemovePrincipal removes all grants and memberships of a principal, for example to offboard a user. Large
 // removals run in batches, each with its own timeout.
 func (c *Client) RemovePrincipal(ctx context.Context, principal string, options ...WriteOption) (token string, err error) {
-	return c.inParts(ctx, options, RemovePrincipal{principal}.message(), func(r *changesv1.Result) bool {
-		part := r.GetRemovePrincipal()
-		return part != nil && part.Removed != nil && !part.More
-	})
+	return c.inParts(ctx, options, RemovePrincipal{principal})
 }
 
 // RemovePrincipalFromResource removes a principal from one tenant: its grants on and below a resource, and its
 // memberships in the groups whose scope is there. Large removals run in batches.
 func (c *Client) RemovePrincipalFromResource(ctx context.Context, principal, resource string, options ...WriteOption) (token string, err error) {
-	return c.inParts(ctx, options, RemovePrincipalFromResource{principal, resource}.message(), func(r *changesv1.Result) bool {
-		part := r.GetRemovePrincipalFromResource()
-		return part != nil && part.Removed != nil && !part.More
-	})
+	return c.inParts(ctx, options, RemovePrincipalFromResource{principal, resource})
 }
 
 // RemoveResource removes all grants, links and display names on and below a resource, and deletes the roles and
 // groups whose scope is there. Call it when you delete the resource. Large removals run in batches.
 func (c *Client) RemoveResource(ctx context.Context, resource string, options ...WriteOption) (token string, err error) {
-	return c.inParts(ctx, options, RemoveResource{resource}.message(), func(r *changesv1.Result) bool {
-		part := r.GetRemoveResource()
-		return part != nil && part.Removed != nil && !part.More
-	})
+	return c.inParts(ctx, options, RemoveResource{resource})
 }
 
 // MoveResource moves all grants on and below a resource. Call it when you move or rename the resource. Large
 // moves run in batches. A move cannot change a scope, or take a grant out of one. It fails if there are links on
 // or below either path: see [Client.Link].
 func (c *Client) MoveResource(ctx context.Context, from, to string, options ...WriteOption) (token string, err error) {
-	return c.inParts(ctx, options, MoveResource{from, to}.message(), func(r *changesv1.Result) bool {
-		part := r.GetMoveResource()
-		return part != nil && part.Moved != nil && !part.More
-	})
+	return c.inParts(ctx, options, MoveResource{from, to})
 }
 
-// inParts makes a change again and again, as one operation. An older node does not say of a repeated request whether it was the last part.
-func (c *Client) inParts(ctx context.Context, options []WriteOption, change *changesv1.Change, isLast func(*changesv1.Result) bool) (string, error) {
+// inParts repeats a removal or move until nothing is left, as one operation.
+func (c *Client) inParts(ctx context.Context, options []WriteOption, change Change) (string, error) {
 	const partSize = 1000
 	w := writeOf(options)
 	for w.operation = w.requestID; ; w.requestID = nextRequestID(w.requestID) {
-		answer, err := c.apply(ctx, w, partSize, change)
+		answer, err := c.apply(ctx, w, partSize, change.message())
 		switch {
 		case err != nil && err.Reason == OutcomeUnknown:
 			return "", err.with("request_id", w.operation) // with which the caller begins again
@@ -190,7 +179,8 @@ func (c *Client) inParts(ctx context.Context, options []WriteOption, change *cha
 			return "", err
 		case len(answer.Results) != 1:
 			return "", unexpected("got %d results for one change", len(answer.Results))
-		case isLast(answer.Results[0]):
+		}
+		if _, counted, more := batchOf(answer.Results[0]); counted && !more {
 			return answer.Token, nil
 		}
 	}
