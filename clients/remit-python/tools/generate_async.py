@@ -12,8 +12,6 @@ from pathlib import Path
 PACKAGE = Path(__file__).resolve().parent.parent / "src" / "remit_client"
 SOURCE, TARGET = PACKAGE / "_client.py", PACKAGE / "_async_client.py"
 
-HEADER = "# Code generated from _client.py by `make generate`. DO NOT EDIT.\n"
-
 # Each pattern must match, so that a change to the source cannot silently disable one.
 REPLACEMENTS = {
     r"\b(Remit|Watch)\b": r"Async\1",
@@ -36,6 +34,8 @@ REPLACEMENTS = {
         "Iterate with `async for` over the events after a revision token. To stop, cancel the task."
     ),
 }
+
+HEADER = "# Code generated from _client.py by `make generate`. DO NOT EDIT.\n"
 
 
 def generate(code: str) -> str:
