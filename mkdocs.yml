@@ -93,4 +93,3 @@ nav:
       - reference/tested-software.md
   - Development:
       - architecture.md
-      - releasing.md
