@@ -1,13 +1,11 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"os"
-	"path/filepath"
 	"strings"
 	"time"
 
@@ -17,50 +15,43 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// openEtcd starts a cluster of etcd with its default settings, and puts keys at its leader.
-func openEtcd(ctx context.Context, s settings, dir string, voters int) (_ harness.Call, _ func(), err error) {
-	addresses, err := freeAddresses(2 * voters)
-	if err != nil {
-		return nil, nil, err
-	}
+// startEtcd starts an etcd cluster with default settings. The caller stops it unless there is an error.
+func (s settings) startEtcd(ctx context.Context, voters int) (_ *cluster, err error) {
+	c := &cluster{}
+	defer c.stopOnError(&err)
 	var members []string
-	for i, peer := range addresses[voters:] {
-		members = append(members, fmt.Sprintf("node%d=http://%s", i, peer))
-	}
-	var nodes harness.Cluster[*node]
-	end := func() {
-		nodes.Kill()
-		_ = os.RemoveAll(dir)
-	}
-	defer func() {
+	for range voters {
+		n, err := c.add(s.etcd, s.dir, "")
 		if err != nil {
-			end()
+			return nil, err
 		}
-	}()
-	for i := range voters {
-		n := newNode(s.etcd, "", "")
-		n.GRPC, n.Log, nodes = addresses[i], os.Stderr, append(nodes, n)
-		client, peer := "http://"+n.GRPC, "http://"+addresses[voters+i]
-		err := n.LaunchCommand(ctx, "--name", fmt.Sprintf("node%d", i), "--data-dir", filepath.Join(dir, fmt.Sprint(i)), "--log-level", "error",
+		if err := n.Reserve(); err != nil {
+			return nil, err
+		}
+		members = append(members, n.Name+"=http://"+n.Raft)
+	}
+	for _, n := range c.nodes {
+		client, peer := "http://"+n.GRPC, "http://"+n.Raft
+		n.Log = os.Stderr
+		err := n.LaunchCommand(ctx, "--name", n.Name, "--data-dir", n.Data, "--log-level", "error",
 			"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
 			"--initial-cluster", strings.Join(members, ","))
 		if err != nil {
-			return nil, nil, fmt.Errorf("%w: make measure builds it", err)
+			return nil, fmt.Errorf("%w: make measure builds it", err)
 		}
 	}
-	var leader *node
 	err = harness.Until(ctx, harness.Timeout, 50*time.Millisecond, "etcd has no leader", func() (bool, error) {
-		leader = etcdLeader(ctx, nodes)
-		return leader != nil, nil
+		c.leader = etcdLeader(ctx, c.nodes)
+		return c.leader != nil, nil
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return leader.put, end, leader.Connect()
+	return c, c.leader.Connect()
 }
 
 // etcdLeader returns the node that leads, if all nodes know one.
-func etcdLeader(ctx context.Context, nodes []*node) (leader *node) {
+func etcdLeader(ctx context.Context, nodes []*harness.Node) (leader *harness.Node) {
 	for _, n := range nodes {
 		var status struct {
 			Header struct {
@@ -79,15 +70,14 @@ func etcdLeader(ctx context.Context, nodes []*node) (leader *node) {
 	return leader
 }
 
-// put stores in etcd what grant says, under a key of its own. etcd's own stubs are not needed: a
-// request has the key as field 1, and the value as field 2.
-func (n *node) put(ctx context.Context, caller, i int) error {
+// put stores the equivalent of a grant in etcd. It needs none of etcd's stubs: the key is field 1 of the request, and the value field 2.
+func put(ctx context.Context, n *harness.Node, caller, i int) error {
 	principal, uri := granted(caller, i)
-	var request, answer emptypb.Empty
-	var raw bytes.Buffer
+	var request, response emptypb.Empty
+	var raw []byte
 	for field, value := range []string{principal + uri, permission} {
-		raw.Write(protowire.AppendString(protowire.AppendTag(nil, protowire.Number(field+1), protowire.BytesType), value))
+		raw = protowire.AppendString(protowire.AppendTag(raw, protowire.Number(field+1), protowire.BytesType), value)
 	}
-	request.ProtoReflect().SetUnknown(raw.Bytes())
-	return n.Invoke(ctx, "/etcdserverpb.KV/Put", &request, &answer)
+	request.ProtoReflect().SetUnknown(raw)
+	return n.Invoke(ctx, "/etcdserverpb.KV/Put", &request, &response)
 }

@@ -4,82 +4,51 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"time"
 
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// measureHangs freezes the file system of a leader, under a client that writes through another node.
+// measureHangs freezes the leader's file system while a client writes through another node.
 func measureHangs(ctx context.Context, s settings) error {
-	disk, err := newFreezable(filepath.Join(s.dir, "disk"))
-	if err != nil {
-		fmt.Printf("Not measured, since it needs a file system of its own, and so root on Linux: %v\n", err)
+	disk := filepath.Join(s.dir, "disk")
+	if err := mountNewDisk(disk); err != nil {
+		fmt.Printf("Skipped, because mounting a file system requires root on Linux: %v\n\n", err)
 		return nil
 	}
-	medians, worst := []string{"median"}, []string{"worst"}
-	for _, program := range s.programs() {
-		var gaps harness.Latencies
-		for run := range s.hangs {
-			progress("the disk of the leader hangs, %d of %d, with %s", run+1, s.hangs, program.remit)
-			gap, err := hangLeader(ctx, program, disk)
-			if err != nil {
-				return errors.Join(err, disk.remove())
-			}
-			gaps = append(gaps, gap)
-		}
-		medians, worst = append(medians, seconds(gaps.Sorted().At(0.5))), append(worst, seconds(gaps.Max()))
+	var rows []*row
+	for _, binary := range s.binaries() {
+		rows = append(rows, &row{name: binary, measure: func(ctx context.Context) (metrics, error) { return s.hangLeader(ctx, binary, disk) }})
 	}
-	fmt.Printf("Three voters. The file system of the leader is frozen, %d times. One client writes through another node, one write after the other.\n\n", s.hangs)
-	table(s.headings("from the last acknowledged write to the next one"), [][]string{append(medians, "4 s"), append(worst, "4 s")})
-	return disk.remove()
+	return errors.Join(compare(ctx, 0, max(s.rounds/2, 1), rows), execute("umount", disk))
 }
 
-// hangLeader forms a cluster whose leader is on the disk, and returns how long a client waits when that freezes.
-func hangLeader(ctx context.Context, s settings, disk freezable) (gap time.Duration, err error) {
-	s.firstDisk = string(disk)
-	c, err := formCluster(ctx, s, fleet{voters: 3})
+// hangLeader starts a cluster whose leader is on the disk, and freezes that.
+func (s settings) hangLeader(ctx context.Context, binary, disk string) (_ metrics, err error) {
+	c, err := s.startCluster(ctx, layout{binary: binary, voters: 3, firstDisk: disk})
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	defer c.end()
+	defer c.stop()
 	leader, survivor := c.nodes[0], c.nodes[1]
 	if _, err := leader.CLI(ctx, "transfer-leadership", leader.Name); err != nil {
-		return 0, err
+		return nil, err
 	}
-	w := watch(ctx, survivor.grant, 0)
-	defer w.stop()
-	if err := harness.Sleep(ctx, time.Second+rand.N(time.Second)); err != nil {
-		return 0, err
-	}
-	frozen := time.Now()
-	if err := execute("fsfreeze", "--freeze", string(disk)); err != nil {
-		return 0, err
-	}
-	defer func() { err = errors.Join(err, execute("fsfreeze", "--unfreeze", string(disk))) }() // or its node could not end
-	if err := w.acknowledges(ctx, time.Now()); err != nil {
-		return 0, err
-	}
-	w.stop()
-	return w.longest(frozen), nil
+	defer func() { err = errors.Join(err, execute("fsfreeze", "--unfreeze", disk)) }() // or the node could not exit
+	return interrupt(ctx, func() error { return execute("fsfreeze", "--freeze", disk) }, survivor)
 }
 
-// A freezable is a folder with a file system of its own.
-type freezable string
-
-func newFreezable(folder string) (freezable, error) {
-	if err := os.Mkdir(folder, 0o700); err != nil {
-		return "", err
+// mountNewDisk creates a directory with its own file system.
+func mountNewDisk(dir string) error {
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
 	}
-	if err := execute("mkfs.ext4", "-q", folder+".img", "1G"); err != nil {
-		return "", err
+	if err := execute("mkfs.ext4", "-q", dir+".img", "1G"); err != nil {
+		return err
 	}
-	return freezable(folder), execute("mount", "-o", "loop", folder+".img", folder)
+	return execute("mount", "-o", "loop", dir+".img", dir)
 }
-
-func (f freezable) remove() error { return execute("umount", string(f)) }
 
 // execute runs a command to its end, even after Ctrl-C: nothing may stay frozen or mounted.
 func execute(name string, args ...string) error {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"runtime"
 	"strings"
 	"time"
@@ -15,8 +14,6 @@ import (
 )
 
 const (
-	wantedLocalCheck = 2 * time.Microsecond
-	wantedLoad       = 5 * time.Second
 	// distinctChecks miss the CPU's cache in a large project, and repeatedChecks do not.
 	distinctChecks, repeatedChecks = 100_000, 64
 	// remoteShare is how many local checks a round makes for each one over gRPC.
@@ -25,26 +22,13 @@ const (
 	replicaPatience = time.Minute
 )
 
-// replicaTables has the rows for all sizes.
-type replicaTables struct{ checks, loads [][]string }
-
 // measureReplicas measures the local replicas of the Go SDK, which run in this process.
 func measureReplicas(ctx context.Context, s settings) error {
-	var t replicaTables
 	for _, grants := range []int{s.grants / 100, s.grants} {
-		if err := t.measure(ctx, s, max(grants/fixture.TenantGrants, 2)); err != nil {
+		if err := measureReplica(ctx, s, max(grants/fixture.TenantGrants, 2)); err != nil {
 			return fmt.Errorf("%d grants: %w", grants, err)
 		}
 	}
-	fmt.Printf("Sequential calls of Client.Check, for up to %d grants in random order. Each tenant has 50 grants, 20 members, 5 groups and 3 custom "+
-		"roles, with UUID names, and a fifth of the grants and memberships expire.\n\n", distinctChecks)
-	table([]string{"grants", "check", "local replica", "over gRPC", "times as fast", "wanted", "CPU time of the local check"}, t.checks)
-	fmt.Println()
-	table([]string{
-		"grants", "a replica loads", "remit snapshot restore", "ratio", "wanted",
-		"CPU time: replica", "node", "heap: replica", "a node's state",
-	}, t.loads)
-	fmt.Println()
 	return measurePropagation(ctx, s)
 }
 
@@ -77,21 +61,18 @@ func ownHeap() int64 {
 	return int64(stats.HeapAlloc)
 }
 
-func (t *replicaTables) measure(ctx context.Context, s settings, tenants int) error {
-	state, grants := scopesRun{tenants: tenants}, fmt.Sprint(tenants*fixture.TenantGrants)
-	progress("a local replica of %s grants", grants)
-	backup, err := state.makeBackup(ctx, s)
+// measureReplica loads a replica of a project with so many tenants, and compares its checks with those over gRPC.
+func measureReplica(ctx context.Context, s settings, tenants int) error {
+	backup, err := s.makeBackup(ctx, s.remit, withTenants(tenants))
 	if err != nil {
 		return err
 	}
-	defer os.Remove(backup)
-	c, err := formCluster(ctx, s, fleet{voters: 1}, withoutSnapshots...)
+	c, err := s.startCluster(ctx, layout{flags: withoutSnapshots})
 	if err != nil {
 		return err
 	}
-	defer c.end()
-	restore, _, err := c.run(ctx, "snapshot", "restore", backup, "--yes")
-	if err != nil {
+	defer c.stop()
+	if _, err := c.leader.CLI(ctx, "snapshot", "restore", backup, "--yes"); err != nil {
 		return err
 	}
 	remote, err := c.sdk(false)
@@ -100,32 +81,32 @@ func (t *replicaTables) measure(ctx context.Context, s settings, tenants int) er
 	}
 	defer remote.Close()
 	allowed, denied := tenantChecks(tenants)
-	heap, own, node, started := ownHeap(), ownCPU(), c.leader.cpu(), time.Now()
+	heap, started := ownHeap(), time.Now()
 	local, err := c.loadReplica(ctx)
 	if err != nil {
 		return err
 	}
 	defer local.Close()
-	load := time.Since(started)
-	t.loads = append(t.loads, []string{
-		grants, seconds(load), seconds(restore.elapsed), fmt.Sprintf("%.2f", load.Seconds()/restore.elapsed.Seconds()), seconds(wantedLoad),
-		seconds(ownCPU() - own), seconds(c.leader.cpu() - node), mib(ownHeap() - heap), mib(state.built),
-	})
-	for _, row := range []checkRow{
+	loaded := metrics{{"loading, s", time.Since(started).Seconds()}, {"heap, MiB", float64(ownHeap()-heap) / (1 << 20)}}
+	printTable([]*row{{name: fmt.Sprint(tenants*fixture.TenantGrants, " grants"), rounds: []metrics{loaded}}})
+
+	var all []*row
+	for _, kind := range []checkKind{ // one after the other, so that the first finds the grants unused
 		{"allowed, first use of each grant", allowed, max(len(allowed)/s.rounds, 1), true},
 		{"allowed", allowed, len(allowed), true},
 		{"denied", denied, len(denied), false},
 		{fmt.Sprint("allowed, ", repeatedChecks, " repeated requests"), allowed[:repeatedChecks], len(allowed), true},
 	} {
-		cells, err := row.compare(ctx, s.rounds, local, remote)
-		if err != nil {
-			return fmt.Errorf("%s: %w", row.name, err)
+		pair := []*row{kind.row("local", local, kind.perRound), kind.row("over gRPC", remote, max(kind.perRound/remoteShare, 100))}
+		if err := alternate(ctx, 0, s.rounds, pair); err != nil {
+			return err
 		}
-		t.checks = append(t.checks, append([]string{grants, row.name}, cells...))
+		all = append(all, comparedWithFirst(pair)...)
 	}
 	if status := local.ReplicaStatus(); status.Fallbacks > 0 {
 		return errors.Join(fmt.Errorf("the replica sent %d checks to a node", status.Fallbacks), status.Err)
 	}
+	printTable(all)
 	return nil
 }
 
@@ -148,43 +129,27 @@ func tenantChecks(count int) (allowed, denied []sdkCheck) {
 	return allowed, denied
 }
 
-type checkRow struct {
+type checkKind struct {
 	name     string
 	checks   []sdkCheck
 	perRound int
 	allowed  bool
 }
 
-// compare alternates between the clients.
-func (r checkRow) compare(ctx context.Context, rounds int, local, remote *remit.Client) (cells []string, err error) {
-	ours, cpu, baseline := make([]float64, rounds), make([]float64, rounds), make([]float64, rounds)
-	for round := range rounds {
-		before := ownCPU()
-		if ours[round], err = r.microseconds(ctx, local, round, r.perRound); err != nil {
-			return nil, err
+// row measures the mean time of sequential checks. Each round continues where the previous one stopped.
+func (k checkKind) row(where string, client *remit.Client, count int) *row {
+	next := 0
+	return &row{name: k.name + ", " + where, measure: func(ctx context.Context) (metrics, error) {
+		started := time.Now()
+		for end := next + count; next < end; next++ {
+			q := k.checks[next%len(k.checks)]
+			switch allowed, err := client.Check(ctx, remit.Principal(q.principal), permission, q.resource); {
+			case err != nil:
+				return nil, err
+			case allowed != k.allowed:
+				return nil, fmt.Errorf("the check of %s on %s returned %t", q.principal, q.resource, allowed)
+			}
 		}
-		cpu[round] = float64((ownCPU() - before).Microseconds()) / float64(r.perRound)
-		if baseline[round], err = r.microseconds(ctx, remote, round, max(r.perRound/remoteShare, 100)); err != nil {
-			return nil, err
-		}
-	}
-	return []string{
-		fmt.Sprintf("%.2f µs", median(ours)), fmt.Sprintf("%.0f µs", median(baseline)), ratio(baseline, ours), us(wantedLocalCheck),
-		fmt.Sprintf("%.2f µs", median(cpu)),
-	}, nil
-}
-
-// microseconds returns the mean time of a round's checks.
-func (r checkRow) microseconds(ctx context.Context, client *remit.Client, round, count int) (float64, error) {
-	started := time.Now()
-	for i := range count {
-		q := r.checks[(round*count+i)%len(r.checks)]
-		switch allowed, err := client.Check(ctx, remit.Principal(q.principal), permission, q.resource); {
-		case err != nil:
-			return 0, err
-		case allowed != r.allowed:
-			return 0, fmt.Errorf("the check of %s on %s returned %t", q.principal, q.resource, allowed)
-		}
-	}
-	return float64(time.Since(started)) / float64(time.Microsecond) / float64(count), nil
+		return metrics{{"µs per check", microseconds(time.Since(started)) / float64(count)}}, nil
+	}}
 }

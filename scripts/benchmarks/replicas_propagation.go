@@ -12,29 +12,26 @@ import (
 const (
 	followingReplicas = 200
 	writeInterval     = 10 * time.Millisecond
-	wantedPropagation = 100 * time.Millisecond
 	// timedEvery keeps the goroutines that wait for a write from taking much CPU time away from the replicas.
 	timedEvery = 4
 )
 
 // measurePropagation times how long after its acknowledgement a write has reached 99% of the replicas. One replica is the baseline.
 func measurePropagation(ctx context.Context, s settings) error {
-	c, err := formCluster(ctx, s, fleet{voters: 3})
+	c, err := s.startCluster(ctx, layout{voters: 3})
 	if err != nil {
 		return err
 	}
-	defer c.end()
+	defer c.stop()
 	var (
 		replicas []*remit.Client
-		rows     [][]string
-		baseline time.Duration
+		rows     []*row
 	)
 	defer func() {
 		for _, r := range replicas {
 			_ = r.Close() // it has no used grants to report
 		}
 	}()
-	nodesCPU := func() time.Duration { return c.nodes[0].cpu() + c.nodes[1].cpu() + c.nodes[2].cpu() }
 	writes := max(int(5*s.slice/writeInterval), 1)
 	for _, count := range []int{1, followingReplicas} {
 		progress("writes with %d local replicas", count)
@@ -45,23 +42,15 @@ func measurePropagation(ctx context.Context, s settings) error {
 			}
 			replicas = append(replicas, r)
 		}
-		nodes, own, started := nodesCPU(), ownCPU(), time.Now()
 		delays, err := c.propagate(ctx, replicas, writes)
 		if err != nil {
 			return err
 		}
-		elapsed := time.Since(started)
-		if count == 1 {
-			baseline = delays.At(0.99)
-		}
-		rows = append(rows, []string{
-			fmt.Sprint(count), fmt.Sprintf("%.0f", float64(writes)/elapsed.Seconds()), ms(delays.At(0.5)), ms(delays.At(0.99)),
-			fmt.Sprintf("%.1f", delays.At(0.99).Seconds()/baseline.Seconds()), ms(wantedPropagation),
-			utilisation(nodesCPU()-nodes, elapsed), utilisation(ownCPU()-own, elapsed),
-		})
+		measured := metrics{{"median, ms", milliseconds(delays.At(0.5))}, {"p99, ms", milliseconds(delays.At(0.99))}}
+		rows = append(rows, &row{name: fmt.Sprint(count, " replicas"), rounds: []metrics{measured}})
 	}
-	fmt.Print("Three nodes. The time from the acknowledgement of a write until 99% of the replicas have it.\n\n")
-	table([]string{"replicas", "writes per second", "median write", "p99", "p99 ÷ that of one", "wanted", "CPUs: nodes", "replicas and writer"}, rows)
+	fmt.Printf("Three nodes, and a write every %s. The time from its acknowledgement until 99%% of the replicas have it.\n\n", writeInterval)
+	printTable(rows)
 	return nil
 }
 
@@ -74,8 +63,7 @@ func (c *cluster) propagate(ctx context.Context, replicas []*remit.Client, write
 		}
 		ctx, cancel := context.WithTimeout(ctx, replicaPatience)
 		defer cancel()
-		principal, uri := granted(len(replicas), i)
-		token, err := c.leader.Assign(ctx, principal, uri, []string{permission}, nil)
+		token, err := grant(ctx, c.leader, len(replicas), i)
 		if err != nil || i%timedEvery != 0 {
 			return err
 		}

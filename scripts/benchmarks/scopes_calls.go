@@ -25,15 +25,15 @@ const measuredTenants = 21
 type tenantCall struct {
 	name string
 	want int
-	run  func(ctx context.Context, n *node, t fixture.Tenant) (int, error)
+	run  func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error)
 }
 
 // tenantCalls run in this order, since the last ones remove what the others read.
 var tenantCalls = []tenantCall{
-	{"check", 1, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"check", 1, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		return 1, n.Check(ctx, n.CheckRequest(t.Members[0], t.Resources[0]+"/doc/1"))
 	}},
-	{"who, in the whole tenant", 65, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"who, in the whole tenant", 65, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		return allPages(func(page *paginationv1.PaginationRequest) (int, paged, error) {
 			resp, err := accessv1.NewAccessServiceClient(n).ListHolders(ctx, &accessv1.ListHoldersRequest{
 				ProjectName: project, Permission: permission, ResourceUri: t.Path, IncludeBelow: true, ExpandGroups: true, AcceptClosedResources: true, Pagination: page,
@@ -41,7 +41,7 @@ var tenantCalls = []tenantCall{
 			return len(resp.GetHolders()), resp, err
 		})
 	}},
-	{"where", 3, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"where", 3, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		return allPages(func(page *paginationv1.PaginationRequest) (int, paged, error) {
 			resp, err := accessv1.NewAccessServiceClient(n).ListResources(ctx, &accessv1.ListResourcesRequest{
 				ProjectName: project, PrincipalId: t.Members[0], Permission: permission, AcceptClosedResources: true, Pagination: page,
@@ -57,7 +57,7 @@ var tenantCalls = []tenantCall{
 	{"preview of deleting the tenant", fixture.TenantMembers, previewOf(func(t fixture.Tenant) *changesv1.Change {
 		return &changesv1.Change{Change: &changesv1.Change_RemoveResource{RemoveResource: &changesv1.RemoveResourceRequest{ResourceUri: t.Path}}}
 	})},
-	{"export", fixture.TenantGrants + fixture.TenantMembers, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"export", fixture.TenantGrants + fixture.TenantMembers, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		return allPages(func(page *paginationv1.PaginationRequest) (int, paged, error) {
 			resp, err := changesv1.NewChangesServiceClient(n).Export(ctx, &changesv1.ExportRequest{
 				ProjectName: project, ResourceUri: t.Path, WithDefinitions: true, Pagination: page,
@@ -65,7 +65,7 @@ var tenantCalls = []tenantCall{
 			return len(resp.GetRows()), resp, err
 		})
 	}},
-	{"history", 80, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"history", 80, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		return allPages(func(page *paginationv1.PaginationRequest) (count int, _ paged, _ error) {
 			resp, err := historyv1.NewHistoryServiceClient(n).ListEvents(ctx, &historyv1.ListEventsRequest{
 				ProjectName: project, ResourceUri: t.Path, Pagination: page,
@@ -78,21 +78,21 @@ var tenantCalls = []tenantCall{
 			return count, resp, err
 		})
 	}},
-	{"removing a member", 3, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"removing a member", 3, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		resp, err := changesv1.NewChangesServiceClient(n).RemovePrincipalFromResource(ctx, &changesv1.RemovePrincipalFromResourceRequest{
 			ProjectName: project, PrincipalId: t.Members[0], ResourceUri: t.Path,
 		})
 		return int(resp.GetRemoved()), err
 	}},
-	{"deleting the tenant", 48 + 3 + 5, func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+	{"deleting the tenant", 48 + 3 + 5, func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		resp, err := changesv1.NewChangesServiceClient(n).RemoveResource(ctx, &changesv1.RemoveResourceRequest{ProjectName: project, ResourceUri: t.Path})
 		return int(resp.GetRemoved() + resp.GetDeletedRoles() + resp.GetDeletedGroups()), err
 	}},
 }
 
 // explainOf asks why the first member may, or may not, read in the folder of a group.
-func explainOf(folder int, allowed bool) func(context.Context, *node, fixture.Tenant) (int, error) {
-	return func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+func explainOf(folder int, allowed bool) func(context.Context, *harness.Node, fixture.Tenant) (int, error) {
+	return func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		resp, err := accessv1.NewAccessServiceClient(n).Explain(ctx, &accessv1.ExplainRequest{
 			ProjectName: project, PrincipalId: t.Members[0], Permission: permission, ResourceUri: t.Resources[folder] + "/doc/1",
 		})
@@ -104,8 +104,8 @@ func explainOf(folder int, allowed bool) func(context.Context, *node, fixture.Te
 }
 
 // previewOf counts who would lose access.
-func previewOf(change func(fixture.Tenant) *changesv1.Change) func(context.Context, *node, fixture.Tenant) (int, error) {
-	return func(ctx context.Context, n *node, t fixture.Tenant) (int, error) {
+func previewOf(change func(fixture.Tenant) *changesv1.Change) func(context.Context, *harness.Node, fixture.Tenant) (int, error) {
+	return func(ctx context.Context, n *harness.Node, t fixture.Tenant) (int, error) {
 		resp, err := changesv1.NewChangesServiceClient(n).Apply(ctx, &changesv1.ApplyRequest{
 			ProjectName: project, DryRun: true, Changes: []*changesv1.Change{change(t)},
 		})
@@ -131,61 +131,55 @@ func allPages(get func(*paginationv1.PaginationRequest) (int, paged, error)) (to
 	}
 }
 
-// A tenantCost is what a call took for all measured tenants.
-type tenantCost struct {
-	steps, entries float64
-	times          harness.Latencies
-}
-
-func (c tenantCost) cells() []string {
-	return []string{
-		fmt.Sprintf("%.0f", c.steps/measuredTenants), fmt.Sprintf("%.3g", c.entries/measuredTenants),
-		ms(c.times.Sorted().At(0.5)) + "; " + ms(c.times.Sorted().Max()),
-	}
-}
-
-func (c tenantCall) measure(ctx context.Context, n *node) (cost tenantCost, err error) {
-	before, err := n.work(ctx)
+// measure makes the call for each measured tenant, and returns the cost per tenant.
+func (c tenantCall) measure(ctx context.Context, n *harness.Node) (metrics, error) {
+	before, err := workOf(ctx, n)
 	if err != nil {
-		return cost, err
+		return nil, err
 	}
+	var times harness.Latencies
 	for number := range measuredTenants {
 		t, started := fixture.NewTenant(number), time.Now()
 		got, err := c.run(ctx, n, t)
-		cost.times = append(cost.times, time.Since(started))
+		times = append(times, time.Since(started))
 		if err == nil && got != c.want {
 			err = fmt.Errorf("got %d results, want %d", got, c.want)
 		}
 		if err != nil {
-			return cost, err
+			return nil, err
 		}
 	}
 	// Sweeps that the calls have caused count, too.
 	after := before
 	err = harness.Until(ctx, largePatience, 0, "the node keeps writing", func() (bool, error) {
 		last := after
-		after, err = n.work(ctx)
-		return after.steps == last.steps && after.entries == last.entries, err
+		after, err = workOf(ctx, n)
+		return after == last, err
 	})
-	cost.steps, cost.entries = after.steps-before.steps, after.entries-before.entries
-	return cost, err
+	return metrics{
+		{"steps", (after.steps - before.steps) / measuredTenants},
+		{"log entries", (after.entries - before.entries) / measuredTenants},
+		{"median, ms", milliseconds(times.Sorted().At(0.5))},
+	}, err
 }
+
+// work counts the budget steps that a node has spent, and the log entries that it has applied.
+type work struct{ steps, entries float64 }
 
 // metricsAge is longer than a node caches its metrics.
 const metricsAge = 1100 * time.Millisecond
 
 var readSteps = regexp.MustCompile(`(?m)^remit_read_steps_total (\S+)$`)
 
-// work returns the budget steps that the node has spent, and the log entries that it has applied.
-func (n *node) work(ctx context.Context) (total tenantCost, err error) {
+func workOf(ctx context.Context, n *harness.Node) (total work, err error) {
 	if err := harness.Sleep(ctx, metricsAge); err != nil {
 		return total, err
 	}
-	metrics, err := harness.Request(ctx, n.Web, http.MethodGet, "http://"+n.Metrics+"/metrics", "", "")
+	page, err := harness.Request(ctx, n.Web, http.MethodGet, "http://"+n.Metrics+"/metrics", "", "")
 	if err != nil {
 		return total, err
 	}
-	match := readSteps.FindStringSubmatch(metrics)
+	match := readSteps.FindStringSubmatch(page)
 	if match == nil {
 		return total, errors.New("the node does not report remit_read_steps_total")
 	}

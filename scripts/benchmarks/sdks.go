@@ -1,16 +1,13 @@
 package main
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
+
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
 // An sdk has a program that times its clients in interleaved rounds.
@@ -27,69 +24,61 @@ var sdks = []sdk{
 
 // measureSDKs compares sequential checks from the SDKs that use REST with bare keep-alive requests in the same process.
 func measureSDKs(ctx context.Context, s settings) error {
-	n := newSingle(s.remit, filepath.Join(s.dir, "node"), "REMIT_NO_RATE_LIMITS=true")
-	defer n.Kill()
-	if _, err := n.restart(ctx, withoutSnapshots...); err != nil {
+	c, err := s.startCluster(ctx, layout{flags: withoutSnapshots})
+	if err != nil {
 		return err
 	}
-	if _, err := loadRoles(ctx, n.Client, grantsPerPrincipal); err != nil {
+	defer c.stop()
+	principal, uri := roleGrant(0)
+	if _, err := c.leader.Assign(ctx, principal, uri, nil, []string{role}); err != nil {
 		return err
 	}
-	rounds, calls := 10*s.rounds, 100
+	rounds, calls := 10*s.rounds, "100"
 	if s.smoke {
-		calls = 1
+		calls = "1"
 	}
-	micros := func(of []float64) string { return us(time.Duration(median(of) * float64(time.Second))) }
-	var rows [][]string
-	for _, one := range sdks {
-		progress("checking from %s", one.language)
-		wall, cpu, err := one.measure(ctx, n, rounds, calls)
+	var all []*row
+	for _, k := range sdks {
+		progress("checking from %s", k.language)
+		rows, err := k.measure(ctx, c.leader, rounds, calls, principal, permission, uri)
 		if err != nil {
-			return fmt.Errorf("%s: %w", one.dir, err)
+			return fmt.Errorf("%s: %w", k.dir, err)
 		}
-		for _, client := range one.clients {
-			wanted := ""
-			if strings.HasSuffix(client, "Remit") {
-				wanted = "1.2 at most"
-			}
-			relative := ratio(wall[client], wall[one.clients[0]])
-			rows = append(rows, []string{one.language + ", `" + client + "`", micros(wall[client]), micros(cpu[client]), relative, wanted})
-		}
+		all = append(all, comparedWithFirst(rows)...)
 	}
-	fmt.Printf("Sequential checks: medians of %d interleaved rounds of %d calls.\n\n", rounds, calls)
-	table([]string{"client", "latency", "client CPU", "latency ÷ the bare request's", "wanted"}, rows)
+	fmt.Printf("Sequential checks, in %d rounds of %s calls.\n\n", rounds, calls)
+	printTable(all)
 	return nil
 }
 
-// measure builds the SDK, and returns the seconds per call by client and round.
-func (k sdk) measure(ctx context.Context, n *node, rounds, calls int) (wall, cpu map[string][]float64, err error) {
-	if out, err := exec.CommandContext(ctx, "make", "-C", k.dir, "install").CombinedOutput(); err != nil {
-		return nil, nil, fmt.Errorf("make install: %w\n%s", err, out)
+// measure builds the SDK, runs its program with some more arguments, and returns a row for each client.
+func (k sdk) measure(ctx context.Context, n *harness.Node, rounds int, args ...string) (rows []*row, err error) {
+	if _, err := harness.Exec(ctx, k.dir, "make", "install"); err != nil {
+		return nil, err
 	}
-	g := grantOf(0)
-	cmd := exec.CommandContext(ctx, k.interpreter, k.program, strconv.Itoa(k.warmUp+rounds), strconv.Itoa(calls), g.principal, permission, g.uri)
-	cmd.Dir, cmd.Stderr = k.dir, os.Stderr
-	cmd.Env = append(os.Environ(), "REMIT_URL=http://"+n.HTTP, "REMIT_KEY="+n.Key, "REMIT_PROJECT="+project)
-	out, err := cmd.Output()
+	env := []string{"REMIT_URL=" + n.URL(""), "REMIT_KEY=" + n.Key, "REMIT_PROJECT=" + project}
+	cmd := harness.Command(ctx, env, k.interpreter, append([]string{k.program, strconv.Itoa(k.warmUp + rounds)}, args...)...)
+	cmd.Dir = k.dir
+	out, err := harness.Run(cmd)
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s: %w", k.program, err)
+		return nil, err
 	}
-	wall, cpu = map[string][]float64{}, map[string][]float64{}
-	for line := range bytes.Lines(out) {
+	results := map[string][]metrics{}
+	for line := range strings.Lines(out) {
 		var round struct {
 			Name      string
-			Wall, CPU float64
+			Wall, CPU float64 // seconds per call
 		}
-		if err := json.Unmarshal(line, &round); err != nil {
-			return nil, nil, fmt.Errorf("%s printed %q: %w", k.program, line, err)
+		if err := json.Unmarshal([]byte(line), &round); err != nil {
+			return nil, fmt.Errorf("%s printed %q: %w", k.program, line, err)
 		}
-		wall[round.Name], cpu[round.Name] = append(wall[round.Name], round.Wall), append(cpu[round.Name], round.CPU)
+		results[round.Name] = append(results[round.Name], metrics{{"latency, µs", round.Wall * 1e6}, {"client CPU, µs", round.CPU * 1e6}})
 	}
 	for _, client := range k.clients {
-		if len(wall[client]) != k.warmUp+rounds {
-			return nil, nil, fmt.Errorf("%s printed %d rounds of %s, expected %d", k.program, len(wall[client]), client, k.warmUp+rounds)
+		if len(results[client]) != k.warmUp+rounds {
+			return nil, fmt.Errorf("%s printed %d rounds of %s, expected %d", k.program, len(results[client]), client, k.warmUp+rounds)
 		}
-		wall[client], cpu[client] = wall[client][k.warmUp:], cpu[client][k.warmUp:]
+		rows = append(rows, &row{name: k.language + ", " + client, rounds: results[client][k.warmUp:]})
 	}
-	return wall, cpu, nil
+	return rows, nil
 }

@@ -3,132 +3,151 @@ package main
 import (
 	"context"
 	"fmt"
-	"path/filepath"
+	"math/rand/v2"
+	"net"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// A side is a server, or a way to call it, with what was measured of it.
-type side struct {
-	name   string
-	server *node
-	calls  lightClient
-	checks int       // in each call
-	rates  []float64 // checks a second, by round
-	cpu    time.Duration
-	total  float64 // calls
-}
+const (
+	grantsPerPrincipal = 10
+	batchSize          = 100
+	loaders            = 256 // concurrent grants, which share the log's syncs
+)
 
-// measureThroughput counts the checks that a node serves over gRPC, singly and in calls of 100, and compares them with the same node under
-// Go's default garbage collection, and with the echo. All get the same bytes from the same light client. Short runs alternate, so that
-// whatever else the machine does affects all alike.
+// measureThroughput compares single and batched gRPC checks on remit, on remit with Go's default garbage collector settings, on the
+// earlier release and on an empty server. All get the same bytes from the same client.
 func measureThroughput(ctx context.Context, s settings) error {
-	during := s.slice / 2
-	nodes := []struct{ name, binary, env string }{{"remit", s.remit, "GOGC="}, {"remit with GOGC=100", s.remit, "GOGC=100"}}
+	type variant struct{ name, binary, env string }
+	variants := []variant{{s.remit, s.remit, "GOGC="}, {s.remit + " with GOGC=100", s.remit, "GOGC=100"}}
 	if s.against != "" {
-		nodes = append(nodes, struct{ name, binary, env string }{"the other remit", s.against, "GOGC="})
+		variants = append(variants, variant{s.against, s.against, "GOGC="})
 	}
-	var sides []*side
-	for i, n := range nodes {
-		p := newSingle(n.binary, filepath.Join(s.dir, fmt.Sprint(i)), n.env, "REMIT_NO_RATE_LIMITS=true")
-		defer p.Kill()
-		if _, err := p.restart(ctx, withoutSnapshots...); err != nil {
-			return err
-		}
-		both, err := loaded(ctx, p, s)
+	var singles, batches []*row
+	var single, batch grpcClient
+	for _, v := range variants {
+		c, checks, err := s.startLoaded(ctx, v.binary, v.env)
 		if err != nil {
 			return err
 		}
-		both[0].name, both[1].name = n.name, n.name+", in calls of 100"
-		sides = append(sides, both...)
+		defer c.stop()
+		if single, batch, err = s.grpcClients(ctx, c.leader, checks); err != nil {
+			return err
+		}
+		singles = append(singles, s.throughputRow(v.name, c, single.load(s.connections, 1)))
+		batches = append(batches, s.throughputRow(fmt.Sprint(v.name, ", batches of ", batchSize), c, batch.load(s.connections, batchSize)))
 	}
-	for _, echo := range []struct{ name, env string }{
-		{"an empty gRPC server", "GOGC="},
-		{"the same with remit's headroom", "GOGC=6400"}, // 256 MiB: its heap counts as 4 MiB
+	for _, v := range []variant{
+		{name: "an empty gRPC server", env: "GOGC="},
+		{name: "the same with remit's garbage collector settings", env: "GOGC=6400"}, // 256 MiB, since its heap counts as 4 MiB
 	} {
-		server, err := startEcho(ctx, "no key", []string{echo.env})
+		c, err := s.startEcho(ctx, "grpc", v.env)
 		if err != nil {
 			return err
 		}
-		defer server.Kill()
-		bare := *sides[0]
-		bare.name, bare.server, bare.calls.addr = echo.name, server, server.GRPC
-		bare.calls.answer = proto.Size(&permissionsv1.CheckPermissionResponse{Passed: true, Token: echoToken})
-		sides = append(sides, &bare)
+		defer c.stop()
+		single.addr, single.responseSize = c.leader.GRPC, proto.Size(&permissionsv1.CheckPermissionResponse{Passed: true, Token: echoToken})
+		singles = append(singles, s.throughputRow(v.name, c, single.load(s.connections, 1)))
 	}
+	fmt.Printf("%d grants, and %d connections with %d concurrent calls each.\n\n", s.grants, s.connections, streamsAtATime)
+	batches[0].baseline = singles[0]
+	return compare(ctx, 1, s.rounds, append(comparedWithFirst(singles), comparedWithFirst(batches)...))
+}
 
-	for round := range s.rounds + 1 {
-		for _, one := range sides {
-			cpu := one.server.cpu()
-			calls, err := one.calls.drive(ctx, s.connections, during)
+// A rawLoad writes prepared requests directly to connections. The client shares the machine with the server, and a regular client would
+// use as much CPU as the server does.
+type rawLoad struct {
+	addr          string
+	connections   int
+	checksPerCall int
+	call          func(conn net.Conn, first int, until time.Time) (calls int, err error) // first is the number of the connection
+}
+
+// throughputRow measures a server under a load, for half a slice per round.
+func (s settings) throughputRow(name string, server *cluster, load rawLoad) *row {
+	return &row{name: name, measure: func(ctx context.Context) (metrics, error) {
+		calls, cpu, started := make([]int, load.connections), server.cpu(), time.Now()
+		until := started.Add(s.slice / 2)
+		err := harness.Each(ctx, load.connections, load.connections, func(ctx context.Context, i int) error {
+			conn, err := net.Dial("tcp", load.addr)
 			if err != nil {
-				return fmt.Errorf("%s: %w", one.name, err)
+				return err
 			}
-			if round > 0 { // all are warm then
-				one.rates = append(one.rates, calls*float64(one.checks))
-				one.cpu += one.server.cpu() - cpu
-				one.total += calls * during.Seconds()
+			defer conn.Close()
+			defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+			if err := conn.SetDeadline(until.Add(10 * time.Second)); err != nil {
+				return err
 			}
-		}
-	}
-	reportThroughput(s, during, sides)
-	return nil
-}
-
-// loaded puts grants into a node, and returns two ways to check them: one by one, and 100 in a call.
-func loaded(ctx context.Context, p *node, s settings) ([]*side, error) {
-	progress("loading %d grants", s.grants)
-	requests, err := loadRoles(ctx, p.Client, s.grants)
-	if err != nil {
-		return nil, err
-	}
-	single, batches := &side{server: p, checks: 1}, &side{server: p, checks: 100}
-	for _, one := range []*side{single, batches} {
-		one.calls = lightClient{addr: p.GRPC, key: p.Key, method: permissionsv1.PermissionsService_Check_FullMethodName}
-	}
-	batches.calls.method = accessv1.AccessService_BatchCheck_FullMethodName
-	for i, r := range requests {
-		message, _ := proto.Marshal(r)
-		single.calls.requests = append(single.calls.requests, message)
-		// A page of documents for one user, who reaches them through different grants.
-		batch := &accessv1.BatchCheckRequest{ProjectName: project}
-		for j := range batches.checks {
-			g := grantOf(i%(s.grants/grantsPerPrincipal)*grantsPerPrincipal + j%grantsPerPrincipal)
-			batch.Checks = append(batch.Checks, &accessv1.Question{PrincipalId: g.principal, Permission: r.Permissions[0], ResourceUri: fmt.Sprintf("%s/document/%d", g.uri, j)})
-		}
-		message, _ = proto.Marshal(batch)
-		batches.calls.requests = append(batches.calls.requests, message)
-	}
-	// All answers have the same length: that of one that allows all.
-	answer, err := p.Permissions().Check(ctx, requests[0])
-	if err == nil && !answer.GetPassed() {
-		err = fmt.Errorf("the check of %v was denied", requests[0])
-	}
-	if err != nil {
-		return nil, err
-	}
-	single.calls.answer = proto.Size(answer)
-	all := &accessv1.BatchCheckResponse{Token: answer.Token}
-	for range batches.checks {
-		all.Results = append(all.Results, &accessv1.Answer{Allowed: true})
-	}
-	batches.calls.answer = proto.Size(all)
-	return []*side{single, batches}, nil
-}
-
-func reportThroughput(s settings, during time.Duration, sides []*side) {
-	fmt.Printf("%d grants; %d connections with %d calls at a time each; %d rounds of %s. Ratios are by round: their median, and the quartiles.\n\n",
-		s.grants, s.connections, streamsAtATime, s.rounds, during)
-	var rows [][]string
-	for _, one := range sides {
-		rows = append(rows, []string{
-			one.name, fmt.Sprintf("%.0f", median(one.rates)), ratio(one.rates, sides[0].rates), fmt.Sprintf("%.1f µs", float64(one.cpu.Microseconds())/one.total),
+			calls[i], err = load.call(conn, i, until)
+			return err
 		})
+		total := 0
+		for _, n := range calls {
+			total += n
+		}
+		return metrics{
+			{"checks/s", float64(total*load.checksPerCall) / time.Since(started).Seconds()},
+			{"server CPU per call, µs", microseconds(server.cpu()-cpu) / float64(total)},
+		}, err
+	}}
+}
+
+// roleGrant returns a grant of the data set. Numbers are padded, so that all requests have the same size.
+func roleGrant(i int) (principal, uri string) {
+	return fmt.Sprintf("usr_%06d", i/grantsPerPrincipal), fmt.Sprintf("/tenant/%04d/project/%06d", i%1000, i)
+}
+
+// startLoaded starts a node with grants of a role, and returns random checks that pass, on resources below those of the grants.
+func (s settings) startLoaded(ctx context.Context, binary string, env ...string) (_ *cluster, checks []*permissionsv1.CheckPermissionRequest, err error) {
+	c, err := s.startCluster(ctx, layout{binary: binary, env: env, flags: withoutSnapshots})
+	if err != nil {
+		return nil, nil, err
 	}
-	table([]string{"", "checks/s", "to remit", "the server's CPU per call"}, rows)
-	fmt.Println("\nWanted: the empty server with remit's headroom makes 1.05 of remit's at most.")
+	defer c.stopOnError(&err)
+	progress("loading %d grants", s.grants)
+	err = harness.Each(ctx, loaders, s.grants, func(ctx context.Context, i int) error {
+		principal, uri := roleGrant(i)
+		_, err := c.leader.Assign(ctx, principal, uri, nil, []string{role})
+		return err
+	})
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 1 << 12 {
+		principal, uri := roleGrant(random.IntN(s.grants))
+		checks = append(checks, c.leader.CheckRequest(principal, uri+"/document"))
+	}
+	return c, checks, err
+}
+
+// grpcClients returns a client that sends the checks one by one, and one that sends batches.
+func (s settings) grpcClients(ctx context.Context, n *harness.Node, checks []*permissionsv1.CheckPermissionRequest) (single, batch grpcClient, err error) {
+	single = grpcClient{addr: n.GRPC, key: n.Key, method: permissionsv1.PermissionsService_Check_FullMethodName}
+	batch = grpcClient{addr: n.GRPC, key: n.Key, method: accessv1.AccessService_BatchCheck_FullMethodName}
+	for i, check := range checks {
+		message, _ := proto.Marshal(check) // fails only for invalid UTF-8
+		single.requests = append(single.requests, message)
+		// A page of documents for one user, who reaches them through different grants.
+		page := &accessv1.BatchCheckRequest{ProjectName: project}
+		for j := range batchSize {
+			principal, uri := roleGrant(i%(s.grants/grantsPerPrincipal)*grantsPerPrincipal + j%grantsPerPrincipal)
+			page.Checks = append(page.Checks, &accessv1.Question{PrincipalId: principal, Permission: permission, ResourceUri: fmt.Sprintf("%s/document/%d", uri, j)})
+		}
+		message, _ = proto.Marshal(page)
+		batch.requests = append(batch.requests, message)
+	}
+	// A denial has another size, which the clients report as an error.
+	response, err := n.Permissions().Check(ctx, checks[0])
+	if err == nil && !response.GetPassed() {
+		err = fmt.Errorf("the check of %v was denied", checks[0])
+	}
+	allowed := &accessv1.BatchCheckResponse{Token: response.GetToken()}
+	for range batchSize {
+		allowed.Results = append(allowed.Results, &accessv1.Answer{Allowed: true})
+	}
+	single.responseSize, batch.responseSize = proto.Size(response), proto.Size(allowed)
+	return single, batch, err
 }

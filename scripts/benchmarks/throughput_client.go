@@ -3,7 +3,6 @@ package main
 import (
 	"bufio"
 	"bytes"
-	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -12,47 +11,25 @@ import (
 
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
-
-	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// A light client makes gRPC calls as frames of HTTP/2, and looks at nothing but the length of the answers. It shares the
-// machine with the server that is measured: the usual client would take as much of the processors as the server does.
-type lightClient struct {
-	addr, key string
-	method    string
-	requests  [][]byte // encoded messages, which are sent in turns
-	answer    int      // length of each answer
+// A grpcClient writes gRPC calls as HTTP/2 frames, and verifies only the size of each response.
+type grpcClient struct {
+	addr, key    string
+	method       string
+	requests     [][]byte // encoded messages, which are sent in turn
+	responseSize int
 }
 
-// streamsAtATime is how many calls each connection has under way.
+// streamsAtATime is how many calls each connection has in flight.
 const streamsAtATime = 32
 
-// drive makes calls on some connections for a while, and returns how many there were a second.
-func (c *lightClient) drive(ctx context.Context, connections int, during time.Duration) (float64, error) {
-	calls, started := make([]int, connections), time.Now()
-	err := harness.Each(ctx, connections, connections, func(ctx context.Context, i int) (err error) {
-		calls[i], err = c.connection(ctx, started.Add(during))
-		return err
-	})
-	total := 0
-	for _, n := range calls {
-		total += n
-	}
-	return float64(total) / time.Since(started).Seconds(), err
+func (c grpcClient) load(connections, checksPerCall int) rawLoad {
+	return rawLoad{c.addr, connections, checksPerCall, c.call}
 }
 
-// connection makes calls on one connection until a time, and returns how many were answered.
-func (c *lightClient) connection(ctx context.Context, until time.Time) (answered int, err error) {
-	conn, err := net.Dial("tcp", c.addr)
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	if err := conn.SetDeadline(until.Add(10 * time.Second)); err != nil {
-		return 0, err
-	}
+// call makes calls on one connection until a time, and returns how many were answered.
+func (c grpcClient) call(conn net.Conn, _ int, until time.Time) (answered int, err error) {
 	var out, headers bytes.Buffer
 	in := bufio.NewReaderSize(conn, 64<<10)
 	framer, encoder := http2.NewFramer(&out, in), hpack.NewEncoder(&headers)
@@ -106,7 +83,7 @@ func (c *lightClient) connection(ctx context.Context, until time.Time) (answered
 }
 
 // read reads what has arrived, at least one end of a call, and returns how many calls have ended.
-func (c *lightClient) read(framer *http2.Framer, in *bufio.Reader) (ended int, err error) {
+func (c grpcClient) read(framer *http2.Framer, in *bufio.Reader) (ended int, err error) {
 	for ended == 0 || in.Buffered() > 0 {
 		frame, err := framer.ReadFrame()
 		if err != nil {
@@ -114,8 +91,8 @@ func (c *lightClient) read(framer *http2.Framer, in *bufio.Reader) (ended int, e
 		}
 		switch f := frame.(type) {
 		case *http2.DataFrame:
-			if got := len(f.Data()) - 5; got != c.answer {
-				return ended, fmt.Errorf("an answer of %s has %d bytes, want %d", c.method, got, c.answer)
+			if got := len(f.Data()) - 5; got != c.responseSize {
+				return ended, fmt.Errorf("a response of %s has %d bytes, want %d", c.method, got, c.responseSize)
 			}
 		case *http2.HeadersFrame:
 			if f.StreamEnded() {
