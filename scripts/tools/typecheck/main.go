@@ -1,7 +1,7 @@
 // Command typecheck checks the types of a package and of all that it imports, as compilers do, for another system. It takes a tenth of
 // the time that compiling takes.
 //
-//	GOOS=windows go tool -modfile=scripts/tools/go.mod compiles ./cmd/remit
+//	go -C scripts/tools build -o ../../bin/typecheck ./typecheck && GOOS=windows bin/typecheck ./cmd/remit
 package main
 
 import (

@@ -1,4 +1,5 @@
-package main
+// Package docs checks the links in the Markdown files, and that the pages for developers match the code.
+package docs
 
 import (
 	"cmp"
@@ -24,6 +25,7 @@ var (
 	silent  = regexp.MustCompile(`[^\pL\pN_ -]`) // what the address of a heading leaves out
 
 	name   = regexp.MustCompile(`^\w[\w./]*$`) // in code
+	vague  = regexp.MustCompile(`(^|/)(utils?|common|shared|pkg|helpers?|misc)(/|$)`)
 	inFile = regexp.MustCompile("`(?:\\w+\\.)*(\\w+)` in `([\\w/]+\\.go)`")
 )
 
@@ -123,13 +125,27 @@ func TestNames(t *testing.T) {
 	}
 }
 
-// TestPackageTree: the tree in architecture.md has every package with an import rule.
+// TestPackageTree: the tree in architecture.md shows every package outside of clients, cmd, proto and scripts, and no package
+// has a vague name.
 func TestPackageTree(t *testing.T) {
-	drawing := read(t, "docs/architecture.md")
-	for _, r := range rooms {
-		house, inside, _ := strings.Cut(r.folder, "/")
-		if !slices.Contains(closed, house) && !regexp.MustCompile(`(?m)^ *`+cmp.Or(inside, house)+` `).MatchString(drawing) {
-			t.Errorf("docs/architecture.md does not show %s", r.folder)
+	_, paths := repository(t)
+	tree := read(t, "docs/architecture.md")
+	seen := map[string]bool{}
+	for _, p := range paths {
+		dir := path.Dir(p[1:])
+		if path.Ext(p) != ".go" || strings.Contains(p, "/testdata/") || seen[dir] {
+			continue
+		}
+		seen[dir] = true
+		if vague.MatchString(dir) {
+			t.Errorf("%s: name the package for what it does", dir)
+		}
+		top, below, _ := strings.Cut(dir, "/")
+		if slices.Contains([]string{"clients", "cmd", "proto", "scripts"}, top) {
+			continue
+		}
+		if !regexp.MustCompile(`(?m)^ *` + regexp.QuoteMeta(cmp.Or(below, top)) + ` `).MatchString(tree) {
+			t.Errorf("docs/architecture.md does not show %s", dir)
 		}
 	}
 }
