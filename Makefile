@@ -63,7 +63,7 @@ proto: ## regenerate the Go code from the protos
 	$(BUF) generate
 
 run: build ## build and run three nodes with sample data (Ctrl-C stops them)
-	scripts/run
+	scripts/cluster demo
 
 docs: bin/mkdocs/installed ## build the docs as a searchable site in dist/site (needs Python)
 	bin/mkdocs/bin/mkdocs build

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/remit-io/remit/scripts/framework/freeport"
 )
@@ -38,6 +39,7 @@ type Node struct {
 	Wrapper     []string     // a command that runs the command line after it, such as nice
 	Enter       func() error // see StartIn
 	Out, Log    io.Writer    // receive stdout and stderr in place of the Process. With Out, the addresses have to be Fixed
+	Detached    bool         // the node outlives this process. Out and Log have to be files
 	Connections int          // of the Client; one by default
 
 	// Addresses. Raft and Gossip are free loopback ports if empty. So are the others unless they are Fixed: they are set once it serves.
@@ -129,6 +131,9 @@ func (n *Node) LaunchCommand(ctx context.Context, args ...string) (err error) {
 	cmd.Stdout, cmd.Stderr = n.Out, n.Log
 	cmd.SysProcAttr = DieWithParent()
 	cmd.SysProcAttr.Setpgid = true // Ctrl-C reaches only this process, which stops the node
+	if n.Detached {
+		cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	}
 	n.Close()
 	n.conns, n.Web = nil, &http.Client{Timeout: Timeout, Transport: &http.Transport{TLSClientConfig: n.TLS.Clone()}}
 	n.Process, err = StartIn(n.Enter, cmd)
@@ -192,8 +197,18 @@ func (n *Node) AwaitReady(ctx context.Context) error {
 
 func (n *Node) awaitOK(ctx context.Context, path string) error {
 	defer n.Web.CloseIdleConnections()
+	// If the node exits because another process has its port, that one may never respond.
+	running, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func(exited <-chan struct{}) {
+		select {
+		case <-exited:
+			cancel()
+		case <-running.Done():
+		}
+	}(n.Exited)
 	return n.await(ctx, "no status 200 from "+n.URL(path), func() bool {
-		_, err := Request(ctx, n.Web, http.MethodGet, n.URL(path), "", "")
+		_, err := Request(running, n.Web, http.MethodGet, n.URL(path), "", "")
 		return err == nil
 	})
 }

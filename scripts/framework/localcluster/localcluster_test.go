@@ -24,27 +24,26 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// A checkout is a folder with the scripts and a bin/remit, as make build leaves one.
+// A checkout is a directory with scripts/cluster and the binaries that it runs.
 type checkout struct {
 	t    *testing.T
 	root string
 	env  []string
 }
 
-// builtRemit is bin/remit of all checkouts, in builtIn.
+// The binaries of all checkouts are built once, in builtIn.
 var (
-	builtRemit = sync.OnceValues(buildRemit)
-	builtIn    string
+	build = sync.OnceValue(func() (err error) {
+		if builtIn, err = os.MkdirTemp("", "remit-scripts-"); err == nil {
+			_, err = harness.Go(context.Background(), "../../..", "build", "-o", builtIn, "./cmd/remit", "./scripts/framework/localcluster")
+		}
+		return err
+	})
+	builtIn string
 )
 
-func buildRemit() (_ string, err error) {
-	if builtIn, err = os.MkdirTemp("", "remit-scripts-"); err != nil {
-		return "", err
-	}
-	remit := filepath.Join(builtIn, "remit")
-	_, err = harness.Go(context.Background(), "../../..", "build", "-o", remit, "./cmd/remit")
-	return remit, err
-}
+// noBuild keeps scripts/cluster from building in a checkout, which has no sources. make tour covers that step.
+const noBuild = "GO=true"
 
 func TestMain(m *testing.M) {
 	code := m.Run()
@@ -54,19 +53,12 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// newCheckout makes one. The scripts need what Linux has.
 func newCheckout(t *testing.T) *checkout {
 	t.Helper()
 	if runtime.GOOS != "linux" {
-		t.Skip("scripts/cluster is for Linux")
+		t.Skip("the test finds leftover processes in /proc")
 	}
-	for _, tool := range []string{"bash", "setsid"} {
-		if _, err := exec.LookPath(tool); err != nil {
-			t.Skip(err)
-		}
-	}
-	remit, err := builtRemit()
-	if err != nil {
+	if err := build(); err != nil {
 		t.Fatal(err)
 	}
 	c := &checkout{t: t, root: filepath.Join(t.TempDir(), "a checkout")}
@@ -75,23 +67,23 @@ func newCheckout(t *testing.T) *checkout {
 			t.Fatal(err)
 		}
 	}
-	if err := os.Symlink(remit, filepath.Join(c.root, "bin", "remit")); err != nil {
-		t.Fatal(err)
+	for _, name := range []string{"remit", "localcluster"} {
+		if err := os.Symlink(filepath.Join(builtIn, name), filepath.Join(c.root, "bin", name)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	for _, name := range []string{"cluster", "run"} {
-		text, err := os.ReadFile(filepath.Join("..", name))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(c.root, "scripts", name), text, 0o700); err != nil {
-			t.Fatal(err)
-		}
+	script, err := filepath.Abs("../../cluster")
+	if err == nil {
+		err = os.Symlink(script, filepath.Join(c.root, "scripts", "cluster"))
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 	port, err := freeport.Take(40) // for four nodes
 	if err != nil {
 		t.Fatal(err)
 	}
-	c.env = harness.Environment(fmt.Sprintf("REMIT_CLUSTER_PORT=%d", port), "TMPDIR="+t.TempDir())
+	c.env = harness.Environment(fmt.Sprintf("REMIT_CLUSTER_PORT=%d", port), "TMPDIR="+t.TempDir(), noBuild)
 	return c
 }
 
@@ -215,14 +207,14 @@ func (l *lines) until(pattern string) string {
 	}
 }
 
-// start starts a script of the checkout, to be ended by SIGINT.
-func (c *checkout) start(name string, args ...string) (*exec.Cmd, *lines) {
+// start starts a command of scripts/cluster, to be ended by SIGINT.
+func (c *checkout) start(name string) (*exec.Cmd, *lines) {
 	c.t.Helper()
 	read, write, err := os.Pipe()
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	cmd := exec.Command(filepath.Join(c.root, "scripts", name), args...)
+	cmd := exec.Command(filepath.Join(c.root, "scripts", "cluster"), name)
 	cmd.Env, cmd.Stdout, cmd.Stderr = c.env, write, write
 	if err := cmd.Start(); err != nil {
 		c.t.Fatal(err)
@@ -240,7 +232,7 @@ func (c *checkout) start(name string, args ...string) (*exec.Cmd, *lines) {
 // in one shell.
 func TestRun(t *testing.T) {
 	c := newCheckout(t)
-	run, printed := c.start("run")
+	run, printed := c.start("demo")
 	formed := printed.until(`^3 nodes formed a cluster in [0-9.]+ s: node [1-3] is the leader$`)
 	if seconds, err := strconv.ParseFloat(strings.Fields(formed)[6], 64); err != nil || seconds >= 10 {
 		t.Errorf("%s: wants less than 10 s", formed)
@@ -265,7 +257,7 @@ func TestRun(t *testing.T) {
 		t.Fatalf("make run prints %d commands:\n%s", count, printed.all.String())
 	}
 	env := c.env
-	c.env = harness.Environment() // of another terminal
+	c.env = harness.Environment(noBuild) // of another terminal
 	out, err := c.bash(script.String())
 	c.env = env
 	if err != nil {
@@ -288,29 +280,11 @@ func TestRun(t *testing.T) {
 	c.wantNothingLeft()
 }
 
-func TestRunEndsIfTheWatcherMissesTheSignal(t *testing.T) {
-	t.Parallel()
-	c := newCheckout(t)
-	if out, err := c.bash(`sed -i "s/trap 'exit 0' INT/trap : INT/" scripts/cluster && grep 'trap : INT' scripts/cluster`); err != nil {
-		t.Fatalf("cannot disable the watcher's trap: %v\n%s", err, out)
-	}
-	run, printed := c.start("run")
-	printed.until("^node [1-3] is the leader$")
-	if err := run.Process.Signal(os.Interrupt); err != nil {
-		t.Fatal(err)
-	}
-	printed.until("^remit stopped")
-	if err := run.Wait(); err != nil {
-		t.Errorf("make run ended by Ctrl-C: %v", err)
-	}
-	c.wantNothingLeft()
-}
-
 // TestRunEndsEarly interrupts it while the cluster forms.
 func TestRunEndsEarly(t *testing.T) {
 	t.Parallel()
 	c := newCheckout(t)
-	run, printed := c.start("run")
+	run, printed := c.start("demo")
 	deadline := time.Now().Add(time.Minute)
 	for len(c.processes()) == 0 && time.Now().Before(deadline) {
 		time.Sleep(time.Millisecond)
@@ -341,7 +315,7 @@ func TestUpFails(t *testing.T) {
 	defer taken.Close()
 	c.refuses("up", "another process is using this port")
 	c.wantNothingLeft()
-	if out, err := c.bash("scripts/run"); err == nil || !strings.Contains(out, "node 2 exited") {
+	if out, err := c.bash("scripts/cluster demo"); err == nil || !strings.Contains(out, "node 2 exited") {
 		t.Errorf("make run with a port that is taken: %v\n%s", err, out)
 	}
 	c.wantNothingLeft()
@@ -354,7 +328,7 @@ func TestRunLeavesOthersAlone(t *testing.T) {
 	c.env = append(c.env, "REMIT_CLUSTER_DIR="+filepath.Join(c.root, "mine", "cluster"))
 	c.cluster("up 1")
 	defer c.cluster("down")
-	if out, err := c.bash("scripts/run"); err == nil || !strings.Contains(out, "there is already a cluster in") {
+	if out, err := c.bash("scripts/cluster demo"); err == nil || !strings.Contains(out, "there is already a cluster in") {
 		t.Errorf("make run beside a cluster: %v\n%s", err, out)
 	}
 	c.cluster("members", "healthy")
@@ -374,7 +348,7 @@ func TestCluster(t *testing.T) {
 		c.cluster("down")
 		c.wantNothingLeft()
 	}()
-	_, watched := c.start("cluster", "watch")
+	_, watched := c.start("watch")
 	watched.until("^node 3 is a voter$")
 	watched.until("^node [1-3] is the leader$")
 	c.refuses("up", "there is already a cluster in")
