@@ -1,5 +1,4 @@
 import os
-import shutil
 import signal
 import subprocess
 import tempfile
@@ -13,6 +12,8 @@ import pytest
 from django.conf import settings
 
 from world import World
+
+POSTGRES = Path(__file__).parents[3] / "scripts/framework/postgres"
 
 pymysql.install_as_MySQLdb()
 settings.configure(
@@ -41,26 +42,15 @@ def world():
     return World()
 
 
-def postgres(name, *args):
-    found = shutil.which(name) or max(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"), default=None)
-    assert found, f"{name} is missing: install PostgreSQL"
-    # It refuses to run as root.
-    user = {"user": "postgres", "group": "postgres", "extra_groups": []} if os.geteuid() == 0 else {}
-    return subprocess.Popen([found, *args], cwd="/", stdout=subprocess.DEVNULL, **user)
-
-
 @pytest.fixture(scope="module")
 def postgres_folder():
     with tempfile.TemporaryDirectory() as folder:  # tmp_path is closed to other users
-        if os.geteuid() == 0:
-            shutil.chown(folder, "postgres")
-        data = f"{folder}/data"
-        assert not postgres("initdb", data, "-Upostgres", "-EUTF8", "--locale=C", "--auth=trust", "--no-sync").wait()
-        server = postgres("postgres", "-D", data, "-k", folder, "-h", "", "-F", "-c", "jit=off")
+        server = subprocess.Popen([POSTGRES, "serve", folder, "-F", "-c", "jit=off"])
         try:
             deadline = time.monotonic() + 60
             while psycopg.pq.PGconn.ping(f"host={folder} user=postgres".encode()) != psycopg.pq.Ping.OK:
-                assert time.monotonic() < deadline, "PostgreSQL does not answer"
+                assert server.poll() is None, "PostgreSQL exited"
+                assert time.monotonic() < deadline, "PostgreSQL does not respond"
                 time.sleep(0.02)
             yield folder
         finally:

@@ -1,7 +1,5 @@
 """A temporary PostgreSQL server, and the relay."""
 
-import os
-import shutil
 import signal
 import socket
 import subprocess
@@ -18,16 +16,7 @@ from sqlalchemy import Engine, create_engine
 from workspace.models import Row
 
 POLICY = Path(__file__).parent.parent / "policy.yaml"
-POSTGRES_DIRECTORIES = [
-    "usr/lib/postgresql/*",
-    "usr/pgsql-*",
-    "opt/homebrew/opt/postgresql*",
-    "usr/local/opt/postgresql*",
-]
-INSTALL_POSTGRES = """This example needs the PostgreSQL server, but initdb was not found. Install it:
-  Debian, Ubuntu:  sudo apt-get install postgresql
-  Fedora:          sudo dnf install postgresql-server
-  macOS:           brew install postgresql@17"""
+POSTGRES = Path(__file__).parents[3] / "scripts/framework/postgres"
 
 
 def listen(port: int) -> socket.socket:
@@ -56,19 +45,17 @@ def running(*command: str | Path, stop: int = signal.SIGKILL, **options: Any) ->
 @contextmanager
 def postgres() -> Iterator[str]:
     """Yield the URL of a server that listens only on a socket in a private directory."""
-    installed = (path for pattern in POSTGRES_DIRECTORIES for path in Path("/").glob(f"{pattern}/bin/initdb"))
-    if not (initdb := shutil.which("initdb") or max(installed, default=None)):
-        raise SystemExit(INSTALL_POSTGRES)
     with tempfile.TemporaryDirectory(prefix="workspace-") as directory:
-        options: dict[str, Any] = {"cwd": directory, "stdout": subprocess.DEVNULL}
-        if os.geteuid() == 0:  # PostgreSQL does not run as root
-            shutil.chown(directory, "postgres")
-            options |= {"user": "postgres", "group": "postgres", "extra_groups": []}
-        subprocess.run([initdb, "data", "-Upostgres", "-EUTF8", "--locale=C", "-Atrust", "-N"], check=True, **options)
-        flags = ["-Ddata", f"-k{directory}", "-p5432", "--listen-addresses=", "--fsync=off", "--log-min-messages=panic"]
         url = f"postgresql://postgres@/postgres?host={directory}&port=5432"
-        with running(Path(initdb).with_name("postgres"), *flags, stop=signal.SIGINT, **options):
-            wait_until(lambda: pq.PGconn.ping(url.encode()) == pq.Ping.OK, "PostgreSQL accepts connections")
+        flags = ["--fsync=off", "--log-min-messages=panic"]
+        with running(POSTGRES, "serve", directory, *flags, stop=signal.SIGINT) as server:
+
+            def is_ready() -> bool:
+                if server.poll() is not None:
+                    raise SystemExit("PostgreSQL did not start")
+                return pq.PGconn.ping(url.encode()) == pq.Ping.OK
+
+            wait_until(is_ready, "PostgreSQL accepts connections")
             yield url
 
 

@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -116,29 +116,22 @@ type relayProcess struct {
 
 func startRelay(t *testing.T, n *fleetNode) relayProcess {
 	t.Helper()
-	tools, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	const postgres = "../../../scripts/framework/postgres"
 	dir, err := os.MkdirTemp("", "remit-pg-") // the path of a socket must be short
-	noError(t, errors.Join(err, os.Chmod(dir, 0o777)))
+	noError(t, err)
 	t.Cleanup(func() { os.RemoveAll(dir) })
-	postgres := func(tool string, args ...string) {
-		t.Helper()
-		if len(tools) > 0 {
-			tool = filepath.Join(tools[0], tool)
-		}
-		if os.Geteuid() == 0 { // PostgreSQL does not run as root
-			tool, args = "runuser", append([]string{"-u", "nobody", "--", tool}, args...)
-		}
-		cmd := exec.Command(tool, args...)
-		cmd.Dir = dir
-		if output, err := cmd.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v\n%s", cmd, err, output)
-		}
-	}
-	postgres("initdb", "-D", "data", "-U", "postgres", "-A", "trust", "--no-sync")
-	postgres("pg_ctl", "-D", "data", "-o", "-c listen_addresses= -k "+dir, "-l", "log", "start")
-	t.Cleanup(func() { postgres("pg_ctl", "-D", "data", "-m", "immediate", "stop") })
-
+	server, err := harness.Start(exec.Command(postgres, "serve", dir))
+	noError(t, err)
+	t.Cleanup(func() { server.End(syscall.SIGQUIT, harness.Timeout) })
 	database, metrics := "postgres://postgres@/postgres?host="+dir, unusedAddress(t)
+	psql := func(statement string) error {
+		_, err := harness.Run(exec.Command(postgres, "exec", "psql", database, "-c", statement))
+		return err
+	}
+	if err := harness.Retry(t.Context(), harness.Timeout, 50*time.Millisecond, "PostgreSQL does not respond", func() error { return psql("SELECT 1") }); err != nil {
+		t.Fatalf("%v\n%s", err, &server.Stderr)
+	}
+
 	env := []string{"REMIT_DATABASE=" + database, "REMIT_ADDR=" + n.process.GRPC, "REMIT_KEY=" + rootKey}
 	_, err = runRemit(t, env, "sync", "init")
 	noError(t, err)
@@ -151,7 +144,7 @@ func startRelay(t *testing.T, n *fleetNode) relayProcess {
 	}
 	t.Cleanup(kill)
 	return relayProcess{metrics: metrics, kill: kill, insert: func(request string) {
-		postgres("psql", database, "-c", "INSERT INTO remit_outbox (ordering_key, request) VALUES ('/ws/1', '"+request+"')")
+		noError(t, psql("INSERT INTO remit_outbox (ordering_key, request) VALUES ('/ws/1', '"+request+"')"))
 	}}
 }
 

@@ -4,7 +4,7 @@ import "fmt"
 
 const (
 	database = "postgres://postgres@/postgres?host=/run/database"
-	psql     = "$(ls /usr/lib/postgresql/*/bin/psql | tail -1) '" + database + "' -qAtc "
+	psql     = "sh /run/postgres exec psql '" + database + "' -qAtc "
 )
 
 // startRelay follows docs/operations/deploy.md, with a real PostgreSQL and the machine's node.
@@ -15,11 +15,9 @@ func (m *machine) startRelay() {
 	m.want("stat --format '%U:%G %a' /etc/remit/relay.env", "root:root 600")
 	m.run("systemd-analyze verify /usr/lib/systemd/system/remit-relay.service")
 
-	m.run(`set -e
-		tools=$(ls -d /usr/lib/postgresql/*/bin | tail -1)
-		install -d -o nobody /run/database
-		runuser -u nobody -- $tools/initdb -D /run/database/data -U postgres -A trust --no-sync
-		runuser -u nobody -- $tools/pg_ctl -D /run/database/data -o '-c listen_addresses= -k /run/database' -l /run/database/log start`)
+	m.copy("../../framework/postgres", "/run")
+	m.run("mkdir /run/database && systemd-run --unit database sh /run/postgres serve /run/database")
+	m.await("PostgreSQL accepts connections", psql+"'SELECT 1'")
 	key := m.run("remit key create relay --admin-role editor --key " + rootKey + " 2>/dev/null")
 	m.fillIn("/etc/remit/relay.env", map[string]string{"REMIT_DATABASE": database, "REMIT_KEY": key})
 

@@ -186,33 +186,24 @@ type postgresServer struct {
 	db   *sql.DB
 }
 
+// newPostgres runs a server until the test ends, on the data in dir if there is any.
 func newPostgres(t *testing.T, dir string, settings ...string) *postgresServer {
 	t.Helper()
-	data := filepath.Join(dir, "data")
-	_, err := harness.Run(postgres(t, "initdb", "-D", data, "-U", "postgres", "-E", "UTF8", "--locale=C", "--auth=trust", "--no-sync"))
-	must(t, err)
-	p := &postgresServer{dir: dir}
-	p.run(t, data, settings...)
-	return p
-}
-
-// run starts the server on existing data, until the test ends.
-func (p *postgresServer) run(t *testing.T, data string, settings ...string) {
-	t.Helper()
-	p.args = []string{"-D", data, "-k", p.dir, "-p", "5432", "-c", "listen_addresses="}
+	p := &postgresServer{dir: dir, args: []string{"serve", dir}}
 	for _, setting := range settings {
 		p.args = append(p.args, "-c", setting)
 	}
 	t.Cleanup(func() { p.End(syscall.SIGQUIT, harness.Timeout) })
 	p.db = open(t, "postgres", postgresSource(p.dir))
 	p.start(t)
+	return p
 }
 
 func (p *postgresServer) start(t *testing.T) {
 	t.Helper()
 	err := harness.Retry(t.Context(), harness.Timeout, 20*time.Millisecond, "PostgreSQL does not respond", func() (err error) {
 		if !p.Running() { // it exits while backends of a killed server remain
-			p.Process, err = harness.Start(postgres(t, "postgres", p.args...))
+			p.Process, err = harness.Start(postgres(p.args...))
 			must(t, err)
 		}
 		return p.db.Ping()
@@ -238,23 +229,7 @@ func postgresSource(dir string) string {
 	return "host=" + dir + " port=5432 user=postgres sslmode=disable"
 }
 
-// postgres returns a command of PostgreSQL, which ends with the test at the latest. It refuses to run as root.
-func postgres(t *testing.T, name string, args ...string) *exec.Cmd {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err != nil { // Debian does not put it into the path
-		found, _ := filepath.Glob("/usr/lib/postgresql/*/bin/" + name)
-		if len(found) == 0 {
-			t.Fatalf("%s is missing: install PostgreSQL", name)
-		}
-		path = slices.Max(found)
-	}
-	line := []string{"--pdeathsig", "INT", path}
-	if os.Geteuid() == 0 {
-		line = append([]string{"--reuid=postgres", "--regid=postgres", "--clear-groups"}, line...)
-	}
-	return exec.Command("setpriv", append(line, args...)...)
-}
+func postgres(args ...string) *exec.Cmd { return exec.Command("../../framework/postgres", args...) }
 
 // open opens a database, with one connection.
 func open(t *testing.T, driver, address string) *sql.DB {

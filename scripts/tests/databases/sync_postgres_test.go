@@ -258,7 +258,7 @@ func (s *syncRig) testPgBouncer() {
 	config := filepath.Join(dir, "pgbouncer.ini")
 	must(s.t, os.WriteFile(config, fmt.Appendf(nil, "[databases]\npostgres = host=%s user=postgres\n[pgbouncer]\nunix_socket_dir = %s\n"+
 		"listen_port = 5432\nauth_type = any\npool_mode = transaction\ndefault_pool_size = 1\n", s.pg.dir, dir), 0o644))
-	serve(s.t, postgres(s.t, program, config), syscall.SIGKILL, "postgres", postgresSource(dir))
+	serve(s.t, postgres("exec", program, config), syscall.SIGKILL, "postgres", postgresSource(dir))
 	byPath := s.at(s.pg.dir, dir)
 	bySetting := byPath.at("&search_path="+s.schema, "")
 	bySetting.env = append(bySetting.env, "REMIT_DATABASE_SCHEMA="+s.schema)
@@ -284,11 +284,10 @@ func TestSyncFailover(t *testing.T) {
 	r := s.at(old.dir, endpoint).relay()
 	s.deliver("/a", syncOnce("anna", "/a"))
 
-	standby := &postgresServer{dir: memoryDir(t)}
-	data := filepath.Join(standby.dir, "data")
-	_, err := harness.Run(postgres(t, "pg_basebackup", "-h", old.dir, "-p", "5432", "-U", "postgres", "-D", data, "-R", "--checkpoint=fast", "--no-sync"))
+	dir := memoryDir(t)
+	_, err := harness.Run(postgres("exec", "pg_basebackup", "-h", old.dir, "-p", "5432", "-U", "postgres", "-D", dir+"/data", "-R", "--checkpoint=fast", "--no-sync"))
 	must(t, err)
-	standby.run(t, data, "fsync=off")
+	standby := newPostgres(t, dir, "fsync=off")
 	s.deliver("/a", syncOnce("ben", "/a"))
 	promoted := s.at(old.dir, standby.dir).separately()
 	promoted.settles("2", "delivered")

@@ -1,22 +1,17 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve as absolute } from 'node:path';
+
+/** Relative to the SDK's directory, in which make runs all tests. */
+const script = absolute('../../scripts/framework/postgres');
 
 /** Starts PostgreSQL on a socket in a new folder. Its collation does not sort by bytes, as in most installations. */
 export async function startPostgres() {
   const dir = mkdtempSync(join(tmpdir(), 'postgres'));
-  chmodSync(dir, 0o777);
-  const data = join(dir, 'data');
-  const locale = ['-E', 'UTF8', '--locale=C', '--locale-provider=icu', '--icu-locale=en-US'];
-  execFileSync(
-    'setpriv',
-    [...command('initdb'), '-D', data, '-U', 'postgres', '--auth=trust', '--no-sync', ...locale],
-    { cwd: dir },
-  );
-  const settings = ['listen_addresses=', 'fsync=off', 'jit=off'].flatMap((setting) => ['-c', setting]);
-  const server = spawn('setpriv', [...command('postgres'), '-D', data, '-k', dir, ...settings], { cwd: dir });
+  const env = { ...process.env, POSTGRES_INITDB_ARGS: '--locale-provider=icu --icu-locale=en-US' };
+  const server = spawn(script, ['serve', dir, '-c', 'fsync=off', '-c', 'jit=off'], { env });
   const exit = once(server, 'exit');
   let log = '';
   await new Promise((resolve, reject) => {
@@ -31,12 +26,4 @@ export async function startPostgres() {
       rmSync(dir, { recursive: true });
     },
   };
-}
-
-/** The arguments of setpriv: the program ends with the test at the latest, and refuses to run as root. */
-function command(name: string): string[] {
-  const debian = '/usr/lib/postgresql'; // which is not in the path
-  const version = existsSync(debian) ? readdirSync(debian).toSorted().at(-1) : undefined;
-  const user = process.getuid?.() === 0 ? ['--reuid=postgres', '--regid=postgres', '--clear-groups'] : [];
-  return [...user, '--pdeathsig', 'INT', version ? join(debian, version, 'bin', name) : name];
 }
