@@ -1,8 +1,8 @@
-// Package judge says whether a cluster has kept its promises, by a record of what its clients asked and heard.
+// Package checker verifies a cluster's guarantees against a record of its clients' requests and responses.
 //
-// Each answer names a revision, so no order has to be searched for. The judges play the writes in the order of their revisions
-// into a naive model, compare each answer with the model at its revision, and then compare that order with the clock of the clients.
-// They know nothing of remit's code.
+// Each response names a revision, so there is no order to search for. The checker replays the writes in revision order into a naive
+// model, compares each response with the model at its revision, and then compares that order with the clients' clock. It shares no
+// code with remit.
 package checker
 
 import (
@@ -12,64 +12,64 @@ import (
 	"time"
 )
 
-// A Promise is what one judge looks after.
-type Promise string
+// A Guarantee is a property that the checker verifies.
+type Guarantee string
 
 const (
-	Linearizable Promise = "linearizable" // writes and consistent reads have an order that agrees with the clock
-	Tokens       Promise = "tokens"       // no answer is older than the token that came with the question
-	Staleness    Promise = "staleness"    // no answer is older than the bound, or than a change that waited for all nodes
-	Durable      Promise = "durable"      // what was acknowledged is there
-	Once         Promise = "once"         // nothing is done twice, unasked, or although it was refused
-	Checks       Promise = "checks"       // each answer is right at its revision, also through groups
-	Together     Promise = "together"     // changes are made all or none, and only if their conditions hold
-	Imports      Promise = "imports"      // each part of an import is made whole, and in order
-	Undone       Promise = "undo"         // an undo does the opposite, and no more
-	Ends         Promise = "ends"         // access does not end early or late, and does not return
-	Watchers     Promise = "watchers"     // hear each event once, in order
-	Audit        Promise = "audit"        // files have each event once, in order
-	Errors       Promise = "errors"       // a call that is right fails only in ways that the docs name
+	Linearizable Guarantee = "linearizable" // writes and consistent reads have an order that agrees with the clock
+	Tokens       Guarantee = "tokens"       // no response is older than the token in its request
+	Staleness    Guarantee = "staleness"    // no response is older than the bound, or than a change that waited for all nodes
+	Durable      Guarantee = "durable"      // acknowledged writes are not lost
+	Once         Guarantee = "once"         // no write is applied twice, without a request, or after a rejection
+	Checks       Guarantee = "checks"       // each response is correct at its revision, also through groups
+	Together     Guarantee = "together"     // transactions are atomic, and apply only if their preconditions hold
+	Imports      Guarantee = "imports"      // each part of an import is applied atomically, and in order
+	Undone       Guarantee = "undo"         // an undo applies the inverse, and nothing else
+	Ends         Guarantee = "ends"         // access does not expire early or late, and does not return
+	Watchers     Guarantee = "watchers"     // receive each event once, in order
+	Audit        Guarantee = "audit"        // files have each event once, in order
+	Errors       Guarantee = "errors"       // a valid request fails only with documented errors
 )
 
-// A Finding is a promise that was broken.
+// A Finding is a violation of a guarantee.
 type Finding struct {
-	Promise Promise
-	Text    string
+	Guarantee Guarantee
+	Text      string
 }
 
-func (f Finding) String() string { return string(f.Promise) + ": " + f.Text }
+func (f Finding) String() string { return string(f.Guarantee) + ": " + f.Text }
 
-// maxFindings is how many are kept of each kind: one mistake can make all later answers wrong.
+// maxFindings is how many are kept of each kind: one bug can make all later responses wrong.
 const maxFindings = 3
 
-// A Verdict says what was found, and how much there was to look at.
-type Verdict struct {
+// A Report lists the violations, and how much was checked.
+type Report struct {
 	Findings []Finding
-	// Judged counts for each promise how often it was put to the test.
-	Judged map[Promise]int
-	// LatestEnd is by how much access outlasted its end at most, in calm times.
+	// Checked counts the assertions for each guarantee.
+	Checked map[Guarantee]int
+	// LatestEnd is the longest that access outlasted its expiry in a period without faults.
 	LatestEnd time.Duration
-	// TooBusy counts the calm times in which calls were so slow that no end could be called late.
+	// TooBusy counts the periods without faults in which requests were too slow to detect a late expiry.
 	TooBusy int
 }
 
-// A court has what the judges share.
-type court struct {
+// A checker holds the state of one verification.
+type checker struct {
 	*Record
-	Verdict
+	Report
 	found map[string]int // by the format of the text
 
-	seen         frontier           // of all answers
+	seen         frontier           // of all responses
 	acknowledged frontier           // of writes, which the leader has applied. Other nodes may apply one sooner
 	writes       map[string]*Call   // by label, without repetitions
 	events       map[string][]Event // by label
 	timeline     timeline
 }
 
-// Judge looks at a record.
-func Judge(r *Record) Verdict {
-	c := &court{
-		Record: r, Verdict: Verdict{Judged: map[Promise]int{}}, found: map[string]int{},
+// Verify checks a record against all guarantees.
+func Verify(r *Record) Report {
+	c := &checker{
+		Record: r, Report: Report{Checked: map[Guarantee]int{}}, found: map[string]int{},
 		seen: newFrontier(r.Calls, func(*Call) bool { return true }), writes: map[string]*Call{}, events: map[string][]Event{},
 	}
 	c.acknowledged = newFrontier(r.Calls, func(call *Call) bool { return !call.Kind.reads() })
@@ -83,39 +83,39 @@ func Judge(r *Record) Verdict {
 	}
 	c.expect(Durable, len(r.History) > 0, "the history is empty after %d calls", len(r.Calls))
 	c.playHistory()
-	c.judgeOrder()
-	c.judgeWrites()
-	c.judgeOperations()
-	c.judgeReads()
-	c.judgeLateEnds()
-	c.judgeFeeds(Watchers, r.Watchers)
-	c.judgeFeeds(Audit, r.AuditLogs)
-	c.judgeErrors()
-	return c.Verdict
+	c.checkOrder()
+	c.checkWrites()
+	c.checkOperations()
+	c.checkReads()
+	c.checkLateExpiries()
+	c.checkFeeds(Watchers, r.Watchers)
+	c.checkFeeds(Audit, r.AuditLogs)
+	c.checkErrors()
+	return c.Report
 }
 
-// expect notes that a promise was put to the test, and a finding unless it was kept.
-func (c *court) expect(promise Promise, kept bool, format string, args ...any) bool {
-	c.Judged[promise]++
-	if !kept {
+// expect counts an assertion of a guarantee, and records a finding unless it holds.
+func (c *checker) expect(guarantee Guarantee, holds bool, format string, args ...any) bool {
+	c.Checked[guarantee]++
+	if !holds {
 		if c.found[format]++; c.found[format] <= maxFindings {
-			c.Findings = append(c.Findings, Finding{promise, fmt.Sprintf(format, args...)})
+			c.Findings = append(c.Findings, Finding{guarantee, fmt.Sprintf(format, args...)})
 		}
 	}
-	return kept
+	return holds
 }
 
 // wall returns the time of day at a time of the record.
-func (c *court) wall(at time.Duration) Until { return At(c.Began.Add(at)) }
+func (c *checker) wall(at time.Duration) Until { return At(c.Began.Add(at)) }
 
-// A frontier has the answers that were newer than all before them, in the order in which they came.
+// A frontier has the responses that were newer than all before them, in order of arrival.
 type frontier []*Call
 
 func newFrontier(calls []*Call, counts func(*Call) bool) (f frontier) {
-	answered := slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return c.Outcome != Done || !counts(c) })
-	slices.SortStableFunc(answered, func(a, b *Call) int { return cmp.Compare(a.End, b.End) })
+	completed := slices.DeleteFunc(slices.Clone(calls), func(c *Call) bool { return c.Outcome != Done || !counts(c) })
+	slices.SortStableFunc(completed, func(a, b *Call) int { return cmp.Compare(a.End, b.End) })
 	f = frontier{{End: -1 << 62}}
-	for _, c := range answered {
+	for _, c := range completed {
 		if c.Token.Revision > f[len(f)-1].Token.Revision {
 			f = append(f, c)
 		}
@@ -123,13 +123,13 @@ func newFrontier(calls []*Call, counts func(*Call) bool) (f frontier) {
 	return f
 }
 
-// before returns the newest answer that came before a time.
+// before returns the newest response that came before a time.
 func (f frontier) before(at time.Duration) *Call {
 	i, _ := slices.BinarySearchFunc(f, at, func(c *Call, at time.Duration) int { return cmp.Compare(c.End, at) })
 	return f[i-1]
 }
 
-// reached returns when a client first heard of a revision, or of a later one.
+// reached returns when a client first saw a revision, or of a later one.
 func (f frontier) reached(revision uint64) (at time.Duration, ever bool) {
 	i, _ := slices.BinarySearchFunc(f, revision, func(c *Call, revision uint64) int { return cmp.Compare(c.Token.Revision, revision) })
 	if i == len(f) {

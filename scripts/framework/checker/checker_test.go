@@ -17,9 +17,9 @@ var (
 	later    = Grant(3, 1)
 	ends     = At(began.Add(20 * time.Second))
 
-	everything = Answers(1<<(Users*Resources) - 1)
-	ownBook    = Question(0, 0) | Question(0, 1)
-	groupBook  = Question(1, 2) | Question(1, 3)
+	everything = Decisions(1<<(Users*Resources) - 1)
+	ownBook    = Decision(0, 0) | Decision(0, 1)
+	groupBook  = Decision(1, 2) | Decision(1, 3)
 )
 
 func mustFact(principal, object string) Fact {
@@ -53,7 +53,7 @@ func (s *story) event(revision uint64) *Event {
 	return &s.History[slices.IndexFunc(s.History, func(e Event) bool { return e.Revision == revision })]
 }
 
-// goodStory has all kinds of calls, and keeps all promises.
+// goodStory has all kinds of calls, and violates no guarantee.
 func goodStory() *story {
 	s := &story{Record: Record{Began: began, StalenessBound: 4 * time.Second, Calm: []Span{{19 * time.Second, 30 * time.Second}}}, call: map[string]*Call{}}
 	s.add("grant", 1, 10, Call{Kind: Write, Parts: [][]Change{{{Give, own, ForEver}}}})
@@ -89,7 +89,7 @@ func goodStory() *story {
 }
 
 func TestGoodStory(t *testing.T) {
-	if findings := Judge(&goodStory().Record).Findings; len(findings) > 0 {
+	if findings := Verify(&goodStory().Record).Findings; len(findings) > 0 {
 		t.Errorf("found %q", findings)
 	}
 }
@@ -97,7 +97,7 @@ func TestGoodStory(t *testing.T) {
 func TestNoChangeWaitsForARemovedNode(t *testing.T) {
 	s := goodStory()
 	s.call["together"].Everywhere, s.Removed = true, map[string]time.Duration{"": s.call["together"].Begin}
-	if findings := Judge(&s.Record).Findings; len(findings) > 0 {
+	if findings := Verify(&s.Record).Findings; len(findings) > 0 {
 		t.Errorf("found %q", findings)
 	}
 }
@@ -105,7 +105,7 @@ func TestNoChangeWaitsForARemovedNode(t *testing.T) {
 func TestNoChangeWaitsForALocalReplica(t *testing.T) {
 	s := goodStory()
 	s.call["together"].Everywhere, s.call["stale"].Local, s.Replicas = true, true, 1
-	if findings := Judge(&s.Record).Findings; len(findings) > 0 {
+	if findings := Verify(&s.Record).Findings; len(findings) > 0 {
 		t.Errorf("found %q", findings)
 	}
 }
@@ -129,7 +129,7 @@ func TestUndoOfWhatIsUndone(t *testing.T) {
 			{Revision: 11, Label: "undo", Steps: []Step{{own, true, Absent}}},
 			{Revision: 12, Label: "between", Steps: []Step{{own, false, ForEver}}},
 		}
-		if findings := Judge(&s.Record).Findings; len(findings) != c.findings {
+		if findings := Verify(&s.Record).Findings; len(findings) != c.findings {
 			t.Errorf("with %s in between, it finds %q", between, findings)
 		}
 	}
@@ -150,7 +150,7 @@ func TestUndoOfWhatWasSkipped(t *testing.T) {
 			{Revision: 12, Label: "undo"},
 			{Revision: 13, Label: "grant again", Steps: []Step{{own, false, ForEver}}},
 		}
-		if got := Judge(&s.Record).Findings; len(got) != findings {
+		if got := Verify(&s.Record).Findings; len(got) != findings {
 			t.Errorf("after an undo of %d, it finds %q", target, got)
 		}
 	}
@@ -178,7 +178,7 @@ func TestUndoPastAnUndoneWrite(t *testing.T) {
 			{Revision: 15, Label: "bring it back", Steps: []Step{{own, false, ForEver}}},
 			{Revision: 16, Label: "undo", Steps: []Step{{own, true, expiry}}},
 		}
-		if got := Judge(&s.Record).Findings; len(got) != findings {
+		if got := Verify(&s.Record).Findings; len(got) != findings {
 			t.Errorf("after an undo of %d, it finds %q", target, got)
 		}
 	}
@@ -198,7 +198,7 @@ func TestUndoBesideAWrite(t *testing.T) {
 			{Revision: 12, Label: "restore the grant", Steps: []Step{{own, false, ForEver}}},
 			{Revision: 13, Label: "undo", Steps: []Step{{later, true, Absent}}},
 		}
-		if got := Judge(&s.Record).Findings; len(got) != findings {
+		if got := Verify(&s.Record).Findings; len(got) != findings {
 			t.Errorf("with the grant back at second %d, it finds %q", second, got)
 		}
 	}
@@ -223,7 +223,7 @@ func TestUndoOfOverdueAccess(t *testing.T) {
 			{Revision: 10, Label: "grant", Steps: []Step{{own, false, at(3)}}},
 			{Revision: 11, Label: "extend", Steps: []Step{{own, true, c.extendedTo}}},
 		}
-		if got := Judge(&s.Record).Findings; len(got) != c.findings {
+		if got := Verify(&s.Record).Findings; len(got) != c.findings {
 			t.Errorf("%s: found %q", name, got)
 		}
 	}
@@ -242,7 +242,7 @@ func TestUndoBesideOverdueAccess(t *testing.T) {
 			{Revision: 11, Label: "extend", Steps: []Step{{own, true, extended}}},
 			{Revision: 12, Label: "undo", Steps: steps},
 		}
-		if got := Judge(&s.Record).Findings; len(got) > 0 {
+		if got := Verify(&s.Record).Findings; len(got) > 0 {
 			t.Errorf("with the steps %v, it finds %q", steps, got)
 		}
 	}
@@ -252,7 +252,7 @@ func TestUndoBesideOverdueAccess(t *testing.T) {
 func TestImportDuringAnUpgrade(t *testing.T) {
 	onlyFirstPart := func(s *story) { s.event(15).Steps = s.event(15).Steps[1:] }
 	for name, c := range map[string]struct {
-		broken Promise
+		broken Guarantee
 		change func(*story)
 	}{
 		"an undo reverts only the part that it names": {"", onlyFirstPart},
@@ -280,8 +280,8 @@ func TestImportDuringAnUpgrade(t *testing.T) {
 		s.Calls = s.Calls[:slices.Index(s.Calls, s.call["unknown"])]
 		s.event(13).Operation, s.event(14).Operation = "", ""
 		c.change(s)
-		findings := Judge(&s.Record).Findings
-		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Promise != c.broken {
+		findings := Verify(&s.Record).Findings
+		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Guarantee != c.broken {
 			t.Errorf("%s: found %q", name, findings)
 		}
 	}
@@ -290,20 +290,20 @@ func TestImportDuringAnUpgrade(t *testing.T) {
 func TestLinks(t *testing.T) {
 	chained, from, to := mustFact("/book1", "/book0/page"), FolderIn(3), FolderIn(0)
 	move := [][]Change{{{RequireHeld, from, 0}, {Take, from, 0}, {Give, to, ForEver}}}
-	outside := Question(2, 1) | Question(2, 2) | Question(2, 3)
+	outside := Decision(2, 1) | Decision(2, 2) | Decision(2, 3)
 	for name, c := range map[string]struct {
-		broken Promise
+		broken Guarantee
 		change func(*story)
 	}{
 		"all is well":                     {"", func(*story) {}},
 		"a chain of links is ignored":     {Checks, func(s *story) { s.call["before"].Allowed = outside }},
-		"the old parent still counts":     {Checks, func(s *story) { s.call["after"].Allowed |= Question(2, Folder) }},
+		"the old parent still counts":     {Checks, func(s *story) { s.call["after"].Allowed |= Decision(2, Folder) }},
 		"half of a move is made":          {Together, func(s *story) { s.event(11).Steps = s.event(11).Steps[:1] }},
 		"a move from a parent is refused": {Together, func(s *story) { s.call["again"].Parts = [][]Change{{{RequireHeld, to, 0}}} }},
 	} {
 		s := &story{Record: Record{Began: began}, call: map[string]*Call{}}
 		s.add("link", 1, 10, Call{Kind: Apply, Parts: [][]Change{{{Give, imported, ForEver}, {Give, chained, ForEver}, {Give, from, ForEver}}}})
-		s.add("before", 2, 10, Call{Kind: Check, Mode: FullyConsistent, Asked: everything, Allowed: outside | Question(2, Folder)})
+		s.add("before", 2, 10, Call{Kind: Check, Mode: FullyConsistent, Asked: everything, Allowed: outside | Decision(2, Folder)})
 		s.add("move", 3, 11, Call{Kind: Move, Parts: move})
 		s.add("after", 4, 11, Call{Kind: Check, Mode: FullyConsistent, Asked: everything, Allowed: outside})
 		s.add("again", 5, 0, Call{Kind: Move, Parts: move, Outcome: Refused, Reason: "LINK_NOT_FOUND"})
@@ -312,30 +312,30 @@ func TestLinks(t *testing.T) {
 			{Revision: 11, Label: "move", Steps: []Step{{from, true, Absent}, {to, false, ForEver}}},
 		}
 		c.change(s)
-		findings := Judge(&s.Record).Findings
-		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Promise != c.broken {
+		findings := Verify(&s.Record).Findings
+		if (len(findings) == 0) != (c.broken == "") || len(findings) > 0 && findings[0].Guarantee != c.broken {
 			t.Errorf("%s: found %q", name, findings)
 		}
 	}
 }
 
-func TestBrokenPromises(t *testing.T) {
+func TestViolations(t *testing.T) {
 	for _, c := range []struct {
-		name    string
-		promise Promise
-		change  func(*story)
+		name      string
+		guarantee Guarantee
+		change    func(*story)
 	}{
 		{"a consistent read misses a write", Linearizable, func(s *story) { s.call["stale"].Mode = FullyConsistent }},
 		{"a write is made before it is sent", Linearizable, func(s *story) { s.call["unknown"].Begin = 20 * time.Second }},
-		{"an answer is older than its token", Tokens, func(s *story) { s.call["token"].Token.Revision = 10 }},
+		{"a response is older than its token", Tokens, func(s *story) { s.call["token"].Token.Revision = 10 }},
 		{"a restore begins no epoch", Tokens, func(s *story) { s.call["export"].Token.Epoch = 1 }},
-		{"an answer is older than the bound", Staleness, func(s *story) { s.StalenessBound = 800 * time.Millisecond }},
+		{"a response is older than the bound", Staleness, func(s *story) { s.StalenessBound = 800 * time.Millisecond }},
 		{"a node lacks what was everywhere", Staleness, func(s *story) { s.call["together"].Everywhere = true }},
 		{"a node lacks what was everywhere before its removal", Staleness, func(s *story) {
 			s.call["together"].Everywhere, s.Removed = true, map[string]time.Duration{"": s.call["stale"].Begin}
 		}},
-		{"a local answer is older than the bound", Staleness, func(s *story) { s.call["stale"].Local, s.StalenessBound = true, 800*time.Millisecond }},
-		{"a local answer has its token, but is older than the bound", Staleness, func(s *story) {
+		{"a local response is older than the bound", Staleness, func(s *story) { s.call["stale"].Local, s.StalenessBound = true, 800*time.Millisecond }},
+		{"a local response has its token, but is older than the bound", Staleness, func(s *story) {
 			s.add("local", 7, 10, Call{Kind: Check, Local: true, Mode: AtLeastAsFresh, AtLeast: Token{1, 10}})
 		}},
 		{"no replica answers", Errors, func(s *story) { s.Replicas = 1 }},
@@ -379,8 +379,8 @@ func TestBrokenPromises(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			s := goodStory()
 			c.change(s)
-			if findings := Judge(&s.Record).Findings; !slices.ContainsFunc(findings, func(f Finding) bool { return f.Promise == c.promise }) {
-				t.Errorf("found nothing about %q, only %q", c.promise, findings)
+			if findings := Verify(&s.Record).Findings; !slices.ContainsFunc(findings, func(f Finding) bool { return f.Guarantee == c.guarantee }) {
+				t.Errorf("found nothing about %q, only %q", c.guarantee, findings)
 			}
 		})
 	}

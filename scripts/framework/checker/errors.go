@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// expectedReasons are the errors that a call may get although nothing is wrong with it.
+// expectedReasons are the errors that a valid request may get.
 var expectedReasons = []string{
 	"", // the network's
 	// Faults.
@@ -24,10 +24,10 @@ var earlierReasons = []string{"LEVEL_TOO_LOW", "REPLICA_UNSUPPORTED", "UNKNOWN_M
 // replicaReasons may end the stream of a local replica.
 var replicaReasons = []string{"REPLICA_RELOAD_REQUIRED"}
 
-// manyRefusals is so many that some calls of their kind should have worked.
-const manyRefusals = 30
+// manyRejections is so many that some requests of their kind should have succeeded.
+const manyRejections = 30
 
-func (c *court) judgeErrors() {
+func (c *checker) checkErrors() {
 	done, refused := map[string]int{}, map[string]int{}
 	for _, call := range c.Calls {
 		kind, reasons := string(call.Kind), call.Retried
@@ -46,11 +46,11 @@ func (c *court) judgeErrors() {
 		}
 	}
 	if c.Replicas > 0 {
-		answered := slices.ContainsFunc(c.Calls, func(call *Call) bool { return call.Local && call.Outcome == Done })
-		c.expect(Errors, answered, "none of the %d local replicas answered a check", c.Replicas)
+		served := slices.ContainsFunc(c.Calls, func(call *Call) bool { return call.Local && call.Outcome == Done })
+		c.expect(Errors, served, "none of the %d local replicas answered a check", c.Replicas)
 	}
-	delete(refused, string(Move)) // writers guess the old parent, and judgeWrites verifies each refusal
+	delete(refused, string(Move)) // writers guess the old parent, and checkWrites verifies each rejection
 	for _, kind := range slices.Sorted(maps.Keys(refused)) {
-		c.expect(Errors, done[kind] > 0 || refused[kind] < manyRefusals, "no %s was done, and %d were refused", kind, refused[kind])
+		c.expect(Errors, done[kind] > 0 || refused[kind] < manyRejections, "no %s was done, and %d were refused", kind, refused[kind])
 	}
 }

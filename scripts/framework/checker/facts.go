@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// The project is small, so that clients get in each other's way all the time.
+// The project is small, so that clients conflict all the time.
 const (
 	Users     = 6
 	Groups    = 3
@@ -25,7 +25,7 @@ const (
 // A Fact is a grant, a membership or a link that may exist.
 type Fact int
 
-// Grant returns the fact that a principal was granted the one permission on a resource. Groups have the numbers behind the users.
+// Grant returns the fact that a principal was granted the one permission on a resource. Groups have the numbers after the users.
 func Grant(principal, resource int) Fact { return Fact(principal*Resources + resource) }
 
 // FolderIn returns the fact that the folder is linked to a resource.
@@ -80,7 +80,7 @@ var factsByName = func() map[[2]string]Fact {
 	return all
 }()
 
-// FactOf is the opposite of Names.
+// FactOf is the inverse of Names.
 func FactOf(principal, object string) (Fact, error) {
 	f, known := factsByName[[2]string{principal, object}]
 	if !known {
@@ -116,10 +116,10 @@ const (
 	ForEver Until = math.MaxInt64
 )
 
-// At returns the end at a time.
+// At returns the expiry at a time.
 func At(t time.Time) Until { return Until(t.UnixMilli()) }
 
-// Time is the opposite of At.
+// Time is the inverse of At.
 func (u Until) Time() time.Time { return time.UnixMilli(int64(u)).UTC() }
 
 func (u Until) String() string {
@@ -135,7 +135,7 @@ func (u Until) String() string {
 // A State is all that the project has.
 type State [Facts]Until
 
-// differences words where another state differs.
+// differences describes where another state differs.
 func (s *State) differences(other *State) string {
 	var all []string
 	for f := range Fact(Facts) {
@@ -146,15 +146,15 @@ func (s *State) differences(other *State) string {
 	return strings.Join(all, ", ")
 }
 
-// Answers has a bit for each user on each resource.
-type Answers uint32
+// Decisions has a bit for each user on each resource.
+type Decisions uint32
 
-// Question returns the bit of a user on a resource.
-func Question(user, resource int) Answers { return 1 << Grant(user, resource) }
+// Decision returns the bit of a user on a resource.
+func Decision(user, resource int) Decisions { return 1 << Grant(user, resource) }
 
-// answers says who is allowed where: by a grant there or above, to the user or to a group that the user is in, or gets into by others.
+// decisions says who is allowed where: by a grant there or above, to the user or to a group that the user is in, or gets into by others.
 // A linked resource also allows whoever its parent allows.
-func (s *State) answers() (allowed Answers) {
+func (s *State) decisions() (allowed Decisions) {
 	for user := range Users {
 		var is [Users + Groups]bool
 		is[user] = true
@@ -169,7 +169,7 @@ func (s *State) answers() (allowed Answers) {
 			}
 		}
 		for f := Fact(Rows); f < Facts; f++ { // the links of a parent come before those to it
-			if child, parent := f.numbers(); s[f] != Absent && allowed&Question(user, parent) != 0 {
+			if child, parent := f.numbers(); s[f] != Absent && allowed&Decision(user, parent) != 0 {
 				allowed |= onAndBelow(user, child)
 			}
 		}
@@ -177,6 +177,6 @@ func (s *State) answers() (allowed Answers) {
 	return allowed
 }
 
-func onAndBelow(user, resource int) Answers {
-	return Question(user, resource) | Question(user, min(resource|1, Folder))
+func onAndBelow(user, resource int) Decisions {
+	return Decision(user, resource) | Decision(user, min(resource|1, Folder))
 }

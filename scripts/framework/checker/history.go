@@ -5,11 +5,11 @@ import (
 	"slices"
 )
 
-// promiseOf is the promise that is broken if a write does something else than it was asked for.
-var promiseOf = map[Kind]Promise{Write: Together, Move: Together, Apply: Together, Import: Imports, Undo: Undone}
+// guaranteeOf is the guarantee that a write violates if it does not do what its request says.
+var guaranteeOf = map[Kind]Guarantee{Write: Together, Move: Together, Apply: Together, Import: Imports, Undo: Undone}
 
-// playHistory makes the timeline. Each event has to be what the model makes of the call that it names, or the end of what was due.
-func (c *court) playHistory() {
+// playHistory builds the timeline. Each event must match what the model makes of the request that it names, or be an expiry that was due.
+func (c *checker) playHistory() {
 	c.timeline = timeline{{}}
 	for i, e := range c.History {
 		last := c.timeline[len(c.timeline)-1]
@@ -36,7 +36,7 @@ func (c *court) playHistory() {
 			next.state, next.restores = c.restored(call, i), last.restores+1
 		default:
 			want := c.expected(call, e, &last.state, &next.state)
-			c.expect(promiseOf[call.Kind], want == next.state, "after %s, at revision %d, %s", call, e.Revision, lazy(func() string {
+			c.expect(guaranteeOf[call.Kind], want == next.state, "after %s, at revision %d, %s", call, e.Revision, lazy(func() string {
 				return want.differences(&next.state) + c.trace(call, &want, &next.state, e.Revision)
 			}))
 		}
@@ -50,7 +50,7 @@ type lazy func() string
 func (l lazy) String() string { return l() }
 
 // trace lists what happened since the target of an undo to the facts in which two states differ. A log may be all that is left of a run.
-func (c *court) trace(call *Call, want, got *State, revision uint64) (text string) {
+func (c *checker) trace(call *Call, want, got *State, revision uint64) (text string) {
 	for _, e := range c.History {
 		for _, step := range e.Steps {
 			if call.Kind != Undo || e.Revision < call.Target || e.Revision > revision || want[step.Fact] == got[step.Fact] {
@@ -66,7 +66,7 @@ func (c *court) trace(call *Call, want, got *State, revision uint64) (text strin
 }
 
 // latestTime returns a time of day at which a revision was certainly there.
-func (c *court) latestTime(revision uint64) Until {
+func (c *checker) latestTime(revision uint64) Until {
 	if at, ever := c.seen.reached(revision); ever {
 		return c.wall(at) + 1 // for what a millisecond leaves out
 	}
@@ -74,7 +74,7 @@ func (c *court) latestTime(revision uint64) Until {
 }
 
 // expected returns what the model makes of a write. Where several states are right, it is the one that the cluster has come to.
-func (c *court) expected(call *Call, e Event, before, got *State) State {
+func (c *checker) expected(call *Call, e Event, before, got *State) State {
 	if call.Kind == Undo {
 		want, late := c.undone(call, before, e.Revision)
 		for f := range want {
@@ -101,7 +101,7 @@ func (c *court) expected(call *Call, e Event, before, got *State) State {
 }
 
 // between returns the events after one revision, up to another.
-func (c *court) between(after, upTo uint64) []Event {
+func (c *checker) between(after, upTo uint64) []Event {
 	from, _ := slices.BinarySearchFunc(c.History, after+1, byRevision)
 	to, _ := slices.BinarySearchFunc(c.History, upTo+1, byRevision)
 	return c.History[from:max(from, to)]
@@ -109,7 +109,7 @@ func (c *court) between(after, upTo uint64) []Event {
 
 // isUndone reports whether an event was undone up to a revision, without a redo. That also covers the facts that were back at their earlier
 // values then, and so have no step in the undo. Another undo may leave those, whatever happened to them since.
-func (c *court) isUndone(target, revision uint64) bool {
+func (c *checker) isUndone(target, revision uint64) bool {
 	return slices.ContainsFunc(c.between(target, revision), func(e Event) bool {
 		other := c.writes[e.Label]
 		return other != nil && other.Kind == Undo && c.isOneWrite(other.Target, target) && !c.isUndone(e.Revision, revision)
@@ -117,7 +117,7 @@ func (c *court) isUndone(target, revision uint64) bool {
 }
 
 // isOneWrite reports whether two revisions are the same, or parts of one operation.
-func (c *court) isOneWrite(a, b uint64) bool {
+func (c *checker) isOneWrite(a, b uint64) bool {
 	i, foundA := slices.BinarySearchFunc(c.History, a, byRevision)
 	j, foundB := slices.BinarySearchFunc(c.History, b, byRevision)
 	return a == b || foundA && foundB && c.History[i].Operation != "" && c.History[i].Operation == c.History[j].Operation
@@ -125,7 +125,7 @@ func (c *court) isOneWrite(a, b uint64) bool {
 
 // mayRestoreExactly reports whether an undo may give a fact its value from before the target although it has been changed since. That is
 // so if each later write to it was undone when the undo was planned, and only the undo of yet another write has brought its value back.
-func (c *court) mayRestoreExactly(call *Call, f Fact, got Until, revision uint64) bool {
+func (c *checker) mayRestoreExactly(call *Call, f Fact, got Until, revision uint64) bool {
 	if before := c.timeline.at(call.Target - 1)[f]; got != before || before == c.timeline.at(call.Target)[f] {
 		return false
 	}
@@ -145,7 +145,7 @@ func (c *court) mayRestoreExactly(call *Call, f Fact, got Until, revision uint64
 
 // wasNothingToUndo reports whether an undo had no reason to change a fact at some revision between its start and its event. The leader
 // plans an undo before it commits it. A write in between to a fact that the plan leaves alone wins, as if it had come after the undo.
-func (c *court) wasNothingToUndo(call *Call, f Fact, revision uint64) bool {
+func (c *checker) wasNothingToUndo(call *Call, f Fact, revision uint64) bool {
 	last := c.timeline.index(revision - 1)
 	first := min(c.timeline.index(c.acknowledged.before(call.Begin).Token.Revision), last)
 	return slices.ContainsFunc(c.timeline[first:last], func(m *moment) bool {
@@ -155,26 +155,26 @@ func (c *court) wasNothingToUndo(call *Call, f Fact, revision uint64) bool {
 }
 
 // mayLeaveToExpire reports whether an undo need not take access back, because a later write gave it an expiry that has passed.
-func (c *court) mayLeaveToExpire(call *Call, f Fact, held, want, now Until) bool {
+func (c *checker) mayLeaveToExpire(call *Call, f Fact, held, want, now Until) bool {
 	return want < held && held <= now && held != c.timeline.at(call.Target)[f]
 }
 
-// endedBefore returns the latest end that clients had seen to come before a call began.
-func (c *court) endedBefore(call *Call) Until {
+// endedBefore returns the latest expiry that clients had observed before a call began.
+func (c *checker) endedBefore(call *Call) Until {
 	return c.timeline[c.timeline.index(c.seen.before(call.Begin).Token.Revision)].ended
 }
 
-// roughly is by how much a leader may take it for earlier than it is, if the voters are slow to say their time.
+// roughly is how far a leader's time may lag, if the voters are slow to report theirs.
 const roughly = Until(2000)
 
-// undone returns what an undo makes of a state at the earliest and at the latest time that the leader may take it for.
-func (c *court) undone(call *Call, s *State, revision uint64) (early, late State) {
+// undone returns what an undo makes of a state at the earliest and at the latest time that the leader may have used.
+func (c *checker) undone(call *Call, s *State, revision uint64) (early, late State) {
 	return c.undo(call, s, revision, max(c.endedBefore(call)-roughly, Absent)), c.undo(call, s, revision, c.latestTime(revision))
 }
 
 // undo returns a state after the target of a call was undone, with the other parts of its operation. A fact whose change was undone before
 // stays as it is, whatever happened to it since.
-func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
+func (c *checker) undo(call *Call, s *State, revision uint64, now Until) State {
 	i, found := slices.BinarySearchFunc(c.History, call.Target, byRevision)
 	if !found {
 		return *s
@@ -198,7 +198,7 @@ func (c *court) undo(call *Call, s *State, revision uint64, now Until) State {
 }
 
 // undoneBefore says for which facts other calls have undone the changes of some events up to a revision, without a redo.
-func (c *court) undoneBefore(call *Call, events, later []Event, revision uint64) map[Fact]bool {
+func (c *checker) undoneBefore(call *Call, events, later []Event, revision uint64) map[Fact]bool {
 	// These say which events made the change of a fact, and which took it back.
 	type change struct {
 		revision uint64
@@ -232,9 +232,9 @@ func (c *court) undoneBefore(call *Call, events, later []Event, revision uint64)
 	return undone
 }
 
-// restored returns the state after a restore: that of the backup, without what has ended. The event does not list that. But
+// restored returns the state after a restore: that of the backup, without what has expired. The event does not list that. But
 // the next one about a fact says whether it was there.
-func (c *court) restored(call *Call, place int) State {
+func (c *checker) restored(call *Call, place int) State {
 	state, revision := *c.timeline.at(call.Target), c.History[place].Revision
 	for f, until := range state {
 		if until == Absent || until > c.latestTime(revision) {

@@ -11,7 +11,7 @@ func (s *State) after(changes []Change) (State, bool) {
 	for _, c := range changes {
 		switch c.Verb {
 		case Give:
-			next[c.Fact] = max(next[c.Fact], c.Until) // the later end counts
+			next[c.Fact] = max(next[c.Fact], c.Until) // the later expiry counts
 		case Take:
 			next[c.Fact] = Absent
 		default:
@@ -23,7 +23,7 @@ func (s *State) after(changes []Change) (State, bool) {
 	return next, true
 }
 
-// undone returns the state after the opposite of what led from one earlier state to another. What would have ended by now does not
+// undone returns the state after the inverse of what led from one earlier state to another. What would have expired by now does not
 // come back.
 func (s *State) undone(from, to *State, now Until) State {
 	next := *s
@@ -44,17 +44,17 @@ func (s *State) undone(from, to *State, now Until) State {
 	return next
 }
 
-// A timeline has the state after each event, behind the empty one.
+// A timeline has the state after each event, after the empty one.
 type timeline []*moment
 
 type moment struct {
 	revision uint64
 	state    State
 	restores int   // so far
-	ended    Until // the latest end that has come
+	ended    Until // the latest expiry that has been applied
 }
 
-// index returns the place of the state at a revision.
+// index returns the position of the state at a revision.
 func (t timeline) index(revision uint64) int {
 	i, found := slices.BinarySearchFunc(t, revision, func(m *moment, revision uint64) int { return cmp.Compare(m.revision, revision) })
 	if found {

@@ -1,20 +1,20 @@
 package checker
 
-// judgeOrder compares the order of revisions with the clock of the clients.
-func (c *court) judgeOrder() {
+// checkOrder compares the order of revisions with the clock of the clients.
+func (c *checker) checkOrder() {
 	everywhere := newFrontier(c.Calls, func(call *Call) bool { return call.Everywhere })
 	epochs := epochs{}
 	for _, call := range c.Calls {
 		earlier, revision := c.seen.before(call.Begin), call.Token.Revision
-		if events := c.events[call.Label]; call.Label != "" && !call.Repeats && len(events) > 0 { // whatever its client has heard
+		if events := c.events[call.Label]; call.Label != "" && !call.Repeats && len(events) > 0 { // whatever the response was
 			c.expect(Linearizable, events[0].Revision > earlier.Token.Revision, "%s was made at revision %d, but before it began, %s had revision %d",
 				call, events[0].Revision, earlier, earlier.Token.Revision)
 		}
 		if call.Outcome != Done {
 			continue
 		}
-		notOlder := func(promise Promise, than *Call) {
-			c.expect(promise, revision >= than.Token.Revision, "%s has revision %d, but %s had %d", call, revision, than, than.Token.Revision)
+		notOlder := func(guarantee Guarantee, than *Call) {
+			c.expect(guarantee, revision >= than.Token.Revision, "%s has revision %d, but %s had %d", call, revision, than, than.Token.Revision)
 		}
 		if call.Mode == MinimizeLatency || call.Local { // the SDK keeps the bound with a token, too
 			notOlder(Staleness, c.seen.before(call.Begin-c.StalenessBound))

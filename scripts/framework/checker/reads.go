@@ -2,8 +2,8 @@ package checker
 
 import "time"
 
-// judgeReads compares each answer with the model at its revision, however old that is.
-func (c *court) judgeReads() {
+// checkReads compares each response with the model at its revision, however old that is.
+func (c *checker) checkReads() {
 	for _, call := range c.Calls {
 		if call.Outcome != Done || !call.Kind.reads() {
 			continue
@@ -15,22 +15,22 @@ func (c *court) judgeReads() {
 			c.expect(Checks, rows == *call.State, "in %s, at revision %d, %s", call, call.Token.Revision, lazy(func() string { return rows.differences(call.State) }))
 		}
 		if call.Asked != 0 {
-			want := state.answers() & call.Asked
+			want := state.decisions() & call.Asked
 			c.expect(Checks, call.Allowed == want, "%s allows %030b at revision %d, and not %030b", call, call.Allowed, call.Token.Revision, want)
 		}
 	}
 }
 
 const (
-	// lateness is how long access may outlast its end while nothing is wrong.
+	// lateness is how long access may outlast its expiry in a period without faults.
 	lateness = time.Second
 	// slowCalls is how many times the slowest plain call of that time comes on top, since a busy machine slows the leader as it does
 	// the clients: it asks the voters for the time, notices what is due, and writes.
 	slowCalls = 4
 )
 
-// judgeLateEnds looks in calm times for access that consistent reads see after its end.
-func (c *court) judgeLateEnds() {
+// checkLateExpiries looks for access that consistent reads see after its expiry, in periods without faults.
+func (c *checker) checkLateExpiries() {
 	for _, calm := range c.Calm {
 		var reads []*Call
 		var slowest time.Duration
@@ -60,8 +60,8 @@ func (c *court) judgeLateEnds() {
 	}
 }
 
-// heldSince returns when clients first heard of a fact as it is at a place of the timeline. It may have been given after its end.
-func (c *court) heldSince(place int, f Fact) time.Duration {
+// heldSince returns when clients first saw a fact as it is at a position of the timeline. It may have been granted after its expiry.
+func (c *checker) heldSince(place int, f Fact) time.Duration {
 	for c.timeline[place-1].state[f] == c.timeline[place].state[f] {
 		place--
 	}

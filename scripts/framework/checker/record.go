@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// A Record is all that clients asked and heard. Its times count from Began, on one clock that nobody sets.
+// A Record holds all requests and responses of the clients. Its times count from Began, on one monotonic clock.
 type Record struct {
 	Began          time.Time
 	StalenessBound time.Duration
@@ -14,9 +14,9 @@ type Record struct {
 	// Replicas is the number of clients with a local replica.
 	Replicas int `json:",omitempty"`
 	Calls    []*Call
-	// History is what the cluster says at the end that it has done. The judges believe none of it unseen.
+	// History is what the cluster says at the end that it has done. The checker verifies all of it.
 	History []Event
-	// Watchers are what each of them heard, and AuditLogs what each file has.
+	// Watchers are what each of them received, and AuditLogs what each file has.
 	Watchers, AuditLogs []Feed
 	// Calm are the times without faults, and with none just before.
 	Calm []Span
@@ -33,7 +33,7 @@ type Kind string
 const (
 	Write   Kind = "write"   // one change, by the call for it
 	Move    Kind = "move"    // of the folder: it requires the old link, takes it, and gives the new one
-	Apply   Kind = "apply"   // changes together, maybe with ends and conditions
+	Apply   Kind = "apply"   // a transaction, maybe with expiries and preconditions
 	Import  Kind = "import"  // rows, in one part or in several
 	Undo    Kind = "undo"    // of the event at Target
 	Restore Kind = "restore" // of the backup that was made at Target
@@ -44,7 +44,7 @@ const (
 
 func (k Kind) reads() bool { return k == Check || k == Export || k == Backup }
 
-// Mode says how fresh the answer to a read has to be.
+// Mode says how fresh the response to a read has to be.
 type Mode string
 
 const (
@@ -65,28 +65,28 @@ const (
 // A Call is a read, or a write with all its attempts.
 type Call struct {
 	Kind       Kind
-	Node       string // that was asked last
+	Node       string // of the last attempt
 	REST       bool   `json:",omitempty"`
 	Local      bool   `json:",omitempty"` // Node names a local replica of the SDK
 	Begin, End time.Duration
 
 	Label      string     `json:",omitempty"` // by which the history names a write
-	Parts      [][]Change `json:",omitempty"` // each is made as a whole
+	Parts      [][]Change `json:",omitempty"` // each is applied atomically
 	Target     uint64     `json:",omitempty"`
 	Everywhere bool       `json:",omitempty"`
 	Repeats    bool       `json:",omitempty"` // a write that was done is sent again, with its request id
 	Mode       Mode       `json:",omitempty"`
 	AtLeast    Token      `json:",omitzero"`
-	Asked      Answers    `json:",omitempty"`
+	Asked      Decisions  `json:",omitempty"`
 
 	Outcome Outcome
-	Reason  string   `json:",omitempty"` // of the last error, if the node gave one
-	Error   string   `json:",omitempty"`
-	Retried []string `json:",omitempty"` // the reasons of the attempts before the last
-	Token   Token    `json:",omitzero"`
-	Idle    bool     `json:",omitempty"` // an undo found nothing to do, so it was not logged and its request id is unknown
-	Allowed Answers  `json:",omitempty"`
-	State   *State   `json:",omitempty"` // that an export had
+	Reason  string    `json:",omitempty"` // of the last error, if the node gave one
+	Error   string    `json:",omitempty"`
+	Retried []string  `json:",omitempty"` // the reasons of the attempts before the last
+	Token   Token     `json:",omitzero"`
+	Idle    bool      `json:",omitempty"` // an undo found nothing to do, so it was not logged and its request id is unknown
+	Allowed Decisions `json:",omitempty"`
+	State   *State    `json:",omitempty"` // that an export had
 }
 
 func (c *Call) String() string {
@@ -133,12 +133,12 @@ type Step struct {
 	Now     Until
 }
 
-// A Feed is the history as it reached somebody.
+// A Feed is the history as a watcher or an audit log received it.
 type Feed struct {
 	Name   string
 	Events []Event
 	// Whole says that it had the time to reach the end of the history. If not, its last event may be cut short.
 	Whole bool
-	// Problem says why it could not be read on.
+	// Problem says why it could not be read further.
 	Problem string `json:",omitempty"`
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// judgeWrites compares what clients heard of their writes with what the history has of them.
-func (c *court) judgeWrites() {
+// checkWrites compares the responses to writes with their events in the history.
+func (c *checker) checkWrites() {
 	for _, call := range c.Calls {
 		if call.Label == "" {
 			continue
@@ -23,11 +23,11 @@ func (c *court) judgeWrites() {
 		}
 		c.expect(Once, len(events) <= most, "%s (%s %s) was made as %+v", call, call.Outcome, call.Reason, events)
 		if len(call.Parts) > 1 {
-			c.judgeParts(call, events)
+			c.checkParts(call, events)
 		}
 		switch {
 		case call.Outcome == Done:
-			c.judgeAcknowledged(call, events)
+			c.checkAcknowledged(call, events)
 		case call.Outcome == Refused && (call.Reason == "CONDITION_NOT_MET" || call.Kind == Move && call.Reason == "LINK_NOT_FOUND"):
 			c.expect(Together, c.sometime(call, func(s *State) bool { _, holds := s.after(call.Parts[0]); return !holds }),
 				"%s was refused, but its conditions held all the time: %+v", call, call.Parts[0])
@@ -35,9 +35,9 @@ func (c *court) judgeWrites() {
 	}
 }
 
-// judgeOperations checks that the parts of each import form one operation. During an upgrade, the level may be too low for that. A
+// checkOperations checks that the parts of each import form one operation. During an upgrade, the level may be too low for that. A
 // level never drops, so the exception ends with the first operation, or with the first link, which needs an even higher level.
-func (c *court) judgeOperations() {
+func (c *checker) checkOperations() {
 	var supported uint64 // the first revision that proves the level
 	operations := map[string]string{}
 	for _, e := range c.History {
@@ -58,12 +58,12 @@ func (c *court) judgeOperations() {
 	}
 }
 
-// judgeAcknowledged looks for a write at the revision of its answer. It need not be in the history if it had nothing to change.
-func (c *court) judgeAcknowledged(call *Call, events []Event) {
+// checkAcknowledged looks for a write at the revision of its response. It need not be in the history if it had nothing to change.
+func (c *checker) checkAcknowledged(call *Call, events []Event) {
 	revision := call.Token.Revision
 	_, made := slices.BinarySearchFunc(events, revision, byRevision)
 	if len(events) > 0 {
-		c.expect(Once, events[len(events)-1].Revision <= revision, "%s was answered at revision %d, and made later: %+v", call, revision, events)
+		c.expect(Once, events[len(events)-1].Revision <= revision, "%s was acknowledged at revision %d, and made later: %+v", call, revision, events)
 	}
 	switch state := c.timeline.at(revision); {
 	case made || call.Kind == Restore:
@@ -74,8 +74,8 @@ func (c *court) judgeAcknowledged(call *Call, events []Event) {
 		now := c.wall(call.End) + 1 // the revision may be older than the call
 		late := c.undo(call, state, revision, now)
 		for f := range want {
-			kept := state[f] == want[f] || state[f] == late[f] || c.mayLeaveToExpire(call, Fact(f), state[f], late[f], now)
-			c.expect(Undone, kept, "%s was acknowledged at revision %d, but %s is %s and not %s%s",
+			matches := state[f] == want[f] || state[f] == late[f] || c.mayLeaveToExpire(call, Fact(f), state[f], late[f], now)
+			c.expect(Undone, matches, "%s was acknowledged at revision %d, but %s is %s and not %s%s",
 				call, revision, Fact(f), state[f], want[f], lazy(func() string { return c.trace(call, &want, state, revision) }))
 		}
 	default:
@@ -84,8 +84,8 @@ func (c *court) judgeAcknowledged(call *Call, events []Event) {
 	}
 }
 
-// judgeParts makes sure that the last part of an import was not made without those before it.
-func (c *court) judgeParts(call *Call, events []Event) {
+// checkParts makes sure that the last part of an import was not made without those before it.
+func (c *checker) checkParts(call *Call, events []Event) {
 	last := len(call.Parts) - 1
 	isOfLast := func(e Event) bool {
 		return slices.ContainsFunc(call.Parts[last], func(change Change) bool { return change.Fact == e.Steps[0].Fact })
@@ -111,7 +111,7 @@ func isIdle(changes []Change) func(*State) bool {
 }
 
 // sometime reports whether a state fits that may have been the newest during a call.
-func (c *court) sometime(call *Call, fits func(*State) bool) bool {
+func (c *checker) sometime(call *Call, fits func(*State) bool) bool {
 	first := c.timeline.index(c.seen.before(call.Begin).Token.Revision)
 	for i, m := range c.timeline[first:] {
 		if place, found := slices.BinarySearchFunc(c.History, m.revision, byRevision); found && i > 0 {

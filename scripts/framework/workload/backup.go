@@ -47,7 +47,7 @@ func (w *Workload) Restore(ctx context.Context, node Node) error {
 	saved, since := w.backup, time.Since(w.restored)
 	w.mu.Unlock()
 	if since < longestEnd*w.Timeout {
-		return errors.New("it is too soon: the judges learn from later events which access the last restore has ended")
+		return errors.New("it is too soon: the checker learns from later events which access the last restore has ended")
 	}
 	if saved == nil {
 		return errors.New("there is no backup yet")
@@ -74,9 +74,9 @@ func (w *Workload) Restore(ctx context.Context, node Node) error {
 	c := w.client(fmt.Sprint("restore", w.Now()))
 	c.attempt(ctx, call, c.requestID(), attempts, func(ctx context.Context, _ grpc.ClientConnInterface) (string, error) {
 		call.Node, call.REST = node.Name, false
-		var answer *clusterv1.CommitRestoreResponse
-		answer, err = cluster.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.RestoreId, Sha256: sum[:]})
-		call.Token.Revision = answer.GetRevision()
+		var response *clusterv1.CommitRestoreResponse
+		response, err = cluster.CommitRestore(ctx, &clusterv1.CommitRestoreRequest{RestoreId: begun.RestoreId, Sha256: sum[:]})
+		call.Token.Revision = response.GetRevision()
 		return "", err
 	})
 	return err

@@ -23,14 +23,14 @@ var consistencies = map[checker.Mode]permissionsv1.Consistency{
 	checker.FullyConsistent: permissionsv1.Consistency_FULLY_CONSISTENT,
 }
 
-// A read is a question with its answer.
+// A read is a request with its response.
 type read struct {
 	checker.Call
 	atLeast string
 }
 
-// readOn asks without waiting for answers. So a node that hangs holds nobody back, and when it goes on, it finds questions that
-// were asked after others had written more.
+// readOn asks without waiting for responses. So a node that hangs holds nobody back, and when it goes on, it finds requests that
+// were sent after others had written more.
 func (c *client) readOn(ctx context.Context) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
@@ -68,17 +68,17 @@ func (r *read) check(ctx context.Context, conn grpc.ClientConnInterface, user in
 	for resource := range checker.Resources {
 		request.ResourceUris = append(request.ResourceUris, checker.Resource(resource))
 	}
-	answer, err := permissionsv1.NewPermissionsServiceClient(conn).Check(ctx, request)
+	response, err := permissionsv1.NewPermissionsServiceClient(conn).Check(ctx, request)
 	for resource, uri := range request.ResourceUris {
-		r.Asked |= checker.Question(user, resource)
-		if !slices.ContainsFunc(answer.GetMissingPermissions(), func(m *permissionsv1.MissingPermission) bool { return m.ResourceUri == uri }) {
-			r.Allowed |= checker.Question(user, resource)
+		r.Asked |= checker.Decision(user, resource)
+		if !slices.ContainsFunc(response.GetMissingPermissions(), func(m *permissionsv1.MissingPermission) bool { return m.ResourceUri == uri }) {
+			r.Allowed |= checker.Decision(user, resource)
 		}
 	}
-	if err == nil && answer.Passed != (r.Allowed == r.Asked) {
-		err = nonsense("the check contradicts itself: " + answer.String())
+	if err == nil && response.Passed != (r.Allowed == r.Asked) {
+		err = nonsense("the check contradicts itself: " + response.String())
 	}
-	return tokenOf(answer, err)
+	return tokenOf(response, err)
 }
 
 // checkAll asks about all users on all resources.
@@ -86,23 +86,23 @@ func (r *read) checkAll(ctx context.Context, conn grpc.ClientConnInterface) (str
 	request := &accessv1.BatchCheckRequest{ProjectName: Project, Consistency: consistencies[r.Mode], Token: r.atLeast}
 	for user := range checker.Users {
 		for resource := range checker.Resources {
-			r.Asked |= checker.Question(user, resource)
+			r.Asked |= checker.Decision(user, resource)
 			request.Checks = append(request.Checks, &accessv1.Question{PrincipalId: checker.Principal(user), Permission: permission, ResourceUri: checker.Resource(resource)})
 		}
 	}
-	answer, err := accessv1.NewAccessServiceClient(conn).BatchCheck(ctx, request)
-	for i, result := range answer.GetResults() {
+	response, err := accessv1.NewAccessServiceClient(conn).BatchCheck(ctx, request)
+	for i, result := range response.GetResults() {
 		if result.Allowed {
-			r.Allowed |= checker.Question(i/checker.Resources, i%checker.Resources)
+			r.Allowed |= checker.Decision(i/checker.Resources, i%checker.Resources)
 		}
 	}
-	return tokenOf(answer, err)
+	return tokenOf(response, err)
 }
 
 // export reads all grants and memberships with their ends.
 func (r *read) export(ctx context.Context, conn grpc.ClientConnInterface) (string, error) {
 	r.Kind = checker.Export
-	answer, err := changesv1.NewChangesServiceClient(conn).Export(ctx, &changesv1.ExportRequest{
+	response, err := changesv1.NewChangesServiceClient(conn).Export(ctx, &changesv1.ExportRequest{
 		ProjectName: Project, Pagination: &paginationv1.PaginationRequest{Limit: new(int32(checker.Rows + 1))},
 		Consistency: organisationv1.Consistency(consistencies[r.Mode]), Token: r.atLeast,
 	})
@@ -110,14 +110,14 @@ func (r *read) export(ctx context.Context, conn grpc.ClientConnInterface) (strin
 		return "", err
 	}
 	r.State = &checker.State{}
-	for _, row := range answer.Rows {
+	for _, row := range response.Rows {
 		f, err := checker.FactOf(row.PrincipalId, row.ResourceUri+row.Group)
 		if err != nil {
 			return "", nonsense(err.Error())
 		}
 		r.State[f] = untilOf(row.Until)
 	}
-	return tokenOf(answer, nil)
+	return tokenOf(response, nil)
 }
 
 func untilOf(until *timestamppb.Timestamp) checker.Until {

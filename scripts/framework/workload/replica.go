@@ -9,17 +9,17 @@ import (
 	"github.com/remit-io/remit/scripts/framework/checker"
 )
 
-// A Replica is an SDK client with a local replica. Nothing else may check through it: its count of fallbacks tells which answers are local.
+// A Replica is an SDK client with a local replica. Nothing else may check through it: its count of fallbacks tells which responses are local.
 type Replica struct {
 	Name string
 	*remit.Client
 }
 
-// A replicaReader records the answers of a local replica, and the errors of its stream.
+// A replicaReader records the responses of a local replica, and the errors of its stream.
 type replicaReader struct {
 	*client
 	replica   Replica
-	questions []remit.Question // in the order of checker.Answers
+	questions []remit.Question // in the order of checker.Decisions
 	failure   *remit.Error     // the last one that was recorded
 }
 
@@ -67,9 +67,9 @@ func (r *replicaReader) check(ctx context.Context, mode checker.Mode) {
 		return // it went to a node, or its revision is not known
 	}
 	for i, isAllowed := range allowed {
-		question := checker.Question(i/checker.Resources, i%checker.Resources)
-		if call.Asked |= question; isAllowed {
-			call.Allowed |= question
+		decision := checker.Decision(i/checker.Resources, i%checker.Resources)
+		if call.Asked |= decision; isAllowed {
+			call.Allowed |= decision
 		}
 	}
 	r.ended(call, before.Token, err)

@@ -15,15 +15,15 @@ import (
 // partRows is how many rows of an import are made together.
 const partRows = 10_000
 
-// tokenOf returns the token of any answer.
-func tokenOf[T interface{ GetToken() string }](answer T, err error) (string, error) {
-	if err == nil && answer.GetToken() == "" {
-		err = nonsense("the answer has no token")
+// tokenOf returns the token of any response.
+func tokenOf[T interface{ GetToken() string }](response T, err error) (string, error) {
+	if err == nil && response.GetToken() == "" {
+		err = nonsense("the response has no token")
 	}
-	return answer.GetToken(), err
+	return response.GetToken(), err
 }
 
-// request sends a write once, and returns the token of the answer.
+// request sends a write once, and returns the token of the response.
 func request(ctx context.Context, conn grpc.ClientConnInterface, call *checker.Call) (string, error) {
 	changes := changesv1.NewChangesServiceClient(conn)
 	switch call.Kind {
@@ -108,13 +108,13 @@ func importRows(ctx context.Context, conn grpc.ClientConnInterface, call *checke
 		}
 	}
 	if call.REST { // which takes all rows as one body
-		answer := &changesv1.ImportResponse{}
-		return tokenOf(answer, conn.Invoke(ctx, changesv1.ChangesService_Import_FullMethodName, request, answer))
+		response := &changesv1.ImportResponse{}
+		return tokenOf(response, conn.Invoke(ctx, changesv1.ChangesService_Import_FullMethodName, request, response))
 	}
 	stream, err := changesv1.NewChangesServiceClient(conn).Import(ctx)
 	if err != nil {
 		return "", err
 	}
-	_ = stream.Send(request) // the answer says what is wrong
+	_ = stream.Send(request) // the response says what is wrong
 	return tokenOf(stream.CloseAndRecv())
 }

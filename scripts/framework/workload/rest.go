@@ -74,16 +74,16 @@ func (c restConn) Invoke(ctx context.Context, call string, in, out any, _ ...grp
 		}
 		return nil
 	}
-	var answer struct {
+	var failure struct {
 		Error struct {
 			Code            codes.Code
 			Message, Reason string
 		}
 	}
-	if err := json.Unmarshal(body, &answer); err != nil || answer.Error.Code == codes.OK {
+	if err := json.Unmarshal(body, &failure); err != nil || failure.Error.Code == codes.OK {
 		return nonsense(fmt.Sprintf("%s: %.200q", response.Status, body))
 	}
-	return reason.Error(answer.Error.Code, answer.Error.Reason, answer.Error.Message, nil)
+	return reason.Error(failure.Error.Code, failure.Error.Reason, failure.Error.Message, nil)
 }
 
 func (c restConn) request(ctx context.Context, call string, in proto.Message) (*http.Request, error) {

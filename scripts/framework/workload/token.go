@@ -20,11 +20,11 @@ func parseToken(text string) (token, error) {
 	const epoch, revision, sum = 17, 33, 41
 	b, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil || len(b) != sum+4 {
-		return token{}, nonsense("the answer has the token " + text)
+		return token{}, nonsense("the response has the token " + text)
 	}
-	// The first epoch may be all zeros, which the judges take for none.
+	// The first epoch may be all zeros, which the checker takes for none.
 	return token{checker.Token{Epoch: binary.BigEndian.Uint64(b[epoch:]) | 1, Revision: binary.BigEndian.Uint64(b[revision:])}, text}, nil
 }
 
-// nonsense is the error of an answer that cannot be right. No judge expects its reason.
+// nonsense is the error of a response that cannot be right. The checker reports its reason.
 func nonsense(what string) error { return reason.Error(codes.DataLoss, "NONSENSE", what, nil) }

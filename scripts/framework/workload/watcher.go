@@ -39,20 +39,20 @@ func (w *watcher) run(ctx context.Context) {
 }
 
 func (w *watcher) poll(ctx context.Context, conn grpc.ClientConnInterface) error {
-	answer, err := historyv1.NewHistoryServiceClient(conn).PollEvents(ctx, &historyv1.PollEventsRequest{ProjectName: Project, After: w.at.text})
+	response, err := historyv1.NewHistoryServiceClient(conn).PollEvents(ctx, &historyv1.PollEventsRequest{ProjectName: Project, After: w.at.text})
 	if err != nil {
 		return err
 	}
-	return w.hear(answer.Events, answer.Token)
+	return w.hear(response.Events, response.Token)
 }
 
 // stream listens up to a revision, or without one until it fails.
 func (w *watcher) stream(ctx context.Context, conn grpc.ClientConnInterface, upTo uint64) error {
 	stream, err := historyv1.NewHistoryServiceClient(conn).WatchEvents(ctx, &historyv1.WatchEventsRequest{ProjectName: Project, After: w.at.text, FromOldest: w.at.text == ""})
 	for err == nil && (upTo == 0 || !w.reached(upTo)) {
-		var answer *historyv1.WatchEventsResponse
-		if answer, err = stream.Recv(); err == nil {
-			err = w.hear(answer.Events, answer.Token)
+		var response *historyv1.WatchEventsResponse
+		if response, err = stream.Recv(); err == nil {
+			err = w.hear(response.Events, response.Token)
 		}
 	}
 	return err
@@ -88,7 +88,7 @@ func (w *watcher) hear(events []*historyv1.Event, text string) (err error) {
 	return err
 }
 
-// Add adds a change of the history to an event, if it is one that the judges know.
+// Add adds a change of the history to an event, if it is one that the checker knows.
 func Add(e *checker.Event, change *historyv1.Change) error {
 	subject, object := change.PrincipalId, change.ResourceUri
 	switch {

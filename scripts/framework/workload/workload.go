@@ -1,5 +1,5 @@
-// Package workload is clients that read and write one small project at the same time, through all nodes of a cluster, and record
-// what they hear for package judge. They know nothing of faults, or of whether time and network are real.
+// Package workload runs clients that read and write one small project concurrently, through all nodes of a cluster, and record their
+// requests and responses for package checker. They know nothing of faults, or of whether time and network are real.
 package workload
 
 import (
@@ -26,7 +26,7 @@ const (
 	// Project is the one that a new cluster has.
 	Project    = "production"
 	permission = "book.read"
-	// historyBytes is enough for all events of a run: the judges need them.
+	// historyBytes is enough for all events of a run: the checker needs them.
 	historyBytes = 512 << 20
 )
 
@@ -214,7 +214,7 @@ func (w *Workload) Calm(ctx context.Context, lasts time.Duration) error {
 	return err
 }
 
-// Removing tells the judges that a node may be no member from now on, although it runs.
+// Removing tells the checker that a node may be no member from now on, although it runs.
 func (w *Workload) Removing(node string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -223,7 +223,7 @@ func (w *Workload) Removing(node string) {
 	}
 }
 
-// ended records a call that has got an answer with a token, or an error.
+// ended records a call that has got a response with a token, or an error.
 func (w *Workload) ended(call *checker.Call, text string, err error) {
 	call.End = w.Now()
 	var t token

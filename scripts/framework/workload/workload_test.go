@@ -47,11 +47,11 @@ func TestContendedUndos(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	verdict := checker.Judge(record)
-	if verdict.Judged[checker.Undone] == 0 {
+	report := checker.Verify(record)
+	if report.Checked[checker.Undone] == 0 {
 		t.Errorf("no undo among %d calls", len(record.Calls))
 	}
-	for _, finding := range verdict.Findings {
+	for _, finding := range report.Findings {
 		t.Error(finding)
 	}
 }

@@ -153,7 +153,7 @@ func (c *client) attempt(ctx context.Context, call *checker.Call, requestID stri
 		if err != nil && (!changedNothing(err) || call.Kind == checker.Import) {
 			call.Outcome = checker.Unknown
 		}
-		// Some give up at once, so that the judges see whether "not applied" is true.
+		// Some give up at once, so that the checker sees whether "not applied" is true.
 		passes := status.Code(err) == codes.Unavailable || status.Code(err) == codes.DeadlineExceeded
 		if !passes || left == 0 || reason.NotApplied.Is(err) && c.oneIn(2) || !c.rest(ctx) {
 			c.ended(call, token, err)
@@ -163,7 +163,7 @@ func (c *client) attempt(ctx context.Context, call *checker.Call, requestID stri
 	}
 }
 
-// changedNothing reports whether an error promises that.
+// changedNothing reports whether an error guarantees that.
 func changedNothing(err error) bool {
 	switch status.Code(err) {
 	case codes.InvalidArgument, codes.NotFound, codes.FailedPrecondition, codes.ResourceExhausted, codes.Unimplemented:
@@ -178,7 +178,7 @@ func (c *client) writeOnce(ctx context.Context) error {
 	for _, change := range []checker.Change{{Verb: checker.Give, Until: checker.ForEver}, {Verb: checker.Take}} {
 		for next := (write{}); next.Outcome != checker.Done; {
 			if !c.rest(ctx) {
-				return fmt.Errorf("%w; the last answer was %s %s", ctx.Err(), next.Reason, next.Error)
+				return fmt.Errorf("%w; the last response was %s %s", ctx.Err(), next.Reason, next.Error)
 			}
 			c.calls++
 			next = write{checker.Call{Kind: checker.Write, Label: fmt.Sprint(c.name, "-", c.calls), Parts: [][]checker.Change{{change}}}, c.requestID()}

@@ -20,8 +20,8 @@ const (
 	callPause, callTimeout = 150 * time.Millisecond, 700 * time.Millisecond
 )
 
-// runSchedule forms a cluster, lets clients call while faults come and go, waits until it is well again, and judges
-// what the clients have heard. It ends by calling end, maybe from another goroutine.
+// runSchedule forms a cluster, lets clients call while faults come and go, waits until it is well again, and checks
+// the clients' record. It ends by calling end, maybe from another goroutine.
 func runSchedule(seed uint64, end func(outcome)) {
 	d := &diary{began: time.Now(), out: os.Stderr}
 	w := newWorld(seed, d)
@@ -55,13 +55,13 @@ func runSchedule(seed uint64, end func(outcome)) {
 		return err
 	})
 	d.withPatience("the members differ", w.awaitAgreement)
-	verdict := checker.Judge(record)
-	o.Calls, o.Judged = len(record.Calls), verdict.Judged
-	for _, finding := range verdict.Findings {
+	report := checker.Verify(record)
+	o.Calls, o.Guarantees = len(record.Calls), report.Checked
+	for _, finding := range report.Findings {
 		d.say("%s", finding)
 	}
-	if len(verdict.Findings) > 0 {
-		d.fail("%s", verdict.Findings[0])
+	if len(report.Findings) > 0 {
+		d.fail("%s", report.Findings[0])
 	}
 	d.end("")
 }

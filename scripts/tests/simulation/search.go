@@ -79,14 +79,14 @@ type tally struct {
 	schedules                int
 	calls, messages          int
 	checked                  checkCounts
-	judged                   map[checker.Promise]int
+	guarantees               map[checker.Guarantee]int
 	wall, processor, virtual time.Duration
 }
 
 func (s search) run(ctx context.Context, w *worker) (tally, error) {
 	var mu sync.Mutex
 	var begun atomic.Uint64
-	t, began := tally{judged: map[checker.Promise]int{}}, time.Now()
+	t, began := tally{guarantees: map[checker.Guarantee]int{}}, time.Now()
 	done := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
@@ -115,8 +115,8 @@ func (t *tally) add(r result) {
 	t.checked.Entries += r.Checked.Entries
 	t.processor += r.processor
 	t.virtual += r.Virtual
-	for promise, times := range r.Judged {
-		t.judged[promise] += times
+	for guarantee, times := range r.Guarantees {
+		t.guarantees[guarantee] += times
 	}
 	if r.Problem != "" {
 		t.failures = append(t.failures, r)
@@ -124,15 +124,15 @@ func (t *tally) add(r result) {
 }
 
 func (t tally) String() string {
-	var judged []string
-	for _, promise := range slices.Sorted(maps.Keys(t.judged)) {
-		judged = append(judged, fmt.Sprint(promise, " ", t.judged[promise]))
+	var checked []string
+	for _, guarantee := range slices.Sorted(maps.Keys(t.guarantees)) {
+		checked = append(checked, fmt.Sprint(guarantee, " ", t.guarantees[guarantee]))
 	}
 	n := float64(t.schedules)
 	return fmt.Sprintf("%d schedules in %s, %d failed: %.0f in a minute, and %.0f in a minute of processor time\n"+
-		"each had %.1f virtual seconds, %.0f calls and %.0f messages on average\njudged: %s\n"+
+		"each had %.1f virtual seconds, %.0f calls and %.0f messages on average\nchecked: %s\n"+
 		"checked in Raft: %d elections, %d terms, %d applied entries",
 		t.schedules, t.wall.Round(time.Second), len(t.failures), n/t.wall.Minutes(), n/t.processor.Minutes(),
-		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, strings.Join(judged, ", "),
+		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, strings.Join(checked, ", "),
 		t.checked.Elections, t.checked.Terms, t.checked.Entries)
 }

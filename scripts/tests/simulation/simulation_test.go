@@ -33,7 +33,7 @@ func TestSchedules(t *testing.T) {
 		return r
 	}
 
-	all, seeds := tally{judged: map[checker.Promise]int{}}, map[uint64]uint64{}
+	all, seeds := tally{guarantees: map[checker.Guarantee]int{}}, map[uint64]uint64{}
 	for seed := uint64(1); seed <= 8; seed++ {
 		r := run(seed)
 		all.add(r)
@@ -50,9 +50,9 @@ func TestSchedules(t *testing.T) {
 	if c := all.checked; c.Elections == 0 || c.Terms == 0 || c.Entries == 0 {
 		t.Errorf("the probe has missed steps of Raft: %+v", c)
 	}
-	for _, promise := range []checker.Promise{checker.Linearizable, checker.Tokens, checker.Staleness, checker.Durable, checker.Once, checker.Checks, checker.Watchers} {
-		if all.judged[promise] == 0 {
-			t.Errorf("nothing has put %q to the test", promise)
+	for _, guarantee := range []checker.Guarantee{checker.Linearizable, checker.Tokens, checker.Staleness, checker.Durable, checker.Once, checker.Checks, checker.Watchers} {
+		if all.guarantees[guarantee] == 0 {
+			t.Errorf("nothing has put %q to the test", guarantee)
 		}
 	}
 }

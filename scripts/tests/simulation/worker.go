@@ -35,13 +35,13 @@ type job struct {
 
 // An outcome is what came of a schedule.
 type outcome struct {
-	Problem  string // empty if there is none
-	Virtual  time.Duration
-	Calls    int
-	Judged   map[checker.Promise]int
-	Checked  checkCounts
-	Messages int
-	Trace    uint64 // the same in two runs that went the same way
+	Problem    string // empty if there is none
+	Virtual    time.Duration
+	Calls      int
+	Guarantees map[checker.Guarantee]int
+	Checked    checkCounts
+	Messages   int
+	Trace      uint64 // the same in two runs that went the same way
 }
 
 // workIfAsked runs a job and ends the process, if it was started for that. The nodes have their data in the

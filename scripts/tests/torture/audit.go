@@ -22,7 +22,7 @@ import (
 // auditTime is how long a node that is well may take to write the rest of its audit log.
 const auditTime = time.Minute
 
-// An auditLine is what the judges need of a line, by the names in docs/operations/audit-logs.md.
+// An auditLine is what the checker needs of a line, by the names in docs/operations/audit-logs.md.
 type auditLine struct {
 	Revision                                    uint64
 	Change, Of                                  int

@@ -162,9 +162,9 @@ func (c *cluster) count(what string, times int) {
 	c.done[what] += times
 }
 
-// find notes a promise that nodes have broken where clients do not see it.
-func (c *cluster) find(promise checker.Promise, format string, args ...any) {
-	finding := checker.Finding{Promise: promise, Text: fmt.Sprintf(format, args...)}
+// find records a violation that clients do not see.
+func (c *cluster) find(guarantee checker.Guarantee, format string, args ...any) {
+	finding := checker.Finding{Guarantee: guarantee, Text: fmt.Sprintf(format, args...)}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(c.findings) < 20 {

@@ -105,7 +105,7 @@ func (d *device) switchOff() {
 	}
 }
 
-// tear takes back a share of the sectors that were not flushed. Each stays whole, as drives promise.
+// tear takes back a share of the sectors that were not flushed. Each stays whole, as drives guarantee.
 func (d *device) tear() int {
 	share, torn := rand.Float64(), len(d.unflushed)
 	for _, w := range slices.Backward(d.unflushed) {

@@ -79,7 +79,7 @@ func (e *episode) pause() (string, error) {
 	return names(victims), nil
 }
 
-// clock puts that of one node off. With more, remit promises nothing of ends.
+// clock puts that of one node off. With more, remit guarantees nothing about expiry.
 func (e *episode) clock() (string, error) {
 	n := e.victims()[0]
 	by := pick(e.random, []time.Duration{3 * time.Second, time.Minute, 30 * time.Minute, 400 * 24 * time.Hour}) * pick(e.random, []time.Duration{1, 1, -1})

@@ -1,9 +1,9 @@
-// Torture runs a cluster of real nodes under faults that come from a seed, records every call of its clients, and judges the
+// Torture runs a cluster of real nodes under faults that come from a seed, records every call of its clients, and checks the
 // record. docs/concepts/reliability.md says what it does and what it has found. It runs on Linux:
 //
 //	make torture SEED=7 MINUTES=10
 //	make torture TORTURE="-faults partition,pause"
-//	make torture TORTURE="-broken all"    # shows that each judge can fail
+//	make torture TORTURE="-broken all"    # shows that each checker can fail
 //
 // As root, each node has a network and a disk of its own. All of that is in namespaces that end with the program.
 package main
@@ -33,7 +33,7 @@ const (
 	probeCommand  = "probe"
 )
 
-// A run is one cluster from its start to the verdict.
+// A run is one cluster from its start to the report.
 type run struct {
 	Seed     uint64
 	Lasts    time.Duration
@@ -82,10 +82,11 @@ func start(ctx context.Context) error {
 	program := flag.String("remit", "", "a `program` to run as it is. Then nothing is built, so no clock jumps and no upgrade happens")
 	earlier := flag.String("earlier", "", "the `release` with which the clusters of even seeds begin; by default the last one")
 	broken := flag.String("broken", "", "run builds with `mistakes`, and fail unless they are found: all, or "+script.Names(mistakes, mistakeName))
-	again := flag.String("judge", "", "judge the record in the `folder` of an earlier run again")
+	again := flag.String("check", "", "check the record in the `directory` of an earlier run again")
+	flag.StringVar(again, "judge", "", "alias of -check `directory`")
 	flag.Parse()
 	if *again != "" {
-		return judgeAgain(*again)
+		return checkAgain(*again)
 	}
 	if r.Lasts = time.Duration(*minutes * float64(time.Minute)); flag.NArg() > 0 || r.Lasts <= 0 || r.Rate <= 0 {
 		return errors.New("it takes only flags, and -minutes and -rate have to be above 0: see -help")

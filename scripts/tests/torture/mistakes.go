@@ -23,12 +23,12 @@ import (
 // mistakeVariable tells the nodes of the broken build which mistake to make. So one build does for all.
 const mistakeVariable = "TORTURE_MISTAKE"
 
-// A mistake is made on purpose, and one judge has to find it.
+// A mistake is made on purpose, and one checker has to find it.
 type mistake struct {
-	promise checker.Promise
-	what    string
-	faults  string // that bring it out soon
-	edits   []mutant.Edit
+	guarantee checker.Guarantee
+	what      string
+	faults    string // that bring it out soon
+	edits     []mutant.Edit
 }
 
 // edit replaces a text. In the new one, MISTAKE says whether the node is to make it, and OLD stands for the old one.
@@ -105,7 +105,7 @@ func mistakeName(m mistake) string {
 	if strings.Contains(m.what, "local replica") {
 		return "replicas"
 	}
-	return string(m.promise)
+	return string(m.guarantee)
 }
 
 // mistakeEdits are those of the broken build.
@@ -124,13 +124,13 @@ func mistakeEdits() (all []mutant.Edit) {
 	return all
 }
 
-// mistakeRuns is how many runs a judge gets to find its mistake. Each is twice as long as the one before.
+// mistakeRuns is how many runs a checker gets to find its mistake. Each is twice as long as the one before.
 const (
 	mistakeRuns  = 4
 	firstRunTime = 20 * time.Second
 )
 
-// findMistakes runs clusters that make mistakes, and fails unless the judges say so.
+// findMistakes runs clusters that make mistakes, and fails unless the checkers report them.
 func (r run) findMistakes(ctx context.Context, tree, which string) (err error) {
 	if which == "all" {
 		which = ""
@@ -163,9 +163,9 @@ func (r run) findMistakes(ctx context.Context, tree, which string) (err error) {
 			mu.Lock()
 			defer mu.Unlock()
 			if finding == "" {
-				finding, missed = "NOT FOUND", append(missed, string(m.promise))
+				finding, missed = "NOT FOUND", append(missed, string(m.guarantee))
 			}
-			fmt.Printf("%s: %s\n    after %.0f s: %.240s\n", m.promise, m.what, time.Since(began).Seconds(), finding)
+			fmt.Printf("%s: %s\n    after %.0f s: %.240s\n", m.guarantee, m.what, time.Since(began).Seconds(), finding)
 			return nil
 		})
 	}
@@ -173,7 +173,7 @@ func (r run) findMistakes(ctx context.Context, tree, which string) (err error) {
 		return err
 	}
 	if len(missed) > 0 {
-		return fmt.Errorf("these judges have missed their mistakes: %s. The logs are in %s", strings.Join(missed, ", "), dir)
+		return fmt.Errorf("these checkers have missed their mistakes: %s. The logs are in %s", strings.Join(missed, ", "), dir)
 	}
 	return os.RemoveAll(dir)
 }
@@ -186,12 +186,12 @@ func (r run) clustersAtATime() int {
 	return 2 * runtime.GOMAXPROCS(0)
 }
 
-// findMistake returns the first finding of the mistake's judge, or "".
+// findMistake returns the first finding of the mistake's guarantee, or "".
 func (r run) findMistake(ctx context.Context, dir string, m mistake) (string, error) {
 	r.Broken, r.Faults, r.Lasts = m.what, strings.Split(m.faults, ","), firstRunTime
 	for range mistakeRuns {
 		var err error
-		if r.Dir, err = os.MkdirTemp(dir, fmt.Sprint(m.promise, "-seed", r.Seed, "-")); err != nil {
+		if r.Dir, err = os.MkdirTemp(dir, fmt.Sprint(m.guarantee, "-seed", r.Seed, "-")); err != nil {
 			return "", err
 		}
 		output, _ := r.command(ctx).CombinedOutput()
@@ -202,7 +202,7 @@ func (r run) findMistake(ctx context.Context, dir string, m mistake) (string, er
 			if strings.Contains(line, cannotHave) {
 				return "", errors.New(strings.TrimSpace(line))
 			}
-			if finding, found := strings.CutPrefix(line, brokenPrefix+string(m.promise)+": "); found {
+			if finding, found := strings.CutPrefix(line, brokenPrefix+string(m.guarantee)+": "); found {
 				return strings.TrimSpace(finding), nil
 			}
 		}

@@ -13,7 +13,7 @@ func TestMistakesFitTheCode(t *testing.T) {
 	}
 	for _, m := range mistakes {
 		if _, err := script.Choose("fault", m.faults, faults, faultName); err != nil {
-			t.Errorf("%s: %v", m.promise, err)
+			t.Errorf("%s: %v", m.guarantee, err)
 		}
 	}
 }

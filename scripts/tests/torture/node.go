@@ -72,7 +72,7 @@ func (n *node) supervise(ctx context.Context) {
 		n.mu.Lock()
 		excused := n.excuses > 0 || n.stopped == process || time.Now().Before(n.excused) || ctx.Err() != nil
 		n.mu.Unlock()
-		n.judgeEnd(process.Cmd.ProcessState, excused, io.NewSectionReader(log, from, 1<<40))
+		n.checkEnd(process.Cmd.ProcessState, excused, io.NewSectionReader(log, from, 1<<40))
 		if process.Cmd.ProcessState.Exited() {
 			pause = restartWait
 		}
@@ -93,8 +93,8 @@ func (n *node) start(ctx context.Context, log *os.File) (*harness.Process, error
 
 var crash = regexp.MustCompile(`(?m)^(panic: |fatal error: |unexpected fault address).*`)
 
-// judgeEnd notes a node that has crashed, or has ended without a reason.
-func (n *node) judgeEnd(state *os.ProcessState, excused bool, log io.Reader) {
+// checkEnd notes a node that has crashed, or has ended without a reason.
+func (n *node) checkEnd(state *os.ProcessState, excused bool, log io.Reader) {
 	text, _ := io.ReadAll(log)
 	lines := strings.Split(strings.TrimSpace(string(text)), "\n")
 	if line := crash.Find(text); line != nil {
@@ -174,7 +174,7 @@ func (n *node) setClock(by time.Duration) error {
 	return binary.Write(file, binary.NativeEndian, int64(by/time.Second))
 }
 
-// wipe takes all that a stopped node has, as if it got a new disk. The judges still get its audit log.
+// wipe takes all that a stopped node has, as if it got a new disk. The checker still gets its audit log.
 func (n *node) wipe() error {
 	n.cluster.keepAuditLog(n)
 	return errors.Join(os.RemoveAll(n.auditLog()), os.RemoveAll(n.serve.Data), syncFolder(n.folder))

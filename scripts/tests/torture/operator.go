@@ -21,10 +21,10 @@ import (
 	"github.com/remit-io/remit/scripts/framework/harness"
 )
 
-// These promises are judged by what an operator sees.
+// These guarantees are checked from what an operator sees.
 const (
-	running  checker.Promise = "running"  // no node crashes, and none ends while its disk works
-	recovers checker.Promise = "recovers" // once the faults are over, all members are healthy and hold the same data
+	running  checker.Guarantee = "running"  // no node crashes, and none ends while its disk works
+	recovers checker.Guarantee = "recovers" // once the faults are over, all members are healthy and hold the same data
 )
 
 const (

@@ -29,14 +29,14 @@ type result struct {
 
 // conclude prints the verdict, and keeps the result in a folder if something was found.
 func (r *result) conclude(dir string) error {
-	err := r.judge()
+	err := r.check()
 	if err != nil {
 		return errors.Join(err, r.save(dir))
 	}
 	return nil
 }
 
-func (r *result) judge() error {
+func (r *result) check() error {
 	calls, local, failures, answers := map[string]int{}, map[string]int{}, map[string]int{}, 0
 	for _, call := range r.Calls {
 		if call.Local && call.Outcome == checker.Done {
@@ -55,16 +55,16 @@ func (r *result) judge() error {
 	}
 	findings := r.Findings
 	if !r.Unfinished {
-		verdict := checker.Judge(r.Record)
-		findings = append(findings, verdict.Findings...)
-		fmt.Printf("judged: %s\nin calm times, access was seen at most %s after its end. The machine was too busy to judge that in %d of %d\n",
-			counts(verdict.Judged), verdict.LatestEnd.Round(time.Millisecond), verdict.TooBusy, len(r.Calm))
+		report := checker.Verify(r.Record)
+		findings = append(findings, report.Findings...)
+		fmt.Printf("checked: %s\nin calm times, access was seen at most %s after its end. The machine was too busy to check that in %d of %d\n",
+			counts(report.Checked), report.LatestEnd.Round(time.Millisecond), report.TooBusy, len(r.Calm))
 	}
 	for _, f := range findings {
 		fmt.Println(brokenPrefix + f.String())
 	}
 	if len(findings) > 0 {
-		return errors.New("promises were broken")
+		return errors.New("guarantees were violated")
 	}
 	fmt.Println("all promises were kept")
 	return nil
@@ -103,10 +103,10 @@ func load(dir string) (*result, error) {
 	return r, json.NewDecoder(packed).Decode(r)
 }
 
-func judgeAgain(dir string) error {
+func checkAgain(dir string) error {
 	r, err := load(dir)
 	if err != nil {
 		return err
 	}
-	return r.judge()
+	return r.check()
 }

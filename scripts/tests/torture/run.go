@@ -15,7 +15,7 @@ import (
 
 const cannotHave = "this run cannot have the faults"
 
-// play is a run from the first node to the verdict.
+// play is a run from the first node to the report.
 func (r run) play(ctx context.Context) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	var background sync.WaitGroup
@@ -48,7 +48,7 @@ func (r run) play(ctx context.Context) error {
 	return seen.conclude(r.Dir)
 }
 
-// record lets clients call during the faults. A cluster that does not recover is a finding, and its record is judged if it has a history.
+// record lets clients call during the faults. A cluster that does not recover is a finding, and its record is checked if it has a history.
 func (c *cluster) record(ctx context.Context, faults []fault) (*result, error) {
 	calling, stop := context.WithCancel(ctx)
 	var clients sync.WaitGroup

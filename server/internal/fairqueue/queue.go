@@ -1,4 +1,4 @@
-// Package fairqueue shares out turns among organisations, so that what is expensive for one does not delay the others.
+// Package fairqueue limits concurrent expensive work, and shares the slots among organisations so that none can starve the others.
 package fairqueue
 
 import (
@@ -16,26 +16,24 @@ import (
 var turnsBusy = reason.New(codes.ResourceExhausted, "NODE_BUSY",
 	"your organisation already has %s expensive requests queued on this node: send fewer at a time, and retry", "limit")
 
-// maxWaitingTurns bounds the calls of one organisation that wait for a turn.
+// maxWaitingTurns bounds the queued requests of one organisation.
 const maxWaitingTurns = 1000
 
-// A Queue is a fair queue for expensive work. So many calls at a time have a turn.
-// Those that wait get theirs by organisation, round-robin, and within one in the
-// order in which they came.
+// A Queue is a semaphore with fair queuing. Waiting requests get a slot round-robin by organisation, and in FIFO order within one.
 type Queue struct {
 	mu      sync.Mutex
-	free    int // above 0 only while nobody waits
+	free    int // above 0 only while no request is waiting
 	waiting map[fsm.ID][]chan struct{}
-	order   []fsm.ID // of the organisations that wait
+	order   []fsm.ID // of the organisations with waiting requests
 }
 
-// New returns a queue with so many turns.
+// New returns a queue with n slots.
 func New(n int) *Queue {
 	return &Queue{free: n, waiting: map[fsm.ID][]chan struct{}{}}
 }
 
-// Take returns when the call has a turn, or an error if it does not get one. A call
-// that has a turn gives it back first, so it goes on at once only if nobody waits.
+// Take waits for a slot, and fails if the organisation's queue is full or the context ends. A request that already has a slot releases
+// it first, so it continues immediately only if no other is waiting.
 func (q *Queue) Take(ctx context.Context, organisation fsm.ID, has bool) error {
 	q.mu.Lock()
 	full := len(q.waiting[organisation]) >= maxWaitingTurns
@@ -46,7 +44,7 @@ func (q *Queue) Take(ctx context.Context, organisation fsm.ID, has bool) error {
 	return q.Wait(ctx, organisation, has)
 }
 
-// Wait is Take for a call that is never refused a turn: its error is that of the context.
+// Wait is Take without the limit on the queue: it fails only if the context ends.
 func (q *Queue) Wait(ctx context.Context, organisation fsm.ID, has bool) error {
 	q.mu.Lock()
 	if has {
@@ -75,14 +73,14 @@ func (q *Queue) Wait(ctx context.Context, organisation fsm.ID, has bool) error {
 	}
 }
 
-// Give gives a turn back.
+// Give releases a slot.
 func (q *Queue) Give() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.pass()
 }
 
-// Waits returns how many calls wait.
+// Waits returns the number of waiting requests.
 func (q *Queue) Waits() (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -92,14 +90,14 @@ func (q *Queue) Waits() (n int) {
 	return n
 }
 
-// Free returns how many turns nobody has.
+// Free returns the number of free slots.
 func (q *Queue) Free() int {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return q.free
 }
 
-// pass hands a turn to whoever is next. It needs the lock.
+// pass hands a slot to the next waiting request. The caller holds the lock.
 func (q *Queue) pass() {
 	if len(q.order) == 0 {
 		q.free++
@@ -116,7 +114,7 @@ func (q *Queue) pass() {
 	}
 }
 
-// leave takes a call out of the queue. It may have been given a turn meanwhile.
+// leave removes a request from the queue. If it has been given a slot in the meantime, that is passed on.
 func (q *Queue) leave(organisation fsm.ID, turn chan struct{}) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

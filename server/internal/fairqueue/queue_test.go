@@ -13,18 +13,18 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-// A turnsTest has calls that wait for turns, in a bubble.
+// A turnsTest has requests that wait for slots, in a bubble.
 type turnsTest struct {
 	*testing.T
 	turns *Queue
-	got   []string // who got a turn, in order
+	got   []string // the requests that got a slot, in order
 }
 
 func everyTurn(t *testing.T, n int, test func(t *turnsTest)) {
 	synctest.Test(t, func(t *testing.T) { test(&turnsTest{T: t, turns: New(n)}) })
 }
 
-// call takes a turn for a call of an organisation, and notes its name when it has it.
+// call queues a request of an organisation, and records its name when it gets a slot.
 func (t *turnsTest) call(ctx context.Context, organisation byte, name string) {
 	go func() {
 		if t.turns.Take(ctx, fsm.ID{organisation}, false) == nil {
@@ -49,7 +49,7 @@ func (t *turnsTest) want(names ...string) {
 	t.got = nil
 }
 
-// empty checks that nothing is left when everybody has gone.
+// empty checks that nothing is left after all requests have finished.
 func (t *turnsTest) empty(free int) {
 	t.Helper()
 	if len(t.turns.order)+len(t.turns.waiting) > 0 || t.turns.free != free {
@@ -73,8 +73,7 @@ func TestTurnsGoRound(t *testing.T) {
 	})
 }
 
-// Who goes on keeps the turn while nobody waits, and is the last of its
-// organisation otherwise.
+// A request that continues keeps its slot if no other is waiting, and otherwise goes to the end of its organisation's queue.
 func TestTurnsGoOn(t *testing.T) {
 	everyTurn(t, 1, func(t *turnsTest) {
 		goOn := func(name string) {
@@ -99,7 +98,7 @@ func TestTurnsGoOn(t *testing.T) {
 	})
 }
 
-// Who is gone leaves the queue at once, and no turn is lost.
+// A cancelled request leaves the queue immediately, and no slot is lost.
 func TestTurnsOfNobody(t *testing.T) {
 	everyTurn(t, 1, func(t *turnsTest) {
 		gone, leave := context.WithCancel(t.Context())
@@ -117,7 +116,7 @@ func TestTurnsOfNobody(t *testing.T) {
 		t.give(1)
 		t.empty(1)
 
-		// A turn may come just as its caller leaves.
+		// A slot may arrive just as its request is cancelled.
 		for range 50 {
 			t.got = nil
 			t.call(t.Context(), 1, "a")
@@ -148,7 +147,7 @@ func TestTurnsAreBounded(t *testing.T) {
 		if err := t.turns.Take(ctx, fsm.ID{1}, false); !turnsBusy.Is(err) {
 			t.Errorf("one more: %v", err)
 		}
-		t.call(ctx, 2, "b") // others are not concerned
+		t.call(ctx, 2, "b") // other organisations are unaffected
 		t.give(2)
 		t.want("a", "a", "b")
 		leave()
