@@ -90,10 +90,7 @@ func versionOfCommit(root string, at time.Time) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	older, err := git(root, "describe", "--tags", "--abbrev=0", "--match", "v[0-9]*")
-	if err != nil {
-		older = "" // there is none
-	}
+	older, _ := git(root, "describe", "--tags", "--abbrev=0", "--match", "v[0-9]*") // fails if there is none
 	return strings.TrimPrefix(module.PseudoVersion(semver.Major(older), older, at, commit), "v"), nil
 }
 

@@ -6,8 +6,6 @@ import (
 	"debug/buildinfo"
 	"encoding/base64"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -51,16 +49,12 @@ func makeSBOM(r *release) error {
 			modules[c.BOMRef] = c
 		}
 	}
-	components := slices.Collect(maps.Values(modules))
-	slices.SortFunc(components, func(a, b cdx.Component) int { return cmp.Compare(a.BOMRef, b.BOMRef) })
+	needs := slices.Sorted(maps.Keys(modules))
+	components := slices.SortedFunc(maps.Values(modules), func(a, b cdx.Component) int { return cmp.Compare(a.BOMRef, b.BOMRef) })
 
 	remit := component(mainModule, "v"+r.version)
 	remit.Type = cdx.ComponentTypeApplication
 	remit.Licenses = &cdx.Licenses{{License: &cdx.License{ID: "Apache-2.0"}}}
-	needs := make([]string, len(components))
-	for i, c := range components {
-		needs[i] = c.BOMRef
-	}
 	bom := cdx.NewBOM()
 	bom.Metadata = &cdx.Metadata{Timestamp: r.time.Format(time.RFC3339), Component: &remit}
 	bom.Components = &components
@@ -72,20 +66,13 @@ func makeSBOM(r *release) error {
 
 // moduleFolders says where the source of each module is.
 func (r *release) moduleFolders() (map[string]string, error) {
-	output, err := harness.Go(context.Background(), r.root, "list", "-m", "-json=Path,Dir", "all")
-	if err != nil {
-		return nil, err
-	}
+	output, err := harness.Go(context.Background(), r.root, "list", "-m", "-f", "{{.Path}} {{.Dir}}", "all")
 	folders := map[string]string{}
-	for decoder := json.NewDecoder(strings.NewReader(output)); ; {
-		var module struct{ Path, Dir string }
-		if err := decoder.Decode(&module); errors.Is(err, io.EOF) {
-			return folders, nil
-		} else if err != nil {
-			return nil, err
-		}
-		folders[module.Path] = module.Dir
+	for line := range strings.SplitSeq(output, "\n") {
+		path, folder, _ := strings.Cut(line, " ")
+		folders[path] = folder
 	}
+	return folders, err
 }
 
 func component(path, version string) cdx.Component {

@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -39,21 +38,13 @@ func (r *release) writeSums() error {
 	if err != nil {
 		return err
 	}
-	return create(filepath.Join(r.dist, sumsFile), func(w io.Writer) error {
-		for _, name := range names {
-			file, err := os.Open(filepath.Join(r.dist, name))
-			if err != nil {
-				return err
-			}
-			sum := sha256.New()
-			_, err = io.Copy(sum, file)
-			if err := errors.Join(err, file.Close()); err != nil {
-				return err
-			}
-			if _, err := fmt.Fprintf(w, "%x  %s\n", sum.Sum(nil), name); err != nil {
-				return err
-			}
+	var sums []byte
+	for _, name := range names {
+		content, err := os.ReadFile(filepath.Join(r.dist, name))
+		if err != nil {
+			return err
 		}
-		return nil
-	})
+		sums = fmt.Appendf(sums, "%x  %s\n", sha256.Sum256(content), name)
+	}
+	return os.WriteFile(filepath.Join(r.dist, sumsFile), sums, 0o666)
 }

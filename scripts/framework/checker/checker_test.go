@@ -372,7 +372,7 @@ func TestViolations(t *testing.T) {
 		{"a node does not know a call", Errors, func(s *story) { s.call["unknown"].Reason = "UNKNOWN_METHOD" }},
 		{"each undo is refused", Errors, func(s *story) {
 			s.call["undo"].Outcome, s.call["undo"].Reason = Refused, "UNDO_CONFLICT"
-			s.Calls = append(s.Calls, slices.Repeat([]*Call{s.call["undo"]}, manyRefusals)...)
+			s.Calls = append(s.Calls, slices.Repeat([]*Call{s.call["undo"]}, manyRejections)...)
 		}},
 		{"a node has a bug", Errors, func(s *story) { s.call["unknown"].Reason = "INTERNAL" }},
 	} {

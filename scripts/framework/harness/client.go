@@ -87,6 +87,17 @@ func (c Client) NewStream(ctx context.Context, desc *grpc.StreamDesc, method str
 	return c.conn().NewStream(WithKey(ctx, c.Key), desc, method, options...)
 }
 
+// Drain reads a stream to its end.
+func Drain[T any](stream grpc.ServerStreamingClient[T], err error) error {
+	for err == nil {
+		_, err = stream.Recv()
+	}
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
 // Permissions returns the stubs of the permissions service.
 func (c Client) Permissions() permissionsv1.PermissionsServiceClient {
 	return permissionsv1.NewPermissionsServiceClient(c)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -34,9 +35,10 @@ func Names[T any](parts []T, name func(T) string) string {
 	return strings.Join(slices.Compact(names), ",")
 }
 
-// Choose returns the parts that a list with commas names, in their own order. An empty list names all. Errors call a part a kind.
+// Choose returns the parts that a list with commas names, in their own order. An empty list or "all" names all. Errors call a
+// part a kind.
 func Choose[T any](kind, list string, parts []T, name func(T) string) ([]T, error) {
-	if list == "" {
+	if list == "" || list == "all" {
 		return parts, nil
 	}
 	wanted := strings.Split(list, ",")
@@ -46,4 +48,13 @@ func Choose[T any](kind, list string, parts []T, name func(T) string) ([]T, erro
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(parts), func(part T) bool { return !slices.Contains(wanted, name(part)) }), nil
+}
+
+// Counts lists counters by name, for a report.
+func Counts[Name ~string](all map[Name]int) string {
+	var each []string
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		each = append(each, fmt.Sprintf("%s %d", name, all[name]))
+	}
+	return strings.Join(each, ", ")
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
+	"github.com/remit-io/remit/scripts/framework/harness"
 	"github.com/remit-io/remit/scripts/framework/workload"
 	"github.com/remit-io/remit/scripts/tests/simulation/network"
 )
@@ -223,11 +224,7 @@ func (f *faults) shrink(what string, call func(context.Context, clusterv1.Cluste
 func (f *faults) leave(m *machine) {
 	f.clients.Removing(m.name) // if it is not reached
 	f.shrink("let "+m.name+" leave", func(ctx context.Context, c clusterv1.ClusterServiceClient) error {
-		steps, err := c.Leave(ctx, &clusterv1.LeaveRequest{Node: m.name})
-		for err == nil {
-			_, err = steps.Recv()
-		}
-		return err
+		return harness.Drain(c.Leave(ctx, &clusterv1.LeaveRequest{Node: m.name}))
 	})
 }
 

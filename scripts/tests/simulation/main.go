@@ -55,9 +55,6 @@ func (o options) run(ctx context.Context) error {
 	if o.broken == "" {
 		return o.with(ctx, mistake{}, o.findNothing)
 	}
-	if o.broken == "all" {
-		o.broken = ""
-	}
 	chosen, err := script.Choose("mistake", o.broken, mistakes, mistakeName)
 	for _, m := range chosen {
 		err = errors.Join(err, o.with(ctx, m, o.find))

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"strings"
 	"time"
 
@@ -43,7 +42,7 @@ func (w *world) order(through *machine, what string, call func(context.Context, 
 	go func() {
 		ctx, cancel := asOperator(orderTime)
 		defer cancel()
-		if err := call(ctx, through.cluster()); err != nil && !errors.Is(err, io.EOF) {
+		if err := call(ctx, through.cluster()); err != nil {
 			w.say("failed: %s: %v", what, err)
 		} else {
 			w.say("done: %s", what)

@@ -6,12 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -19,6 +17,7 @@ import (
 
 	"github.com/remit-io/remit/scripts/framework/checker"
 	"github.com/remit-io/remit/scripts/framework/harness"
+	"github.com/remit-io/remit/scripts/framework/script"
 )
 
 // hungAfter is how long a schedule may take on the real clock. It needs a thousandth of that.
@@ -124,15 +123,11 @@ func (t *tally) add(r result) {
 }
 
 func (t tally) String() string {
-	var checked []string
-	for _, guarantee := range slices.Sorted(maps.Keys(t.guarantees)) {
-		checked = append(checked, fmt.Sprint(guarantee, " ", t.guarantees[guarantee]))
-	}
 	n := float64(t.schedules)
 	return fmt.Sprintf("%d schedules in %s, %d failed: %.0f in a minute, and %.0f in a minute of processor time\n"+
 		"each had %.1f virtual seconds, %.0f calls and %.0f messages on average\nchecked: %s\n"+
 		"checked in Raft: %d elections, %d terms, %d applied entries",
 		t.schedules, t.wall.Round(time.Second), len(t.failures), n/t.wall.Minutes(), n/t.processor.Minutes(),
-		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, strings.Join(checked, ", "),
+		t.virtual.Seconds()/n, float64(t.calls)/n, float64(t.messages)/n, script.Counts(t.guarantees),
 		t.checked.Elections, t.checked.Terms, t.checked.Entries)
 }

@@ -10,8 +10,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
-	"google.golang.org/grpc/credentials/insecure"
 
+	"github.com/remit-io/remit/scripts/framework/harness"
 	"github.com/remit-io/remit/scripts/framework/workload"
 	"github.com/remit-io/remit/scripts/tests/simulation/network"
 	"github.com/remit-io/remit/server/node"
@@ -108,8 +108,7 @@ func (w *world) runningMachines() (running []*machine) {
 
 // connect returns a connection to a node, which is opened at the first call, and soon again after it breaks.
 func connect(from *network.Process, address string) *grpc.ClientConn {
-	conn, err := grpc.NewClient("passthrough:///"+address,
-		grpc.WithTransportCredentials(insecure.NewCredentials()),
+	conn, err := harness.Dial("passthrough:///"+address, nil,
 		grpc.WithContextDialer(func(ctx context.Context, address string) (net.Conn, error) { return from.Dial(ctx, address, 0) }),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff: backoff.Config{BaseDelay: 200 * time.Millisecond, MaxDelay: 200 * time.Millisecond}, MinConnectTimeout: time.Second,

@@ -54,7 +54,8 @@ func main() {
 	script.Main("torture", func(ctx context.Context) error {
 		switch helper {
 		case probeCommand:
-			return probeNetwork()
+			_, err := connect(clients)
+			return err
 		case deviceCommand:
 			return serveDevice(os.Args[2])
 		case insideCommand:

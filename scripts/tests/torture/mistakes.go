@@ -132,9 +132,6 @@ const (
 
 // findMistakes runs clusters that make mistakes, and fails unless the checkers report them.
 func (r run) findMistakes(ctx context.Context, tree, which string) (err error) {
-	if which == "all" {
-		which = ""
-	}
 	chosen, err := script.Choose("mistake", which, mistakes, mistakeName)
 	if err != nil {
 		return err

@@ -46,11 +46,6 @@ type network struct {
 	weathers []*weather // that hold now
 }
 
-func probeNetwork() error {
-	_, err := (&network{}).connect(clients)
-	return err
-}
-
 // newNetwork connects this program, which has to be in a namespace of its own, with new ones for the nodes.
 func newNetwork() (*network, error) {
 	n := &network{}
@@ -62,7 +57,7 @@ func newNetwork() (*network, error) {
 				}
 			}
 			if n.spaces[host], err = os.Open("/proc/thread-self/ns/net"); err == nil {
-				n.devices[host], err = n.connect(host)
+				n.devices[host], err = connect(host)
 			}
 			return err
 		})
@@ -77,7 +72,7 @@ func newNetwork() (*network, error) {
 }
 
 // connect gives the namespace of the calling thread its device and its address.
-func (n *network) connect(host int) (*os.File, error) {
+func connect(host int) (*os.File, error) {
 	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
 	if err != nil {
 		return nil, err

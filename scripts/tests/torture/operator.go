@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"runtime"
 	"slices"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"golang.org/x/sys/unix"
-	"google.golang.org/grpc"
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -40,17 +38,6 @@ func (c *cluster) operate(ctx context.Context, n *node, limit time.Duration, cal
 	ctx, cancel := context.WithTimeout(harness.WithKey(ctx, c.key), limit)
 	defer cancel()
 	return call(ctx, clusterv1.NewClusterServiceClient(n.GRPC))
-}
-
-// drain reads a stream of steps to its end.
-func drain[T any](stream grpc.ServerStreamingClient[T], err error) error {
-	for err == nil {
-		_, err = stream.Recv()
-	}
-	if errors.Is(err, io.EOF) {
-		return nil
-	}
-	return err
 }
 
 func (c *cluster) currentMembers() []*node {
@@ -126,7 +113,7 @@ func (c *cluster) join(n *node) func(context.Context) error {
 		others := slices.DeleteFunc(c.currentMembers(), func(m *node) bool { return m == n })
 		through := others[rand.IntN(len(others))]
 		return c.operate(ctx, n, commandTime, func(ctx context.Context, api clusterv1.ClusterServiceClient) error {
-			return drain(api.Join(ctx, &clusterv1.JoinRequest{Address: through.serve.Gossip}))
+			return harness.Drain(api.Join(ctx, &clusterv1.JoinRequest{Address: through.serve.Gossip}))
 		})
 	}
 }
@@ -136,7 +123,7 @@ func (c *cluster) leave(n *node) func(context.Context) error {
 	over := n.excuse()
 	return func(ctx context.Context) error {
 		err := c.operate(ctx, c.anyMember(), commandTime, func(ctx context.Context, api clusterv1.ClusterServiceClient) error {
-			return drain(api.Leave(ctx, &clusterv1.LeaveRequest{Node: n.Name}))
+			return harness.Drain(api.Leave(ctx, &clusterv1.LeaveRequest{Node: n.Name}))
 		})
 		if err != nil && reason.Of(err) != "MEMBER_NOT_FOUND" {
 			return err

@@ -6,14 +6,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/remit-io/remit/scripts/framework/checker"
+	"github.com/remit-io/remit/scripts/framework/script"
 )
 
 const resultFile = "record.json.gz"
@@ -49,16 +47,17 @@ func (r *result) check() error {
 			calls[string(call.Kind)]++
 		}
 	}
-	fmt.Printf("\nfaults: %s\ncalls:  %d, of which %s\nevents: %d\n", counts(r.Done), len(r.Calls), counts(calls), len(r.History))
+	fmt.Printf("\nfaults: %s\ncalls:  %d, of which %s\nevents: %d\n", script.Counts(r.Done), len(r.Calls), script.Counts(calls), len(r.History))
 	if r.Replicas > 0 {
-		fmt.Printf("local answers: %d, of which %s\nerrors of replicas' streams: %s\n", answers, counts(local), cmp.Or(counts(failures), "none"))
+		fmt.Printf("local answers: %d, of which %s\nerrors of replicas' streams: %s\n",
+			answers, script.Counts(local), cmp.Or(script.Counts(failures), "none"))
 	}
 	findings := r.Findings
 	if !r.Unfinished {
 		report := checker.Verify(r.Record)
 		findings = append(findings, report.Findings...)
 		fmt.Printf("checked: %s\nin calm times, access was seen at most %s after its end. The machine was too busy to check that in %d of %d\n",
-			counts(report.Checked), report.LatestEnd.Round(time.Millisecond), report.TooBusy, len(r.Calm))
+			script.Counts(report.Checked), report.LatestEnd.Round(time.Millisecond), report.TooBusy, len(r.Calm))
 	}
 	for _, f := range findings {
 		fmt.Println(brokenPrefix + f.String())
@@ -72,14 +71,6 @@ func (r *result) check() error {
 
 const brokenPrefix = "BROKEN "
 
-func counts[Name ~string](all map[Name]int) string {
-	var each []string
-	for _, name := range slices.Sorted(maps.Keys(all)) {
-		each = append(each, fmt.Sprintf("%s %d", name, all[name]))
-	}
-	return strings.Join(each, ", ")
-}
-
 func (r *result) save(dir string) error {
 	file, err := os.Create(filepath.Join(dir, resultFile))
 	if err != nil {
@@ -89,23 +80,19 @@ func (r *result) save(dir string) error {
 	return errors.Join(json.NewEncoder(packed).Encode(r), packed.Close(), file.Close())
 }
 
-func load(dir string) (*result, error) {
+// checkAgain checks the result that an earlier run has saved.
+func checkAgain(dir string) error {
 	file, err := os.Open(filepath.Join(dir, resultFile))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	defer file.Close()
-	packed, err := gzip.NewReader(file)
+	compressed, err := gzip.NewReader(file)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	r := &result{Record: &checker.Record{}}
-	return r, json.NewDecoder(packed).Decode(r)
-}
-
-func checkAgain(dir string) error {
-	r, err := load(dir)
-	if err != nil {
+	if err := json.NewDecoder(compressed).Decode(r); err != nil {
 		return err
 	}
 	return r.check()

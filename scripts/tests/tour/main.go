@@ -22,6 +22,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -99,14 +100,9 @@ func run(ctx context.Context) (err error) {
 // checkSteps runs the commands and says where one prints something else.
 func checkSteps(ctx context.Context, n *node, dir string, steps []pages.Step) error {
 	if _, err := exec.LookPath("curl"); err != nil {
-		var left []pages.Step
-		for _, s := range steps {
-			if !strings.HasPrefix(s.Command, "curl ") {
-				left = append(left, s)
-			}
-		}
-		fmt.Printf("tour: curl is not installed: %d commands are NOT checked\n", len(steps)-len(left))
-		steps = left
+		all := len(steps)
+		steps = slices.DeleteFunc(steps, func(s pages.Step) bool { return strings.HasPrefix(s.Command, "curl ") })
+		fmt.Printf("tour: curl is not installed: %d commands are NOT checked\n", all-len(steps))
 	}
 	outputs, err := runSession(ctx, n, dir, steps)
 	if err != nil {
