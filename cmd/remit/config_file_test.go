@@ -6,17 +6,19 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 )
 
 // writeConfig makes a configuration file, and the variable that names it.
 func writeConfig(t *testing.T, content string) (path string) {
 	t.Helper()
-	setenv(t, "REMIT_METRICS_ADDR", "")
+	clitest.Setenv(t, "REMIT_METRICS_ADDR", "")
 	path = filepath.Join(t.TempDir(), "remit.yaml")
 	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	setenv(t, "REMIT_CONFIG", path)
+	clitest.Setenv(t, "REMIT_CONFIG", path)
 	return path
 }
 
@@ -82,7 +84,7 @@ func TestConfigFile(t *testing.T) {
 	} {
 		t.Run(test.content, func(t *testing.T) {
 			path := writeConfig(t, test.content)
-			setenv(t, "HOME", home)
+			clitest.Setenv(t, "HOME", home)
 			cmd, stderr, err := settings(t, "serve")
 			if err != nil || stderr != "" {
 				t.Fatalf("%v: %s", err, stderr)
@@ -90,7 +92,7 @@ func TestConfigFile(t *testing.T) {
 			if got := cmd.Flag(test.flag).Value.String(); got != test.want {
 				t.Errorf("--%s is %q, want %q", test.flag, got, test.want)
 			}
-			setenv(t, "REMIT_CONFIG", "")
+			clitest.Setenv(t, "REMIT_CONFIG", "")
 			if cmd, _, err = settings(t, "serve", "--config", path); err != nil || cmd.Flag(test.flag).Value.String() != test.want {
 				t.Errorf("with --config: %v", err)
 			}
@@ -101,9 +103,9 @@ func TestConfigFile(t *testing.T) {
 func TestOrderOfSettings(t *testing.T) {
 	t.Parallel()
 	writeConfig(t, "drain: 1s\nnode-name: file\nsnapshot-interval: 1s\nroot-key-file: /nowhere\n")
-	setenv(t, "REMIT_DRAIN", "2s")
-	setenv(t, "REMIT_NODE_NAME", "variable")
-	setenv(t, "REMIT_ROOT_KEY", "variable")
+	clitest.Setenv(t, "REMIT_DRAIN", "2s")
+	clitest.Setenv(t, "REMIT_NODE_NAME", "variable")
+	clitest.Setenv(t, "REMIT_ROOT_KEY", "variable")
 	cmd, _, err := settings(t, "serve", "--drain", "3s")
 	if err != nil {
 		t.Fatal(err)
@@ -170,8 +172,8 @@ func TestConfigFileRefused(t *testing.T) {
 			}
 		})
 	}
-	setenv(t, "REMIT_CONFIG", "/nowhere")
-	fails(t, "remit: configuration file /nowhere: no such file or directory\nhint: run remit serve --help for usage\n", "serve")
+	clitest.Setenv(t, "REMIT_CONFIG", "/nowhere")
+	clitest.Fails(t, "remit: configuration file /nowhere: no such file or directory\nhint: run remit serve --help for usage\n", "serve")
 }
 
 // Whatever is around it, an error does not show a secret.

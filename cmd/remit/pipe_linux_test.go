@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 )
 
 // A settings file that is a pipe may have no writer yet. The command says that it waits, and can be interrupted.
@@ -23,11 +24,11 @@ func TestSettingsFromAPipeWithoutWriter(t *testing.T) {
 		if settings == "--config" {
 			args = append(args, settings, pipe)
 		} else {
-			setenv(t, settings, pipe)
+			clitest.Setenv(t, settings, pipe)
 		}
 		ctx, interrupt := context.WithCancel(t.Context())
 		var said string
-		code := run(ctx, t, args, strings.NewReader(""), io.Discard, writerFunc(func(text string) {
+		code := clitest.Run(ctx, t, args, strings.NewReader(""), io.Discard, clitest.WriterFunc(func(text string) {
 			said += text
 			interrupt()
 		}))

@@ -26,6 +26,8 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
+	"github.com/remit-io/remit/cmd/remit/internal/root"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -182,19 +184,19 @@ func (p *people) extendEndings() {
 	}
 	extended := 0
 	for range 2 * given {
-		_, list, found := strings.Cut(p.run("grants --ending 9h --limit 1000").stderr, "to extend access, run:\n  ")
+		_, list, found := strings.Cut(p.run("grants --ending 9h --limit 1000").Stderr, "to extend access, run:\n  ")
 		if !found {
 			break
 		}
 		commands := strings.Split(strings.TrimSuffix(list, "\n"), "\n  ")
 		for i, heard := range p.hear(commands, slices.Repeat([]string{p.folders}, len(commands))) {
-			if did := p.runAs(proposal{}, heard...); did.code != cli.ExitOK {
+			if did := p.runAs(proposal{}, heard...); did.Code != cli.ExitOK {
 				p.t.Errorf("%s: %+v", commands[i], did)
 			}
 			extended++
 		}
 	}
-	if left := p.run("grants --ending 9h"); left.stdout != "" || extended < given {
+	if left := p.run("grants --ending 9h"); left.Stdout != "" || extended < given {
 		p.t.Errorf("%d commands extended what %d names have, and these are left:\n%+v", extended, given, left)
 	}
 }
@@ -210,21 +212,21 @@ func TestProposalsToJoinWork(t *testing.T) {
 			Address string `json:"gossip_address"`
 		} `json:"node"`
 	}
-	if err := json.Unmarshal([]byte(p.run("status -o json").stdout), &gossip); err != nil {
+	if err := json.Unmarshal([]byte(p.run("status -o json").Stdout), &gossip); err != nil {
 		t.Fatal(err)
 	}
 	ctx, end := context.WithCancel(t.Context())
-	ended := make(chan outcome)
+	ended := make(chan clitest.Outcome)
 	reader, writer := io.Pipe()
 	go func() {
 		var log clustertest.Log
-		code := run(ctx, t, []string{"serve", "--data-dir", t.TempDir(), "--log-level", "error",
+		code := clitest.Run(ctx, t, []string{"serve", "--data-dir", t.TempDir(), "--log-level", "error",
 
 			"--http-addr", "127.0.0.1:0", "--grpc-addr", "127.0.0.1:0",
 			"--raft-addr", "127.0.0.1:0", "--gossip-addr", "127.0.0.1:0"},
 			strings.NewReader(""), writer, &log)
 		writer.Close()
-		ended <- outcome{code, "", log.String()}
+		ended <- clitest.Outcome{code, "", log.String()}
 	}()
 	lines := bufio.NewScanner(reader)
 	proposed := ""
@@ -235,17 +237,17 @@ func TestProposalsToJoinWork(t *testing.T) {
 	}
 	go io.Copy(io.Discard, reader)
 	_, addr, _ := strings.Cut(proposed, "--addr ")
-	said := p.run("members --addr " + addr).stderr
+	said := p.run("members --addr " + addr).Stderr
 	if !strings.Contains(said, "; "+proposed+" adds this node") {
 		t.Errorf("the node proposes %s, and the command line %s", proposed, said)
 	}
 	heard := p.hear([]string{proposed}, []string{p.folders})[0]
 	heard[slices.Index(heard, "HOST:PORT")] = gossip.Node.Address
-	if got := p.runAs(proposal{}, heard...); !strings.Contains(got.stdout, "has joined the cluster") {
+	if got := p.runAs(proposal{}, heard...); !strings.Contains(got.Stdout, "has joined the cluster") {
 		t.Errorf("%s: %+v", proposed, got)
 	}
 	end()
-	if got := <-ended; got.code != cli.ExitOK {
+	if got := <-ended; got.Code != cli.ExitOK {
 		t.Errorf("the node ended with %+v", got)
 	}
 }
@@ -273,7 +275,7 @@ var comparedProposals = []string{
 func TestProposalsAreTried(t *testing.T) {
 	t.Parallel()
 	made, tried := []string(nil), slices.Concat(joinProposals, extensions, comparedProposals)
-	root := newRootCommand("", strings.NewReader(""), io.Discard, io.Discard)
+	all := root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard)
 	for _, p := range slices.Concat(firstProposals, namedProposals, fileProposals) {
 		tried = append(tried, p.site)
 	}
@@ -286,7 +288,7 @@ func TestProposalsAreTried(t *testing.T) {
 			if literal, ok := n.(*ast.BasicLit); ok && strings.HasPrefix(literal.Value, `"`) { // others are help
 				text, _ := strconv.Unquote(literal.Value)
 				for _, mentioned := range mention.FindAllString(text, -1) {
-					if err := runs(root, mentioned, strings.HasSuffix(text, mentioned)); err != nil {
+					if err := runs(all, mentioned, strings.HasSuffix(text, mentioned)); err != nil {
 						t.Errorf("%s: %s: %v", path, text, err)
 					}
 				}
@@ -337,16 +339,16 @@ func runs(root *cobra.Command, mentioned string, last bool) error {
 // people work at a node, and have unusual names.
 type people struct {
 	t       *testing.T
-	node    *proxy
+	node    *clitest.Proxy
 	weak    string // a key without admin permissions
 	names   []string
 	folders string // has a folder for each name
 }
 
 func startPeople(t *testing.T) *people {
-	p := &people{t: t, folders: t.TempDir(), node: startProxyFor(t, startEmptyNode(t, withGossip))}
-	respond(p.node, nil, &organisationv1.GetProjectsForOrganisationResponse{})
-	respond(p.node, nil, &organisationv1.ListOrganisationsResponse{})
+	p := &people{t: t, folders: t.TempDir(), node: clitest.StartProxyFor(t, clitest.StartEmptyNode(t, clitest.WithGossip))}
+	clitest.Respond(p.node, nil, &organisationv1.GetProjectsForOrganisationResponse{})
+	clitest.Respond(p.node, nil, &organisationv1.ListOrganisationsResponse{})
 	text, err := os.ReadFile("e2e/testdata/unusual_names.json")
 	if err != nil {
 		t.Fatal(err)
@@ -363,15 +365,15 @@ func startPeople(t *testing.T) *people {
 			p.names = append(p.names, name)
 		}
 	}
-	setenv(t, "HOME", t.TempDir()) // for the folder ~
+	clitest.Setenv(t, "HOME", t.TempDir()) // for the folder ~
 	return p
 }
 
 // stage gives each name to a principal, a role and a group.
 func (p *people) stage() {
 	p.run("permission create document.write")
-	p.weak = strings.TrimSpace(p.run("key create weak").stdout)
-	ctx, conn := p.node.ctx, p.node.conn
+	p.weak = strings.TrimSpace(p.run("key create weak").Stdout)
+	ctx, conn := p.node.Ctx, p.node.Conn
 	permissions, groups := permissionsv1.NewPermissionsServiceClient(conn), accessv1.NewAccessServiceClient(conn)
 	members := slices.DeleteFunc(slices.Clone(p.names), func(name string) bool {
 		return strings.HasPrefix(name, "key:") || strings.HasPrefix(name, "group:")
@@ -424,9 +426,9 @@ func (p *people) try(want proposal, names []string) {
 		}
 		p.enter(want, folder)
 		answer := p.runAs(want, words(want.ask, name, i)...)
-		_, text, found := strings.Cut(answer.stdout+answer.stderr, want.before)
+		_, text, found := strings.Cut(answer.Stdout+answer.Stderr, want.before)
 		text, _, ended := strings.Cut(text, want.after)
-		if strings.Contains(want.ask, "--dir") && strings.Contains(answer.stderr, "use the full path") {
+		if strings.Contains(want.ask, "--dir") && strings.Contains(answer.Stderr, "use the full path") {
 			continue // ~root and $HOME are no folders
 		}
 		if !found || !ended {
@@ -455,11 +457,11 @@ func (p *people) try(want proposal, names []string) {
 			continue
 		}
 		did := p.runAs(proposal{}, heard...)
-		if did.code == cli.ExitOK && want.then != "" {
+		if did.Code == cli.ExitOK && want.then != "" {
 			did = p.runAs(proposal{}, words(want.then, name, about[i])...)
 		}
-		if shows := strings.ReplaceAll(want.shows, "NUMBER", strconv.Itoa(about[i])); did.code != cli.ExitOK ||
-			!strings.Contains(did.stdout, shows) {
+		if shows := strings.ReplaceAll(want.shows, "NUMBER", strconv.Itoa(about[i])); did.Code != cli.ExitOK ||
+			!strings.Contains(did.Stdout, shows) {
 			p.t.Errorf("%s, %q: %s\nafter it, %+v\nwant %s", want.site, name, copied[i], did, shows)
 		}
 	}
@@ -481,7 +483,7 @@ func (p *people) copyResources() {
 			granted++
 		}
 	}
-	rows := strings.Split(strings.TrimSpace(p.run("grants carl --limit 1000").stdout), "\n")
+	rows := strings.Split(strings.TrimSpace(p.run("grants carl --limit 1000").Stdout), "\n")
 	width := strings.Index(rows[0], "ROLES")
 	var commands []string
 	for _, row := range rows[1:] {
@@ -496,12 +498,12 @@ func (p *people) copyResources() {
 		commands = append(commands, "remit revoke carl --permission document.read --on "+cell)
 	}
 	for i, heard := range p.hear(commands, slices.Repeat([]string{p.folders}, len(commands))) {
-		if did := p.runAs(proposal{}, heard...); !strings.HasPrefix(did.stdout, "revoked from carl") {
+		if did := p.runAs(proposal{}, heard...); !strings.HasPrefix(did.Stdout, "revoked from carl") {
 			p.t.Errorf("%s: %+v", commands[i], did)
 		}
 	}
-	if left := p.run("grants carl"); len(commands) != granted || left.stdout != "" {
-		p.t.Errorf("of %d grants, the table shows %d, and these are left:\n%s", granted, len(commands), left.stdout)
+	if left := p.run("grants carl"); len(commands) != granted || left.Stdout != "" {
+		p.t.Errorf("of %d grants, the table shows %d, and these are left:\n%s", granted, len(commands), left.Stdout)
 	}
 }
 
@@ -518,25 +520,27 @@ func words(command, name string, number int) []string {
 	return all
 }
 
-func (p *people) run(command string) outcome { return p.runAs(proposal{}, strings.Fields(command)...) }
+func (p *people) run(command string) clitest.Outcome {
+	return p.runAs(proposal{}, strings.Fields(command)...)
+}
 
-func (p *people) runAs(as proposal, args ...string) outcome {
-	addr, key := p.node.GRPCAddr(), testKey
+func (p *people) runAs(as proposal, args ...string) clitest.Outcome {
+	addr, key := p.node.GRPCAddr(), clitest.RootKey
 	switch {
 	case as.empty:
-		addr = p.node.addr
+		addr = p.node.Addr
 	case as.weak:
 		key = p.weak
 	}
-	setenv(p.t, "REMIT_ADDR", addr)
-	setenv(p.t, "REMIT_KEY", key)
+	clitest.Setenv(p.t, "REMIT_ADDR", addr)
+	clitest.Setenv(p.t, "REMIT_KEY", key)
 	var stdout, stderr bytes.Buffer
 	var out io.Writer = &stdout
 	if as.unseen {
-		out = brokenPipe{func() {}}
+		out = clitest.BrokenPipe(func() {})
 	}
-	code := run(p.t.Context(), p.t, args, strings.NewReader("/a\n"), out, &stderr)
-	return outcome{code, stdout.String(), stderr.String()}
+	code := clitest.Run(p.t.Context(), p.t, args, strings.NewReader("/a\n"), out, &stderr)
+	return clitest.Outcome{code, stdout.String(), stderr.String()}
 }
 
 // hear returns what remit is called with if somebody copies commands into a shell, each in its folder.
@@ -580,3 +584,6 @@ func (p *people) hear(commands, folders []string) (heard [][]string) {
 	}
 	return heard
 }
+
+// shownKept is how many remaining grants a revoke shows.
+const shownKept = 10

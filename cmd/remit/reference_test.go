@@ -14,6 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/remit-io/remit/cmd/remit/internal/root"
 )
 
 var update = flag.Bool("update", false, "regenerate docs/reference/cli.md")
@@ -81,7 +83,7 @@ type reference struct {
 type flagRow struct{ name, syntax, byDefault, usage string }
 
 func newReference() *reference {
-	r := &reference{root: newRootCommand("", strings.NewReader(""), io.Discard, io.Discard)}
+	r := &reference{root: root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard)}
 	typical, _, _ := r.root.Find([]string{"grant"})
 	r.global = slices.DeleteFunc(flagRows(typical), func(row flagRow) bool { return !slices.Contains(connectionFlags, row.name) })
 

@@ -10,27 +10,29 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
+	"github.com/remit-io/remit/cmd/remit/internal/root"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 func TestEnvironment(t *testing.T) {
 	t.Parallel()
-	f := startProxy(t)
-	stage(t, "project create staging")
-	setenv(t, "REMIT_OUTPUT", "json")
-	setenv(t, "REMIT_PROJECT", "staging")
-	got := remit(t, "check", "usr_123", "document.read", "--on", "/a")
-	request := last[*permissionsv1.CheckPermissionRequest](t, f)
-	if got.code != cli.ExitDenied || !strings.HasPrefix(got.stdout, "{") || request.GetProjectName() != "staging" {
+	f := clitest.StartProxy(t)
+	clitest.Stage(t, "project create staging")
+	clitest.Setenv(t, "REMIT_OUTPUT", "json")
+	clitest.Setenv(t, "REMIT_PROJECT", "staging")
+	got := clitest.Remit(t, "check", "usr_123", "document.read", "--on", "/a")
+	request := clitest.Last[*permissionsv1.CheckPermissionRequest](t, f)
+	if got.Code != cli.ExitDenied || !strings.HasPrefix(got.Stdout, "{") || request.GetProjectName() != "staging" {
 		t.Errorf("%+v, sent %v", got, request)
 	}
 
 	// The command line goes before the environment.
-	f.requests = nil
-	got = remit(t, "check", "usr_123", "document.read", "-o", "table", "--on", "/d", "--project", "production")
-	request = f.requests[0].(*permissionsv1.CheckPermissionRequest)
-	if got.stdout != "denied\nmissing on /d: document.read\n" || request.GetProjectName() != "production" {
+	f.Requests = nil
+	got = clitest.Remit(t, "check", "usr_123", "document.read", "-o", "table", "--on", "/d", "--project", "production")
+	request = f.Requests[0].(*permissionsv1.CheckPermissionRequest)
+	if got.Stdout != "denied\nmissing on /d: document.read\n" || request.GetProjectName() != "production" {
 		t.Errorf("%+v, sent %v", got, request)
 	}
 }
@@ -38,41 +40,41 @@ func TestEnvironment(t *testing.T) {
 // A variable that was left over confirms nothing and gives nobody anything.
 func TestEnvironmentIsForTheConnection(t *testing.T) {
 	t.Parallel()
-	f := startProxy(t)
-	stage(t, "project create staging", "permission create a")
+	f := clitest.StartProxy(t)
+	clitest.Stage(t, "project create staging", "permission create a")
 	for _, name := range []string{"YES", "OPERATOR", "REPLACE", "CONSISTENT"} {
-		setenv(t, "REMIT_"+name, "true")
+		clitest.Setenv(t, "REMIT_"+name, "true")
 	}
 	for _, name := range []string{"ROLE", "ON", "PERMISSION", "DESCRIPTION", "RENAME", "SEARCH", "LIMIT", "CURSOR", "AT_LEAST"} {
-		setenv(t, "REMIT_"+name, "/x")
+		clitest.Setenv(t, "REMIT_"+name, "/x")
 	}
 	for _, line := range []string{
 		"project delete staging", "permission create a", "permission update a", "grant usr_123 --on /a", "grant usr_123 --role r", "check usr_123 a",
 	} {
-		if got := remit(t, strings.Fields(line)...); got.code != cli.ExitError {
+		if got := clitest.Remit(t, strings.Fields(line)...); got.Code != cli.ExitError {
 			t.Errorf("remit %s: %+v", line, got)
 		}
 	}
-	stage(t, "key create ci", "permission list")
-	if got := last[*organisationv1.CreateAPIKeyResponse](t, f).GetApiKey(); got.GetOperator() {
+	clitest.Stage(t, "key create ci", "permission list")
+	if got := clitest.Last[*organisationv1.CreateAPIKeyResponse](t, f).GetApiKey(); got.GetOperator() {
 		t.Errorf("created %v", got)
 	}
-	if got := last[*permissionsv1.ListPermissionsRequest](t, f); got.GetSearch() != "" || got.GetConsistency() != 0 || got.GetPagination().GetCursor() != "" {
+	if got := clitest.Last[*permissionsv1.ListPermissionsRequest](t, f); got.GetSearch() != "" || got.GetConsistency() != 0 || got.GetPagination().GetCursor() != "" {
 		t.Errorf("sent %v", got)
 	}
 }
 
 func TestBadEnvironment(t *testing.T) {
 	t.Parallel()
-	startEmptyNode(t)
+	clitest.StartEmptyNode(t)
 	for _, test := range []struct{ name, value, want string }{
 		{"REMIT_TIMEOUT", "soon", `remit: invalid environment variable REMIT_TIMEOUT (for --timeout), set to "soon": must be a duration such as 5s or 500ms`},
 		{"REMIT_OUTPUT", "xml", `remit: invalid environment variable REMIT_OUTPUT (for --output), set to "xml": must be table or json`},
 		{"REMIT_INSECURE", "maybe", `remit: invalid environment variable REMIT_INSECURE (for --insecure), set to "maybe": must be true or false`},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			setenv(t, test.name, test.value)
-			fails(t, test.want+"\nhint: run remit principals --help for usage\n", "principals")
+			clitest.Setenv(t, test.name, test.value)
+			clitest.Fails(t, test.want+"\nhint: run remit principals --help for usage\n", "principals")
 		})
 	}
 }
@@ -100,14 +102,14 @@ func TestUnknown(t *testing.T) {
 		{"check a b –-on /x", "remit: \"–-on\" starts with a typographic dash: use --on\nhint: run remit check --help for usage\n"},
 		{"role get", "remit: ROLE is required\nhint: run remit role get --help for usage\n"},
 	} {
-		fails(t, test.want, strings.Fields(test.args)...)
+		clitest.Fails(t, test.want, strings.Fields(test.args)...)
 	}
 }
 
 // What people type in place of a flag or a name is named, and what to type.
 func TestMistypedArguments(t *testing.T) {
 	t.Parallel()
-	startEmptyNode(t)
+	clitest.StartEmptyNode(t)
 	const noPrincipal = "PRINCIPAL must not be empty: to refer to everyone, including anonymous users, use --everyone instead"
 	for _, test := range []struct {
 		want string
@@ -123,15 +125,15 @@ func TestMistypedArguments(t *testing.T) {
 		{`MEMBER must not be empty`, []string{"group", "add", "eng", "anna", ""}},
 		{`FILE must not be empty`, []string{"snapshot", "save", ""}},
 	} {
-		cmd, _, _ := newRootCommand("", strings.NewReader(""), io.Discard, io.Discard).Find(test.args)
-		fails(t, "remit: "+test.want+"\nhint: run "+cmd.CommandPath()+" --help for usage\n", test.args...)
+		cmd, _, _ := root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard).Find(test.args)
+		clitest.Fails(t, "remit: "+test.want+"\nhint: run "+cmd.CommandPath()+" --help for usage\n", test.args...)
 	}
 }
 
 // Of two values, neither is meant more than the other. Errors do not show secrets.
 func TestFlagsGivenTwice(t *testing.T) {
 	t.Parallel()
-	f := startProxy(t)
+	f := clitest.StartProxy(t)
 	for _, test := range []struct{ args, want string }{
 		{"key create ci --admin-role viewer --admin-role owner", `remit: --admin-role "owner": can be specified only once`},
 		{"key create ci --admin-role viewer --role owner", `remit: --admin-role "owner": can be specified only once`},
@@ -146,16 +148,16 @@ func TestFlagsGivenTwice(t *testing.T) {
 		{"serve --gossip-key a --gossip-key b", `remit: --gossip-key: can be specified only once`},
 	} {
 		args := strings.Fields(test.args)
-		cmd, _, err := newRootCommand("", strings.NewReader(""), io.Discard, io.Discard).Find(args)
+		cmd, _, err := root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard).Find(args)
 		if err != nil {
 			t.Fatal(err)
 		}
-		fails(t, test.want+"\nhint: run "+cmd.CommandPath()+" --help for usage\n", args...)
+		clitest.Fails(t, test.want+"\nhint: run "+cmd.CommandPath()+" --help for usage\n", args...)
 	}
-	setenv(t, "REMIT_PROJECT", "nowhere")
-	stage(t, "permission list --project production") // the variable does not count
-	if len(f.requests) != 1 {
-		t.Errorf("sent %v", f.requests)
+	clitest.Setenv(t, "REMIT_PROJECT", "nowhere")
+	clitest.Stage(t, "permission list --project production") // the variable does not count
+	if len(f.Requests) != 1 {
+		t.Errorf("sent %v", f.Requests)
 	}
 }
 
@@ -165,7 +167,7 @@ func TestFlagsOfEveryCommand(t *testing.T) {
 	tried := 0
 	var try func(cmd *cobra.Command)
 	try = func(cmd *cobra.Command) {
-		cmd.SetContext(inEnvironment(t.Context(), t))
+		cmd.SetContext(clitest.InEnvironment(t.Context(), t))
 		cmd.Flags().VisitAll(func(flag *pflag.Flag) {
 			if flag.Value.Type() != "string" || strings.HasSuffix(flag.Name, "file") || flag.Name == "config" {
 				return
@@ -182,7 +184,7 @@ func TestFlagsOfEveryCommand(t *testing.T) {
 			try(below)
 		}
 	}
-	try(newRootCommand("", strings.NewReader(""), io.Discard, io.Discard))
+	try(root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard))
 	if tried < 100 {
 		t.Errorf("only %d flags were tried", tried)
 	}
@@ -190,23 +192,23 @@ func TestFlagsOfEveryCommand(t *testing.T) {
 
 func TestHelp(t *testing.T) {
 	t.Parallel()
-	setenv(t, "REMIT_KEY", "remit_secret")
-	root := remit(t)
+	clitest.Setenv(t, "REMIT_KEY", "remit_secret")
+	root := clitest.Remit(t)
 	for _, want := range []string{"\nPermissions and roles:\n", "\nAccess management:\n", "\nChecks and queries:\n", "\n  completion ", "\n  version "} {
-		if !strings.Contains(root.stdout, want) {
-			t.Errorf("remit prints no %q:\n%s", want, root.stdout)
+		if !strings.Contains(root.Stdout, want) {
+			t.Errorf("remit prints no %q:\n%s", want, root.Stdout)
 		}
 	}
-	if again := remit(t, "--help"); again != root || root.code != cli.ExitOK || root.stderr != "" {
+	if again := clitest.Remit(t, "--help"); again != root || root.Code != cli.ExitOK || root.Stderr != "" {
 		t.Errorf("remit and remit --help differ, or fail: %+v", again)
 	}
 	everyCommand(t, func(cmd *cobra.Command) {
 		args := append(strings.Fields(cmd.CommandPath())[1:], "--help")
-		got := remit(t, args...)
-		if got.code != cli.ExitOK || got.stderr != "" || !strings.Contains(got.stdout, cmd.Long) {
+		got := clitest.Remit(t, args...)
+		if got.Code != cli.ExitOK || got.Stderr != "" || !strings.Contains(got.Stdout, cmd.Long) {
 			t.Errorf("remit %q: %+v", args, got)
 		}
-		if strings.Contains(got.stdout, "remit_secret") {
+		if strings.Contains(got.Stdout, "remit_secret") {
 			t.Errorf("remit %q shows the key", args)
 		}
 	})
@@ -215,14 +217,14 @@ func TestHelp(t *testing.T) {
 // A command line builds only the command that it names, so each has to be listed under its name, and must not depend on others.
 func TestCommandsStandAlone(t *testing.T) {
 	t.Parallel()
-	all := newRootCommand("", nil, nil, nil)
-	for _, section := range sections() {
-		for name := range section.commands {
-			alone, _, err := newRootCommand(name, nil, nil, nil).Find([]string{name})
-			among, _, _ := all.Find([]string{name})
-			if err != nil || alone.Name() != name || alone.UsageString() != among.UsageString() {
-				t.Errorf("%s is %s: %v", name, alone.Name(), err)
-			}
+	for _, among := range root.NewCommand("", nil, nil, nil).Commands() {
+		name := among.Name()
+		if name == "help" || name == "completion" { // cobra's own
+			continue
+		}
+		alone, _, err := root.NewCommand(name, nil, nil, nil).Find([]string{name})
+		if err != nil || alone.Name() != name || alone.UsageString() != among.UsageString() {
+			t.Errorf("%s is %s: %v", name, alone.Name(), err)
 		}
 	}
 }
@@ -274,21 +276,21 @@ func everyCommand(t *testing.T, visit func(cmd *cobra.Command)) {
 			}
 		}
 	}
-	walk(newRootCommand("", strings.NewReader(""), io.Discard, io.Discard))
+	walk(root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard))
 }
 
 func TestCompletion(t *testing.T) {
 	t.Parallel()
-	if got := remit(t, "completion", "bash"); got.code != cli.ExitOK || !strings.Contains(got.stdout, "__remit") {
+	if got := clitest.Remit(t, "completion", "bash"); got.Code != cli.ExitOK || !strings.Contains(got.Stdout, "__remit") {
 		t.Errorf("completion bash: %+v", got)
 	}
 	for _, line := range []string{"__complete permission list -o", "__complete snapshot inspect --output", "__completeNoDesc version -o"} {
-		if got := remit(t, append(strings.Fields(line), "")...); !strings.HasPrefix(got.stdout, "table\njson\n") {
+		if got := clitest.Remit(t, append(strings.Fields(line), "")...); !strings.HasPrefix(got.Stdout, "table\njson\n") {
 			t.Errorf("%s: %+v", line, got)
 		}
 	}
 	// Cobra never frees a flag that has a completion: the thousands of commands of these tests would fill a gigabyte.
-	version, _, _ := newRootCommand("", strings.NewReader(""), io.Discard, io.Discard).Find([]string{"version"})
+	version, _, _ := root.NewCommand("", strings.NewReader(""), io.Discard, io.Discard).Find([]string{"version"})
 	if _, registered := version.GetFlagCompletionFunc("output"); registered {
 		t.Error("the completion of --output is registered though no shell has asked")
 	}
@@ -300,7 +302,23 @@ func TestVersion(t *testing.T) {
 	if b.Version == "" || !strings.HasPrefix(b.Go, "go") {
 		t.Errorf("build %+v", b)
 	}
-	prints(t, "Version:  "+b.Version+"\nCommit:   "+cli.Cell(b.Commit)+"\nGo:       "+b.Go+"\n", "version")
-	prints(t, "{\n  \"version\": \""+b.Version+"\",\n  \"commit\": \""+b.Commit+"\",\n  \"go\": \""+b.Go+"\"\n}\n", "version", "-o", "json")
-	prints(t, "remit version "+b.Version+"\n", "--version")
+	clitest.Prints(t, "Version:  "+b.Version+"\nCommit:   "+cli.Cell(b.Commit)+"\nGo:       "+b.Go+"\n", "version")
+	clitest.Prints(t, "{\n  \"version\": \""+b.Version+"\",\n  \"commit\": \""+b.Commit+"\",\n  \"go\": \""+b.Go+"\"\n}\n", "version", "-o", "json")
+	clitest.Prints(t, "remit version "+b.Version+"\n", "--version")
+}
+
+// changing are the names of the commands that change permissions, grants, keys and organisations.
+var changing = []string{
+	"create", "update", "rename", "delete", "invalidate", "quotas", "grant", "revoke", "limits", "add", "remove", "move", "close", "open", "undo", "import", "apply", "stop", "start",
+	"configure", "scim", "link", "unlink", "name", "reconcile",
+}
+
+func TestEveryChangeTakesAReason(t *testing.T) {
+	t.Parallel()
+	everyCommand(t, func(cmd *cobra.Command) {
+		reason, person := cmd.Flags().Lookup("reason"), cmd.Flags().Lookup("for")
+		if want := slices.Contains(changing, cmd.Name()); (reason != nil) != want || want && person == nil {
+			t.Errorf("%s: --reason %v, --for %v", cmd.CommandPath(), reason, person)
+		}
+	})
 }

@@ -15,6 +15,8 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
+	"github.com/remit-io/remit/cmd/remit/internal/root"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/node"
 )
@@ -24,14 +26,14 @@ import (
 func settings(t *testing.T, args ...string) (cmd *cobra.Command, stderr string, err error) {
 	t.Helper()
 	var printed bytes.Buffer
-	root := newRootCommand(args[0], strings.NewReader(""), io.Discard, &printed)
+	root := root.NewCommand(args[0], strings.NewReader(""), io.Discard, &printed)
 	cmd, _, err = root.Find(args)
 	if err != nil {
 		t.Fatal(err)
 	}
 	cmd.RunE = func(*cobra.Command, []string) error { return nil }
 	root.SetArgs(args)
-	err = root.ExecuteContext(inEnvironment(t.Context(), t))
+	err = root.ExecuteContext(clitest.InEnvironment(t.Context(), t))
 	return cmd, printed.String(), err
 }
 
@@ -118,10 +120,10 @@ func TestSettingsAsToolsWriteThem(t *testing.T) {
 		{"", "serve|--replica=on", "replica", "true"},
 	} {
 		t.Run(test.variable+" "+test.args, func(t *testing.T) {
-			setenv(t, "REMIT_METRICS_ADDR", "")
-			setenv(t, "HOME", home)
+			clitest.Setenv(t, "REMIT_METRICS_ADDR", "")
+			clitest.Setenv(t, "HOME", home)
 			if name, value, ok := strings.Cut(test.variable, "="); ok {
-				setenv(t, name, value)
+				clitest.Setenv(t, name, value)
 			}
 			cmd, stderr, err := settings(t, strings.Split(test.args, "|")...)
 			if err != nil || stderr != "" {
@@ -137,10 +139,10 @@ func TestSettingsAsToolsWriteThem(t *testing.T) {
 // The node knows whether quotation marks belong to a key.
 func TestKeyInQuotationMarks(t *testing.T) {
 	t.Parallel()
-	for _, key := range []string{testKey, `"` + testKey + `"`} {
-		startEmptyNode(t, func(config *node.Config) { config.RootKey = key })
-		setenv(t, "REMIT_KEY", `"`+testKey+`"`)
-		stage(t, "permission create document.read", "snapshot save "+filepath.Join(t.TempDir(), "backup"))
+	for _, key := range []string{clitest.RootKey, `"` + clitest.RootKey + `"`} {
+		clitest.StartEmptyNode(t, func(config *node.Config) { config.RootKey = key })
+		clitest.Setenv(t, "REMIT_KEY", `"`+clitest.RootKey+`"`)
+		clitest.Stage(t, "permission create document.read", "snapshot save "+filepath.Join(t.TempDir(), "backup"))
 	}
 }
 
@@ -171,7 +173,7 @@ func TestNodeNamesUnknownVariables(t *testing.T) {
 	t.Parallel()
 	setAll(t, "REMIT_TLS_CERTIFICATE=node.pem REMIT_TLS_KEY=key.pem REMIT_LISTEN=secret REMIT_PROJECT=p")
 	var log clustertest.Log
-	code := run(t.Context(), t, []string{"serve", "--dev"}, strings.NewReader(""), io.Discard, &log)
+	code := clitest.Run(t.Context(), t, []string{"serve", "--dev"}, strings.NewReader(""), io.Discard, &log)
 	_, after, _ := strings.Cut(log.String(), "variable=")
 	want := `REMIT_LISTEN
 level=WARN msg="ignoring an unknown environment variable" variable=REMIT_TLS_CERTIFICATE did_you_mean=REMIT_TLS_CERT
@@ -200,7 +202,7 @@ func TestServicesCalledRemit(t *testing.T) {
 		t.Errorf("%v, %s", err, stderr)
 	}
 	var log clustertest.Log
-	run(t.Context(), t, []string{"serve"}, strings.NewReader(""), io.Discard, &log)
+	clitest.Run(t.Context(), t, []string{"serve"}, strings.NewReader(""), io.Discard, &log)
 	if want := "remit: --data-dir is required"; !strings.HasPrefix(log.String(), want) {
 		t.Errorf("%s does not begin with %q", log.String(), want)
 	}
@@ -246,12 +248,12 @@ func TestSecretsInFiles(t *testing.T) {
 			{what: "not text", content: key + "\xff", refused: "the environment variable V_FILE must be the path of a file that contains the secret: the file is not a text file: save it as UTF-8"},
 		} {
 			t.Run(flag.variable+" "+test.what, func(t *testing.T) {
-				setenv(t, "HOME", home)
+				clitest.Setenv(t, "HOME", home)
 				if err := os.WriteFile(filepath.Join(home, "key"), []byte(test.content), 0o600); err != nil {
 					t.Fatal(err)
 				}
-				setenv(t, flag.variable, test.variable)
-				setenv(t, flag.variable+"_FILE", `"~/key"`)
+				clitest.Setenv(t, flag.variable, test.variable)
+				clitest.Setenv(t, flag.variable+"_FILE", `"~/key"`)
 				cmd, stderr, err := settings(t, flag.args)
 				if test.refused != "" {
 					if want := strings.ReplaceAll(test.refused, "V", flag.variable); err == nil || err.Error() != want {
@@ -276,13 +278,13 @@ func TestSecretsInFiles(t *testing.T) {
 		for path, why := range map[string]string{
 			key: "no such file or directory", "/" + key: "no such file or directory", "~" + key: "use the full path", "$" + key: "use the full path", dir: "is a directory",
 		} {
-			setenv(t, flag.variable+"_FILE", path)
+			clitest.Setenv(t, flag.variable+"_FILE", path)
 			want := "the environment variable " + flag.variable + "_FILE must be the path of a file that contains the secret: " + why
 			if _, stderr, err := settings(t, flag.args); err == nil || err.Error() != want || stderr != "" {
 				t.Errorf("%s: %v, %s", path, err, stderr)
 			}
 		}
-		setenv(t, flag.variable+"_FILE", "")
+		clitest.Setenv(t, flag.variable+"_FILE", "")
 	}
 }
 
@@ -291,20 +293,20 @@ func setAll(t *testing.T, variables string) {
 	t.Helper()
 	for _, variable := range strings.Fields(variables) {
 		name, value, _ := strings.Cut(variable, "=")
-		setenv(t, name, value)
+		clitest.Setenv(t, name, value)
 	}
 }
 
 func TestPathsRefused(t *testing.T) {
 	t.Parallel()
-	setenv(t, "HOME", "")
+	clitest.Setenv(t, "HOME", "")
 	for _, test := range []struct{ variable, flag, want string }{
 		{"", "--data-dir=~/data", `--data-dir "~/data": cannot expand ~, because this process has no home directory (HOME): use the full path`},
 		{"", "--data-dir=~anna/data", `--data-dir "~anna/data": only a plain ~ is expanded to the home directory: use the full path, or ./~anna/data`},
 		{"$HOME/data", "--dev", `invalid environment variable REMIT_DATA_DIR (for --data-dir), set to "$HOME/data": variables are not expanded here: use the full path, or ./$HOME/data`},
 		{"~/data", "--dev", `invalid environment variable REMIT_DATA_DIR (for --data-dir), set to "~/data": cannot expand ~, because this process has no home directory (HOME): use the full path`},
 	} {
-		setenv(t, "REMIT_DATA_DIR", test.variable)
+		clitest.Setenv(t, "REMIT_DATA_DIR", test.variable)
 		if _, _, err := settings(t, "serve", test.flag); err == nil || err.Error() != test.want {
 			t.Errorf("%+v: %v", test, err)
 		}
@@ -317,9 +319,9 @@ func startOnce(t *testing.T, args ...string) (stderr string) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var log clustertest.Log
-	code := run(ctx, t, append([]string{"serve", "--bootstrap-expect", "1", "--log-level", "error",
+	code := clitest.Run(ctx, t, append([]string{"serve", "--bootstrap-expect", "1", "--log-level", "error",
 		"--http-addr", "127.0.0.1:0", "--grpc-addr", "127.0.0.1:0", "--raft-addr", "127.0.0.1:0", "--gossip-addr", "127.0.0.1:0"}, args...),
-		strings.NewReader(""), brokenPipe{cancel}, &log)
+		strings.NewReader(""), clitest.BrokenPipe(cancel), &log)
 	if code != cli.ExitOK {
 		t.Fatalf("exit code %d: %s", code, log.String())
 	}
@@ -337,13 +339,13 @@ func TestDataFolderAsToolsWriteIt(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			here, home := t.TempDir(), t.TempDir()
 			t.Chdir(here)
-			setenv(t, "HOME", home)
+			clitest.Setenv(t, "HOME", home)
 			written := test.flag + strings.ReplaceAll(test.variable, "HOME", home)
 			var args []string
 			if test.flag != "" {
 				args = []string{"--data-dir=" + test.flag}
 			}
-			setenv(t, "REMIT_DATA_DIR", strings.ReplaceAll(test.variable, "HOME", home))
+			clitest.Setenv(t, "REMIT_DATA_DIR", strings.ReplaceAll(test.variable, "HOME", home))
 
 			startOnce(t, args...)
 			if left, err := os.ReadDir(here); err != nil || len(left) > 0 {
@@ -378,14 +380,14 @@ func TestDataFolderAsToolsWriteIt(t *testing.T) {
 // Scripts pass on what files and programs of Windows leave around a value: a byte order mark, and a carriage return.
 func TestValuesFromWindows(t *testing.T) {
 	t.Parallel()
-	f := startProxy(t)
-	setenv(t, "REMIT_KEY", "\ufeff"+testKey+"\r")
-	stage(t, "permission create a", "grant anna --permission a --on /a", "grant anna --permission a --on /b")
-	token, cursor := field(t, "grants anna", "token"), field(t, "grants anna --limit 1", "pagination.next_cursor")
-	if got := remit(t, "grants", "anna", "--at-least", token+"\r", "--cursor", cursor+"\r"); got.code != cli.ExitOK {
+	f := clitest.StartProxy(t)
+	clitest.Setenv(t, "REMIT_KEY", "\ufeff"+clitest.RootKey+"\r")
+	clitest.Stage(t, "permission create a", "grant anna --permission a --on /a", "grant anna --permission a --on /b")
+	token, cursor := clitest.Field(t, "grants anna", "token"), clitest.Field(t, "grants anna --limit 1", "pagination.next_cursor")
+	if got := clitest.Remit(t, "grants", "anna", "--at-least", token+"\r", "--cursor", cursor+"\r"); got.Code != cli.ExitOK {
 		t.Fatalf("%+v", got)
 	}
-	r := last[*permissionsv1.GetAllAssignmentsForPrincipalRequest](t, f)
+	r := clitest.Last[*permissionsv1.GetAllAssignmentsForPrincipalRequest](t, f)
 	if r.GetToken() != token || r.GetPagination().GetCursor() != cursor {
 		t.Errorf("sent %v", r)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remit-io/remit/cluster/clustertest"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -34,14 +35,14 @@ var smallCommands = []string{
 func TestSmallCommandsStaySmall_Long(t *testing.T) {
 	type traffic struct{ requests, bytes int }
 	measure := func(others int) (each map[string]traffic, tenantSteps int) {
-		p := startTenants(t, func(config *node.Config) { config.MetricsAddr = "127.0.0.1:0" })
-		p.apply(otherTenants(others)...)
+		p := clitest.StartTenants(t, func(config *node.Config) { config.MetricsAddr = "127.0.0.1:0" })
+		p.Apply(otherTenants(others)...)
 		each = map[string]traffic{}
-		run := func(command string) outcome {
-			p.requests, p.responses = nil, nil
-			got := remit(t, strings.Fields(command)...)
-			spent := traffic{requests: len(p.requests)}
-			for _, response := range recorded[proto.Message](p)[spent.requests:] {
+		run := func(command string) clitest.Outcome {
+			p.Requests, p.Responses = nil, nil
+			got := clitest.Remit(t, strings.Fields(command)...)
+			spent := traffic{requests: len(p.Requests)}
+			for _, response := range clitest.Recorded[proto.Message](p)[spent.requests:] {
 				spent.bytes += proto.Size(response)
 			}
 			each[command] = spent
@@ -50,13 +51,13 @@ func TestSmallCommandsStaySmall_Long(t *testing.T) {
 		for _, command := range smallCommands {
 			run(command)
 		}
-		before := readSteps(t, p.testNode)
+		before := readSteps(t, p.Node)
 		for _, command := range tenantCommands {
-			if got := run(command); got.code != cli.ExitOK {
+			if got := run(command); got.Code != cli.ExitOK {
 				t.Errorf("remit %s: %+v", command, got)
 			}
 		}
-		return each, readSteps(t, p.testNode) - before
+		return each, readSteps(t, p.Node) - before
 	}
 	small, smallSteps := measure(20)
 	large, largeSteps := measure(600)
@@ -73,7 +74,7 @@ func TestSmallCommandsStaySmall_Long(t *testing.T) {
 }
 
 // readSteps returns how much of their work budgets the reads of a node have used. The node caches its metrics, so it waits for new ones.
-func readSteps(t *testing.T, n *testNode) int {
+func readSteps(t *testing.T, n *clitest.Node) int {
 	t.Helper()
 	scrape := func() string {
 		response, err := http.Get("http://" + n.MetricsAddr() + "/metrics")
@@ -88,7 +89,7 @@ func readSteps(t *testing.T, n *testNode) int {
 		return string(text)
 	}
 	cached, fresh := scrape(), ""
-	stage(t, "whoami") // so that they differ
+	clitest.Stage(t, "whoami") // so that they differ
 	clustertest.WaitFor(t, "new metrics", func() bool {
 		time.Sleep(50 * time.Millisecond)
 		fresh = scrape()
@@ -108,10 +109,10 @@ func otherTenants(count int) (changes []*changesv1.Change) {
 	for i := range count {
 		scope, user := fmt.Sprint("/ws/other-", i), fmt.Sprint("usr_", i)
 		role, group := fmt.Sprint("custom-", i), fmt.Sprint("group:team-", i)
-		changes = append(changes, scopedRole("reviewer", scope), scopedGroup("group:eng", scope), addMember("group:eng@"+scope, user),
+		changes = append(changes, clitest.ScopedRole("reviewer", scope), clitest.ScopedGroup("group:eng", scope), clitest.AddMember("group:eng@"+scope, user),
 			&changesv1.Change{Change: &changesv1.Change_CreateRole{CreateRole: &permissionsv1.CreateRoleRequest{Name: role, Permissions: []string{"read"}}}},
-			&changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{Name: group}}}, addMember(group, user),
-			grantRole(user, "reviewer@"+scope, scope), grantRole(group, role, scope),
+			&changesv1.Change{Change: &changesv1.Change_CreateGroup{CreateGroup: &accessv1.CreateGroupRequest{Name: group}}}, clitest.AddMember(group, user),
+			clitest.GrantRole(user, "reviewer@"+scope, scope), clitest.GrantRole(group, role, scope),
 			&changesv1.Change{Change: &changesv1.Change_CloseResource{CloseResource: &changesv1.CloseResourceRequest{ResourceUri: scope + "/private"}}},
 			&changesv1.Change{Change: &changesv1.Change_StopPrincipal{StopPrincipal: &accessv1.StopPrincipalRequest{PrincipalId: fmt.Sprint("agent:", i)}}},
 		)

@@ -5,14 +5,8 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/clitest"
 )
-
-// tenantKey returns the flag for a key that manages one tenant, and may hand out all permissions and standard roles.
-func tenantKey(t *testing.T, scope string) string {
-	t.Helper()
-	_, secret := createKey(t, "key create tenant --project production --scope "+scope)
-	return "--key=" + secret
-}
 
 // tenantCommands are the daily work within /ws/1, in an order in which all succeed.
 var tenantCommands = []string{
@@ -53,22 +47,22 @@ var tenantCommands = []string{
 
 func TestCommandsWorkWithTenantKey(t *testing.T) {
 	t.Parallel()
-	startTenants(t)
-	key := tenantKey(t, "/ws/1")
+	clitest.StartTenants(t)
+	key := clitest.TenantKey(t, "/ws/1")
 	for command, flag := range map[string]string{
 		"role create lead": "--scope", "group add eng carl": "--scope", "group list": "--scope", "principal remove anna --yes": "--on", "resource closed": "--on",
 	} {
-		says(t, cli.ExitError, append(strings.Fields(command), key), "hint: your admin permissions cover /ws/1: to work there, add "+flag+" /ws/1\n")
+		clitest.Says(t, cli.ExitError, append(strings.Fields(command), key), "hint: your admin permissions cover /ws/1: to work there, add "+flag+" /ws/1\n")
 	}
-	says(t, cli.ExitError, []string{"role", "get", "reviewer", key}, "hint: did you mean reviewer@/ws/1? ")
-	if got := remit(t, "role", "list", key); !strings.Contains(got.stderr, "--scope /ws/1") {
+	clitest.Says(t, cli.ExitError, []string{"role", "get", "reviewer", key}, "hint: did you mean reviewer@/ws/1? ")
+	if got := clitest.Remit(t, "role", "list", key); !strings.Contains(got.Stderr, "--scope /ws/1") {
 		t.Errorf("%+v", got)
 	}
 	for _, command := range tenantCommands {
-		got := remit(t, append(strings.Fields(command), key)...)
-		if all := got.stdout + got.stderr; got.code != cli.ExitOK || strings.Contains(all, "/ws/2") || strings.Contains(all, "could not") {
+		got := clitest.Remit(t, append(strings.Fields(command), key)...)
+		if all := got.Stdout + got.Stderr; got.Code != cli.ExitOK || strings.Contains(all, "/ws/2") || strings.Contains(all, "could not") {
 			t.Errorf("remit %s: %+v", command, got)
 		}
 	}
-	lists(t, 1, "role list --scope /")
+	clitest.Lists(t, 1, "role list --scope /")
 }
