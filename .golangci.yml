@@ -84,14 +84,14 @@ linters:
                   github.com/remit-io/remit/server/internal/fastjson, github.com/remit-io/remit/server/internal/local,
                   github.com/remit-io/remit/server/internal/wait]
         commands:
-          files: ["${base-path}/cmd/remit/*/**", "!$test"]
+          files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
           list-mode: lax
           deny:
             - {pkg: github.com/remit-io/remit/cmd/remit/, desc: "move what commands share to cli, api or a package below internal"}
           allow: [github.com/remit-io/remit/cmd/remit/api, github.com/remit-io/remit/cmd/remit/cli, github.com/remit-io/remit/cmd/remit/internal/,
                   github.com/remit-io/remit/cmd/remit/table, github.com/remit-io/remit/cmd/remit/tokens, github.com/remit-io/remit/cmd/remit/zanzibar]
         commands-below-internal:
-          files: ["${base-path}/cmd/remit/*/**", "!$test"]
+          files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
           deny: [{pkg: github.com/remit-io/remit/cmd/remit/internal/dbsync, desc: it is a command package}]
 
         # The Go SDK. Its imports become its users' dependencies, even those of its tests, which go mod tidy follows.
@@ -123,6 +123,8 @@ linters:
           files: ["!$test", "!${base-path}/scripts/**", "!**/*test/*.go"]
           deny:
             - {pkg: github.com/remit-io/remit/cluster/clustertest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/clitest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/cmd/remit/internal/eventtest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/server/signin/signintest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/scripts, desc: only tests may import it}
 

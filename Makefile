@@ -20,9 +20,9 @@ build: ## build bin/remit
 # Tests of clusters mostly wait, for elections and timeouts, so more of them run at a time than there are processors. The time limit is for a
 # package, and leaves room for a busy machine. make lint vets. The compiler and the linker are quicker with more memory, and yield to running tests.
 TEST = $(GO) test -vet=off -toolexec 'nice env GOGC=400' -p 3 -parallel 8 -timeout 30m
-# make test-long runs these packages, and elsewhere the tests whose names end in _Long. Some start real processes. The others take five
-# seconds or more each to compile and link, and the tests of cmd/remit and server run much of their code.
-LONG = scripts/.*|cmd/remit/(e2e|definitions|operate|serve|transfer)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
+# make test-long runs these packages, and elsewhere the tests whose names end in _Long. Some start real processes or run models. The
+# others take five seconds or more each to compile and link, and the tests of server run much of their code.
+LONG = scripts/.*|cmd/remit/(e2e|internal/model)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
 
 test: ## run the fast tests
 	$(TEST) -skip '_Long$$' $$($(GO) list ./... | grep -vE '/($(LONG))$$')
@@ -36,9 +36,9 @@ test-long: ## run the other tests: real processes, long model runs, the simulati
 race: ## run tests under the race detector (needs a C compiler; RACE=./server/node)
 	CGO_ENABLED=1 $(GO) test -race -short -skip '^Fuzz' -parallel 6 -timeout 20m \
 		$(or $(RACE),$$($(GO) list ./server/... ./cluster/... ./clients/... | grep -vE 'remit/(server|cluster)$$'))
-	$(if $(RACE),,CGO_ENABLED=1 $(GO) test -race -run 'Beside|Checkpoint|Published|Wait|AndRestore' ./fsm)
+	$(if $(RACE),,CGO_ENABLED=1 $(GO) test -race -run 'Beside|Checkpoint|Published|Wait|AndRestore' ./fsm/...)
 
-lint: ## check format, vet, staticcheck, golangci-lint, imports, generated code and go.mod (LINT=-quick: without those two linters)
+lint: ## check format, vet, generated code, go.mod, and unless LINT=-quick, staticcheck, golangci-lint and the import rules
 	scripts/lint $(LINT)
 
 lint-clients: ## check Python with ruff and mypy, and TypeScript with oxlint and tsc (needs Python and Node.js)
@@ -150,7 +150,7 @@ test-helm: ## test the chart with Helm 3 and 4 against a real Kubernetes control
 test-kubernetes: ## run the chart with real nodes on that control plane (also needs root; KUBERNETES="-only upgrade -v")
 	scripts/tests/kubernetes/with-programs $(GO) run ./scripts/tests/kubernetes $(KUBERNETES)
 
-tenants: build ## measure many tenants on one node (TENANTS="-organisations 100 -grants 100000")
+tenants: build ## measure the memory of many organisations on one node (TENANTS="-organisations 100")
 	$(GO) run ./scripts/benchmarks -only tenants $(TENANTS)
 
 bin/etcd: scripts/tools/etcd/go.sum
@@ -185,7 +185,7 @@ test-proxies: build ## protect an application with real nginx, Caddy and Traefik
 bin/idp: $(wildcard scripts/tools/idp/*)
 	$(GO) -C scripts/tools/idp build -o $(CURDIR)/$@ .
 
-measure: build bin/etcd bin/remit-f84dd6ac ## benchmark clusters against etcd and the last release, in two to three hours (MEASURE="-only large,hang")
+measure: build bin/etcd bin/remit-f84dd6ac ## benchmark clusters against etcd and the last release (MEASURE="-only large,hang")
 	$(GO) run ./scripts/benchmarks -against bin/remit-f84dd6ac $(MEASURE)
 
 attack: build ## test denial-of-service limits on local nodes (ATTACK=-smoke, ATTACK="-only searches")
