@@ -32,7 +32,6 @@ type start struct {
 	UID, GID  int
 	Groups    []int
 	Escalates bool
-	WorkDir   string
 	Command   []string
 	Env       []string
 }
@@ -73,7 +72,7 @@ func becomeContainer(text string) error {
 			return err
 		}
 	}
-	if err := os.Chdir(s.WorkDir); err != nil {
+	if err := os.Chdir("/"); err != nil {
 		return err
 	}
 	if err := errors.Join(syscall.Setgroups(s.Groups), syscall.Setgid(s.GID), syscall.Setuid(s.UID)); err != nil {
@@ -197,7 +196,7 @@ func (s *start) exec(ctx context.Context, pid int, command ...string) (stdout st
 			groups = append(groups, uint32(group))
 		}
 		cmd := exec.CommandContext(ctx, command[0], command[1:]...) // only now, so that it is looked up in the container
-		cmd.Env, cmd.Dir = s.Env, s.WorkDir
+		cmd.Env, cmd.Dir = s.Env, "/"
 		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: uint32(s.UID), Gid: uint32(s.GID), Groups: groups}}
 		stdout, err = harness.Run(cmd)
 		return err

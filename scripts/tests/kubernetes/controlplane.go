@@ -2,12 +2,8 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
-	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -75,11 +71,7 @@ func startControlPlane(ctx context.Context, dir string) (_ *controlPlane, err er
 }
 
 func (c *controlPlane) writeCredentials() error {
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	der, err := x509.MarshalECPrivateKey(key)
+	_, key, err := newKey()
 	if err != nil {
 		return err
 	}
@@ -88,7 +80,7 @@ func (c *controlPlane) writeCredentials() error {
 		"clusters": [{"name": "test", "cluster": {"server": %q, "certificate-authority": "apiserver.crt"}}]}`, c.token, c.url)
 	return errors.Join(
 		os.MkdirAll(c.dir, 0o700),
-		os.WriteFile(filepath.Join(c.dir, "accounts.key"), pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), 0o600),
+		os.WriteFile(filepath.Join(c.dir, "accounts.key"), key, 0o600),
 		os.WriteFile(filepath.Join(c.dir, "tokens"), []byte(c.token+",test,test,system:masters\n"), 0o600),
 		os.WriteFile(filepath.Join(c.dir, "kubeconfig"), []byte(kubeconfig), 0o600))
 }

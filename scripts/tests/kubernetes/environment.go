@@ -2,7 +2,7 @@ package main
 
 import (
 	"fmt"
-	"regexp"
+	"maps"
 	"strings"
 )
 
@@ -70,8 +70,6 @@ func serviceLinks(services []*service) environment {
 	return e
 }
 
-var labelPath = regexp.MustCompile(`^metadata\.(labels|annotations)\['([^']+)'\]$`)
-
 // field is what a fieldRef says of a pod.
 func (p *pod) field(path string) (string, error) {
 	switch path {
@@ -79,20 +77,8 @@ func (p *pod) field(path string) (string, error) {
 		return p.name, nil
 	case "metadata.namespace":
 		return namespace, nil
-	case "metadata.uid":
-		return p.Metadata.UID, nil
-	case "spec.nodeName":
-		return "node", nil
-	case "status.podIP", "status.podIPs":
+	case "status.podIP":
 		return p.address, nil
-	case "status.hostIP":
-		return nodeAddress, nil
-	}
-	if match := labelPath.FindStringSubmatch(path); match != nil {
-		if match[1] == "labels" {
-			return p.Metadata.Labels[match[2]], nil
-		}
-		return p.Metadata.Annotations[match[2]], nil
 	}
 	return "", fmt.Errorf("the stand-in does not know the field %s", path)
 }
@@ -125,23 +111,15 @@ func (p *pod) environment(c *container) (environment, error) {
 			e[v.Name] = *value
 		}
 	}
-	for name, value := range links {
-		if _, ok := e[name]; !ok {
-			e[name] = value
-		}
-	}
-	return e, nil
+	maps.Copy(links, e)
+	return links, nil
 }
 
 // value returns nothing if the variable has an optional source that is missing.
 func (p *pod) value(v variable, e, links environment) (*string, error) {
 	if v.ValueFrom == nil {
-		all := environment{}
-		for _, from := range []environment{links, e} {
-			for name, value := range from {
-				all[name] = value
-			}
-		}
+		all := maps.Clone(links)
+		maps.Copy(all, e)
 		value := all.expand(v.Value)
 		return &value, nil
 	}

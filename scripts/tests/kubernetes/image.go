@@ -12,7 +12,6 @@ type image struct {
 	Cmd         []string
 	Env         []string
 	User, Group int
-	WorkingDir  string
 }
 
 // unpack makes a folder that has what is in the image of remit: the program, and nothing else.
@@ -25,7 +24,7 @@ func unpack(remit, dir string) (image, error) {
 		return image{}, err
 	}
 	return image{
-		Root: dir, Entrypoint: []string{"/usr/bin/remit"}, Cmd: []string{"serve"}, User: 65532, Group: 65532, WorkingDir: "/",
+		Root: dir, Entrypoint: []string{"/usr/bin/remit"}, Cmd: []string{"serve"}, User: 65532, Group: 65532,
 		Env: []string{"REMIT_DATA_DIR=/var/lib/remit", "REMIT_HTTP_ADDR=0.0.0.0:7600", "REMIT_GRPC_ADDR=0.0.0.0:7601", "REMIT_METRICS_ADDR=0.0.0.0:7604"},
 	}, os.WriteFile(filepath.Join(dir, "usr/bin/remit"), program, 0o755)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -9,9 +10,10 @@ import (
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"math/big"
+	"maps"
 	"net"
 	"net/url"
+	"slices"
 	"sync"
 	"time"
 )
@@ -68,10 +70,7 @@ func (i *issuer) issue(c *cluster, wanted *certificate) {
 // renew makes all certificates anew.
 func (i *issuer) renew(c *cluster) error {
 	i.mu.Lock()
-	all := []*certificate{}
-	for _, wanted := range i.issued {
-		all = append(all, wanted)
-	}
+	all := slices.Collect(maps.Values(i.issued))
 	i.mu.Unlock()
 	for _, wanted := range all {
 		if err := i.write(c, wanted); err != nil {
@@ -81,30 +80,42 @@ func (i *issuer) renew(c *cluster) error {
 	return nil
 }
 
-func (i *issuer) write(c *cluster, wanted *certificate) error {
+// newKey returns a private key, and the same as PEM.
+func newKey() (*ecdsa.PrivateKey, []byte, error) {
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return nil, nil, err
+	}
+	der, err := x509.MarshalECPrivateKey(key)
+	return key, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}), err
+}
+
+// sign returns a certificate for a new key, and that key as PEM. The first certificate signs itself, and becomes the CA.
+func (i *issuer) sign(template *x509.Certificate) (signed, private []byte, err error) {
+	key, private, err := newKey()
+	if err != nil {
+		return nil, nil, err
+	}
+	if signed, err = x509.CreateCertificate(rand.Reader, template, cmp.Or(i.authority, template), key.Public(), cmp.Or(i.key, key)); err != nil {
+		return nil, nil, err
+	}
+	if i.authority == nil {
+		i.key = key
+		i.authority, err = x509.ParseCertificate(signed)
+	}
+	return signed, private, err
+}
+
+func (i *issuer) write(c *cluster, wanted *certificate) (err error) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	if i.authority == nil {
-		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		if err != nil {
-			return err
-		}
-		template := &x509.Certificate{
-			SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "authority of the cluster"}, IsCA: true, BasicConstraintsValid: true,
+		if _, _, err := i.sign(&x509.Certificate{
+			Subject: pkix.Name{CommonName: "authority of the cluster"}, IsCA: true, BasicConstraintsValid: true,
 			NotBefore: time.Now().Add(-time.Minute), NotAfter: time.Now().AddDate(10, 0, 0), KeyUsage: x509.KeyUsageCertSign,
-		}
-		signed, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-		if err != nil {
+		}); err != nil {
 			return err
 		}
-		if i.authority, err = x509.ParseCertificate(signed); err != nil {
-			return err
-		}
-		i.key = key
-	}
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 100))
-	if err != nil {
-		return err
 	}
 	lasts := 90 * 24 * time.Hour
 	if wanted.Spec.Duration != "" {
@@ -113,7 +124,7 @@ func (i *issuer) write(c *cluster, wanted *certificate) error {
 		}
 	}
 	template := &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: wanted.Spec.CommonName}, DNSNames: wanted.Spec.DNSNames,
+		Subject: pkix.Name{CommonName: wanted.Spec.CommonName}, DNSNames: wanted.Spec.DNSNames,
 		NotBefore: time.Now(), NotAfter: time.Now().Add(lasts),
 	}
 	for _, address := range wanted.Spec.IPAddresses {
@@ -144,23 +155,15 @@ func (i *issuer) write(c *cluster, wanted *certificate) error {
 			return fmt.Errorf("the stand-in does not know the usage %q", usage)
 		}
 	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	signed, private, err := i.sign(template)
 	if err != nil {
 		return err
 	}
-	signed, err := x509.CreateCertificate(rand.Reader, template, i.authority, key.Public(), i.key)
-	if err != nil {
-		return err
-	}
-	private, err := x509.MarshalECPrivateKey(key)
-	if err != nil {
-		return err
-	}
-	encode := func(kind string, der []byte) string {
-		return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	encode := func(der []byte) string {
+		return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
 	}
 	secret := &stored{Kind: "Secret", Metadata: meta{Name: wanted.Spec.SecretName}, Data: map[string]string{
-		"tls.crt": encode("CERTIFICATE", signed), "tls.key": encode("EC PRIVATE KEY", private), "ca.crt": encode("CERTIFICATE", i.authority.Raw),
+		"tls.crt": encode(signed), "tls.key": base64.StdEncoding.EncodeToString(private), "ca.crt": encode(i.authority.Raw),
 	}}
 	c.log("the certificate %s is written", wanted.Metadata.Name)
 	c.mu.Lock()

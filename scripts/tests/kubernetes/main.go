@@ -84,7 +84,8 @@ func (o options) enter(ctx context.Context) error {
 	if o.remit == "" {
 		o.remit = "bin/kubernetes/remit"
 		// As a release does: it needs nothing else in its image.
-		if err := build(ctx, []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath"}, "cmd/remit", o.remit); err != nil {
+		build := harness.Command(ctx, []string{"CGO_ENABLED=0", "GOFLAGS=-trimpath"}, harness.GoTool(), "build", "-o", o.remit, "./cmd/remit")
+		if _, err := harness.Run(build); err != nil {
 			return err
 		}
 	}
@@ -94,16 +95,6 @@ func (o options) enter(ctx context.Context) error {
 		return nil
 	})
 	return errors.Join(append(errs, err)...)
-}
-
-// build builds the program in a folder.
-func build(ctx context.Context, environment []string, folder, path string) error {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return err
-	}
-	_, err = harness.Run(harness.Command(ctx, environment, harness.GoTool(), "-C", folder, "build", "-o", path, "."))
-	return err
 }
 
 // spawn runs this program for one scenario, in namespaces of its own. When that process ends, so does all that it

@@ -7,7 +7,8 @@ import (
 	"fmt"
 )
 
-// These types are as much of the Kubernetes API as the stand-in needs. Fields that only matter to the scheduler, or to people, have the type unused.
+// These types are the part of the Kubernetes API that the chart uses. The API server has filled in the defaults. Fields that matter only to
+// the scheduler, or to people, have the type unused.
 type unused = any
 
 type meta struct {
@@ -85,11 +86,10 @@ func (s *podSpec) UnmarshalJSON(text []byte) error {
 
 type podSpec struct {
 	Subdomain                     string
-	InitContainers                []container
 	Containers                    []container
 	Volumes                       []volume
 	RestartPolicy                 string
-	TerminationGracePeriodSeconds *int
+	TerminationGracePeriodSeconds int
 	EnableServiceLinks            *bool
 	SecurityContext               struct {
 		RunAsUser           *int
@@ -97,7 +97,6 @@ type podSpec struct {
 		RunAsNonRoot        bool
 		FSGroup             *int
 		FSGroupChangePolicy unused
-		SupplementalGroups  []int
 		SeccompProfile      unused
 	}
 
@@ -115,27 +114,18 @@ type podSpec struct {
 type container struct {
 	Name           string
 	Image          string
-	Command        []string
 	Args           []string
-	WorkingDir     string
 	Env            []variable
 	EnvFrom        []envSource
 	VolumeMounts   []volumeMount
-	StartupProbe   *probe
 	ReadinessProbe *probe
 	LivenessProbe  *probe
-	Lifecycle      struct {
-		PreStop *handler
-	}
-	Ports []struct {
+	Ports          []struct {
 		Name          string
 		ContainerPort int
 		Protocol      string
 	}
 	SecurityContext struct {
-		RunAsUser                *int
-		RunAsGroup               *int
-		RunAsNonRoot             bool
 		ReadOnlyRootFilesystem   bool
 		AllowPrivilegeEscalation *bool
 		Capabilities             unused
@@ -180,11 +170,9 @@ type sourceRef struct {
 }
 
 type volumeMount struct {
-	Name        string
-	MountPath   string
-	SubPath     string
-	SubPathExpr string
-	ReadOnly    bool
+	Name      string
+	MountPath string
+	ReadOnly  bool
 }
 
 type volume struct {
@@ -200,10 +188,9 @@ type volume struct {
 		SizeLimit unused
 	}
 	Projected *struct {
-		DefaultMode *int
+		DefaultMode int
 		Sources     []struct {
-			Secret    *projection
-			ConfigMap *projection
+			Secret projection
 		}
 	}
 }
@@ -212,43 +199,24 @@ type volume struct {
 type projection struct {
 	Name        string // of a ConfigMap, or in a projected volume
 	SecretName  string // of a Secret
-	DefaultMode *int
-	Optional    bool
+	DefaultMode int
 	Items       []struct {
 		Key  string
 		Path string
-		Mode *int
 	}
 }
 
 type probe struct {
-	handler
-	InitialDelaySeconds int
-	PeriodSeconds       int
-	TimeoutSeconds      int
-	SuccessThreshold    int
-	FailureThreshold    int
-}
-
-// A handler is what a probe or a hook does.
-type handler struct {
-	Exec *struct {
-		Command []string
-	}
-	HTTPGet *struct {
-		Scheme      string
-		Host        string
-		Port        any
-		Path        string
-		HTTPHeaders []struct {
-			Name  string
-			Value string
-		}
+	PeriodSeconds    int
+	TimeoutSeconds   int
+	SuccessThreshold int
+	FailureThreshold int
+	HTTPGet          *struct {
+		Scheme string
+		Port   any
+		Path   string
 	}
 	TCPSocket *struct {
 		Port any
-	}
-	Sleep *struct {
-		Seconds int
 	}
 }

@@ -1,9 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -29,7 +29,6 @@ type pod struct {
 	containers []*runner
 	ending     context.Context // it was told to end
 	end        context.CancelFunc
-	deadline   time.Time     // when it is killed; set before ending
 	gone       chan struct{} // closed when nothing of it runs any more
 	failed     atomic.Bool   // a container ended with an error, and does not start again
 }
@@ -67,13 +66,6 @@ func (p *pod) live() {
 	}()
 	if !p.retry("its volumes", p.prepareVolumes) {
 		return
-	}
-	for i := range p.Spec.InitContainers {
-		first := &runner{pod: p, container: &p.Spec.InitContainers[i], initial: true}
-		first.live()
-		if p.failed.Load() || p.ending.Err() != nil {
-			return
-		}
 	}
 	var living sync.WaitGroup
 	for _, r := range p.containers {
@@ -116,7 +108,6 @@ func (p *pod) stop() {
 		return
 	}
 	p.cluster.log("%s has to end", p.name)
-	p.deadline = time.Now().Add(time.Duration(orElse(p.Spec.TerminationGracePeriodSeconds, 30)) * time.Second)
 	p.end()
 }
 
@@ -129,19 +120,10 @@ func (p *pod) serving() bool {
 
 func (p *pod) ready() bool { return p.serving() && !p.terminating() }
 
-func (p *pod) restarts() int {
-	sum := 0
-	for _, r := range p.containers {
-		sum += int(r.restarts.Load())
-	}
-	return sum
-}
-
 // A runner keeps one container of a pod running.
 type runner struct {
 	pod *pod
 	*container
-	initial  bool // it has to end before others start
 	ready    atomic.Bool
 	restarts atomic.Int32
 
@@ -175,7 +157,7 @@ func (r *runner) live() {
 		if r.pod.terminating() {
 			return
 		}
-		if policy == "Never" || code == 0 && (policy == "OnFailure" || r.initial) {
+		if policy == "Never" || code == 0 && policy == "OnFailure" {
 			if code != 0 {
 				r.pod.failed.Store(true)
 			}
@@ -218,32 +200,17 @@ func (r *runner) run() int {
 	alive, stopProbes := context.WithCancel(context.Background())
 	defer stopProbes()
 	unhealthy := make(chan struct{})
-	go r.probe(alive, &s, process.Cmd.Process.Pid, unhealthy)
+	go r.probe(alive, unhealthy)
 	select {
 	case <-process.Exited:
 	case <-unhealthy:
-		r.terminate(&s, process, time.Now().Add(time.Duration(orElse(p.Spec.TerminationGracePeriodSeconds, 30))*time.Second))
 	case <-p.ending.Done():
-		r.terminate(&s, process, p.deadline)
+	}
+	if !process.End(syscall.SIGTERM, seconds(p.Spec.TerminationGracePeriodSeconds)) {
+		p.cluster.log("%s did not end in time, and is killed", p.name)
+		p.cluster.killed.Add(1)
 	}
 	return process.Cmd.ProcessState.ExitCode()
-}
-
-// terminate ends the container as the kubelet does.
-func (r *runner) terminate(s *start, process *harness.Process, deadline time.Time) {
-	var extension time.Duration // of a deadline that the hook has used up
-	if hook := r.Lifecycle.PreStop; hook != nil {
-		ctx, cancel := context.WithDeadline(context.Background(), deadline)
-		if err := r.handle(ctx, hook, s, process.Cmd.Process.Pid); err != nil {
-			r.pod.cluster.log("%s: preStop: %v", r.pod.name, err)
-		}
-		cancel()
-		extension = 2 * time.Second
-	}
-	if !process.End(syscall.SIGTERM, max(time.Until(deadline), extension)) {
-		r.pod.cluster.log("%s did not end in time, and is killed", r.pod.name)
-		r.pod.cluster.killed.Add(1)
-	}
 }
 
 // start puts together what the manifest says of the container.
@@ -258,37 +225,29 @@ func (r *runner) start() (start, error) {
 		name, value, _ := strings.Cut(v, "=")
 		all[name] = value
 	}
-	for name, value := range e {
-		all[name] = value
-	}
+	maps.Copy(all, e)
 	pod, own := p.Spec.SecurityContext, r.SecurityContext
 	s := start{
 		Dir: filepath.Join(p.dir, "containers", fmt.Sprintf("%s-%d", r.Name, r.restarts.Load())), Root: image.Root, Hostname: p.name,
 		ReadOnly:  own.ReadOnlyRootFilesystem,
-		UID:       orElse(own.RunAsUser, orElse(pod.RunAsUser, image.User)),
-		GID:       orElse(own.RunAsGroup, orElse(pod.RunAsGroup, image.Group)),
-		Groups:    pod.SupplementalGroups,
+		UID:       orElse(pod.RunAsUser, image.User),
+		GID:       orElse(pod.RunAsGroup, image.Group),
 		Escalates: orElse(own.AllowPrivilegeEscalation, true),
-		WorkDir:   cmp.Or(r.WorkingDir, image.WorkingDir, "/"),
 		Env:       all.list(),
+		Mounts:    p.mounts(r.container),
 	}
 	if pod.FSGroup != nil {
-		s.Groups = append(slices.Clone(s.Groups), *pod.FSGroup)
+		s.Groups = []int{*pod.FSGroup}
 	}
-	if s.UID == 0 && (pod.RunAsNonRoot || own.RunAsNonRoot) {
+	if s.UID == 0 && pod.RunAsNonRoot {
 		return start{}, fmt.Errorf("the container %s must not run as root, and nothing names another user", r.Name)
 	}
-	command, args := r.Command, r.Args
-	if command == nil {
-		if command = image.Entrypoint; args == nil {
-			args = image.Cmd
-		}
+	args := r.Args
+	if args == nil {
+		args = image.Cmd
 	}
-	for _, part := range append(slices.Clone(command), args...) {
+	for _, part := range slices.Concat(image.Entrypoint, args) {
 		s.Command = append(s.Command, e.expand(part))
-	}
-	if s.Mounts, err = p.mounts(r.container, e); err != nil {
-		return start{}, err
 	}
 	files := map[string]string{
 		"/etc/hostname":    p.name + "\n",

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -15,21 +14,11 @@ import (
 )
 
 // probe runs the probes of a container until it ends. It closes unhealthy if the container has to be restarted.
-func (r *runner) probe(alive context.Context, s *start, pid int, unhealthy chan<- struct{}) {
-	if r.StartupProbe != nil {
-		passed := false
-		r.watch(alive, r.StartupProbe, s, pid, func(healthy bool) bool { passed = healthy; return false })
-		if !passed {
-			if alive.Err() == nil {
-				close(unhealthy)
-			}
-			return
-		}
-	}
+func (r *runner) probe(alive context.Context, unhealthy chan<- struct{}) {
 	if r.ReadinessProbe == nil {
 		r.ready.Store(true)
 	} else {
-		go r.watch(alive, r.ReadinessProbe, s, pid, func(healthy bool) bool {
+		go r.watch(alive, r.ReadinessProbe, func(healthy bool) bool {
 			if alive.Err() == nil && r.ready.Swap(healthy) != healthy {
 				r.pod.cluster.log("%s is ready: %t", r.pod.name, healthy)
 			}
@@ -37,7 +26,7 @@ func (r *runner) probe(alive context.Context, s *start, pid int, unhealthy chan<
 		})
 	}
 	if r.LivenessProbe != nil {
-		r.watch(alive, r.LivenessProbe, s, pid, func(healthy bool) bool {
+		r.watch(alive, r.LivenessProbe, func(healthy bool) bool {
 			if healthy || r.pod.terminating() {
 				return true
 			}
@@ -49,15 +38,11 @@ func (r *runner) probe(alive context.Context, s *start, pid int, unhealthy chan<
 }
 
 // watch asks again and again, and says what a container is after enough equal answers, as long as that returns true.
-func (r *runner) watch(alive context.Context, p *probe, s *start, pid int, say func(healthy bool) bool) {
-	period := seconds(p.PeriodSeconds, 10)
+func (r *runner) watch(alive context.Context, p *probe, say func(healthy bool) bool) {
 	successes, failures := 0, 0
-	if harness.Sleep(alive, time.Duration(p.InitialDelaySeconds)*time.Second) != nil {
-		return
-	}
 	for next := time.Now(); ; {
-		ctx, cancel := context.WithTimeout(alive, seconds(p.TimeoutSeconds, 1))
-		err := r.handle(ctx, &p.handler, s, pid)
+		ctx, cancel := context.WithTimeout(alive, seconds(p.TimeoutSeconds))
+		err := r.handle(ctx, p)
 		cancel()
 		if alive.Err() != nil {
 			return
@@ -67,17 +52,13 @@ func (r *runner) watch(alive context.Context, p *probe, s *start, pid int, say f
 		} else {
 			successes, failures = 0, failures+1
 		}
-		if successes >= max(p.SuccessThreshold, 1) && !say(true) {
+		if successes >= p.SuccessThreshold && !say(true) {
 			return
 		}
-		limit := p.FailureThreshold
-		if limit == 0 {
-			limit = 3
-		}
-		if failures >= limit && !say(false) {
+		if failures >= p.FailureThreshold && !say(false) {
 			return
 		}
-		next = next.Add(period)
+		next = next.Add(seconds(p.PeriodSeconds))
 		if now := time.Now(); next.Before(now) {
 			next = now // a slow answer does not bring several at once
 		}
@@ -87,12 +68,7 @@ func (r *runner) watch(alive context.Context, p *probe, s *start, pid int, say f
 	}
 }
 
-func seconds(n, standard int) time.Duration {
-	if n == 0 {
-		n = standard
-	}
-	return time.Duration(n) * time.Second
-}
+func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
 // prober asks as the kubelet does, which believes every certificate.
 var prober = &http.Client{
@@ -100,26 +76,20 @@ var prober = &http.Client{
 	CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 }
 
-// handle does what a probe or a hook says.
-func (r *runner) handle(ctx context.Context, h *handler, s *start, pid int) error {
+// handle runs a probe once.
+func (r *runner) handle(ctx context.Context, h *probe) error {
 	switch {
-	case h.Exec != nil:
-		_, err := s.exec(ctx, pid, h.Exec.Command...)
-		return err
 	case h.HTTPGet != nil:
 		port, err := r.port(h.HTTPGet.Port)
 		if err != nil {
 			return err
 		}
-		scheme, host := strings.ToLower(cmp.Or(h.HTTPGet.Scheme, "HTTP")), cmp.Or(h.HTTPGet.Host, r.pod.address)
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, fmt.Sprintf("%s://%s:%d%s", scheme, host, port, cmp.Or(h.HTTPGet.Path, "/")), nil)
+		url := fmt.Sprintf("%s://%s:%d%s", strings.ToLower(h.HTTPGet.Scheme), r.pod.address, port, h.HTTPGet.Path)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		if err != nil {
 			return err
 		}
 		request.Header.Set("User-Agent", "kube-probe/1.34")
-		for _, header := range h.HTTPGet.HTTPHeaders {
-			request.Header.Set(header.Name, header.Value)
-		}
 		answer, err := prober.Do(request)
 		if err != nil {
 			return err
@@ -139,8 +109,6 @@ func (r *runner) handle(ctx context.Context, h *handler, s *start, pid int) erro
 			conn.Close()
 		}
 		return err
-	case h.Sleep != nil:
-		return harness.Sleep(ctx, time.Duration(h.Sleep.Seconds)*time.Second)
 	}
 	return errors.New("the stand-in does not know this handler")
 }

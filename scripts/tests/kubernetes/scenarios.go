@@ -25,13 +25,13 @@ type scenario struct {
 }
 
 var scenarios = []scenario{
-	{"form", (func(ctx context.Context, s *stage) error { return s.form(ctx, 3, 0) })},
-	{"form-slowly", (func(ctx context.Context, s *stage) error { return s.form(ctx, 3, 4*time.Second) })},
-	{"form-one", (func(ctx context.Context, s *stage) error { return s.form(ctx, 1, 0) })},
-	{"form-five", (func(ctx context.Context, s *stage) error { return s.form(ctx, 5, 0) })},
+	{"form", func(ctx context.Context, s *stage) error { return s.form(ctx, 3, 0) }},
+	{"form-slowly", func(ctx context.Context, s *stage) error { return s.form(ctx, 3, 4*time.Second) }},
+	{"form-one", func(ctx context.Context, s *stage) error { return s.form(ctx, 1, 0) }},
+	{"form-five", func(ctx context.Context, s *stage) error { return s.form(ctx, 5, 0) }},
 	{"upgrade", upgrade},
-	{"scale", scale},
-	{"grow", grow},
+	{"scale", func(ctx context.Context, s *stage) error { return s.through(ctx, 1, 3, 1) }},
+	{"grow", func(ctx context.Context, s *stage) error { return s.through(ctx, 1, 3, 5, 3, 5, 1, 3) }},
 	{"lost-disk", loseDisk},
 	{"crash", crash},
 	{"break", takeBreak},
@@ -250,14 +250,6 @@ func (s *stage) scaled(ctx context.Context, count int) error {
 	return nil
 }
 
-func scale(ctx context.Context, s *stage) error {
-	return s.through(ctx, 1, 3, 1)
-}
-
-func grow(ctx context.Context, s *stage) error {
-	return s.through(ctx, 1, 3, 5, 3, 5, 1, 3)
-}
-
 // through installs a cluster and changes its size, while applications call.
 func (s *stage) through(ctx context.Context, first int, counts ...int) error {
 	if err := s.install(ctx, first); err != nil {
@@ -309,7 +301,7 @@ func crash(ctx context.Context, s *stage) error {
 		return err
 	}
 	if err := s.until(ctx, "the container starts again", func() error {
-		if node.restarts() == 0 {
+		if node.containers[0].restarts.Load() == 0 {
 			return errors.New("it did not")
 		}
 		return nil

@@ -67,49 +67,42 @@ func (p *pod) refreshVolumes() error {
 
 // files returns what a volume has now.
 func (p *pod) files(v volume) ([]file, error) {
-	standard := 0o644
 	type source struct {
 		kind, name string
 		*projection
 	}
 	var sources []source
+	var mode int
 	switch {
 	case v.Secret != nil:
-		sources = []source{{"Secret", v.Secret.SecretName, v.Secret}}
-		standard = orElse(v.Secret.DefaultMode, standard)
+		sources, mode = []source{{"Secret", v.Secret.SecretName, v.Secret}}, v.Secret.DefaultMode
 	case v.ConfigMap != nil:
-		sources = []source{{"ConfigMap", v.ConfigMap.Name, v.ConfigMap}}
-		standard = orElse(v.ConfigMap.DefaultMode, standard)
+		sources, mode = []source{{"ConfigMap", v.ConfigMap.Name, v.ConfigMap}}, v.ConfigMap.DefaultMode
 	case v.Projected != nil:
-		standard = orElse(v.Projected.DefaultMode, standard)
+		mode = v.Projected.DefaultMode
 		for _, s := range v.Projected.Sources {
-			if s.Secret != nil {
-				sources = append(sources, source{"Secret", s.Secret.Name, s.Secret})
-			} else if s.ConfigMap != nil {
-				sources = append(sources, source{"ConfigMap", s.ConfigMap.Name, s.ConfigMap})
-			}
+			sources = append(sources, source{"Secret", s.Secret.Name, &s.Secret})
 		}
 	default:
 		return nil, errors.New("the stand-in does not know its source")
 	}
 	var files []file
 	for _, s := range sources {
-		values, err := p.cluster.values(s.kind, s.name, s.Optional)
+		values, err := p.cluster.values(s.kind, s.name, false)
 		if err != nil {
 			return nil, err
 		}
 		if s.Items == nil {
 			for key, value := range values {
-				files = append(files, file{key, value, fs.FileMode(standard)})
+				files = append(files, file{key, value, fs.FileMode(mode)})
 			}
 		}
 		for _, item := range s.Items {
 			value, ok := values[item.Key]
-			if !ok && !s.Optional {
+			if !ok {
 				return nil, fmt.Errorf("%s %s has no key %q", s.kind, s.name, item.Key)
-			} else if ok {
-				files = append(files, file{item.Path, value, fs.FileMode(orElse(item.Mode, standard))})
 			}
+			files = append(files, file{item.Path, value, fs.FileMode(mode)})
 		}
 	}
 	return files, nil
@@ -204,29 +197,15 @@ func (p *pod) own(dir string, readOnly bool) error {
 }
 
 // mounts returns what a container has besides its image.
-func (p *pod) mounts(c *container, e environment) ([]mount, error) {
-	var all []mount
+func (p *pod) mounts(c *container) (all []mount) {
 	for _, m := range c.VolumeMounts {
-		source := ""
-		for _, v := range p.Spec.Volumes {
+		for _, v := range p.Spec.Volumes { // the API server has verified that one matches
 			if v.Name == m.Name {
-				source = p.volumeDir(v)
+				all = append(all, mount{Source: p.volumeDir(v), Target: m.MountPath, ReadOnly: m.ReadOnly})
 			}
 		}
-		if sub := m.SubPath + e.expand(m.SubPathExpr); sub != "" {
-			source = filepath.Join(source, sub)
-			if _, err := os.Stat(source); errors.Is(err, fs.ErrNotExist) {
-				if err := os.MkdirAll(source, 0o750); err != nil {
-					return nil, err
-				}
-				if err := p.own(source, false); err != nil {
-					return nil, err
-				}
-			}
-		}
-		all = append(all, mount{Source: source, Target: m.MountPath, ReadOnly: m.ReadOnly})
 	}
-	return all, nil
+	return all
 }
 
 func orElse[T any](value *T, standard T) T {
