@@ -17,6 +17,7 @@ import (
 	encodingproto "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
@@ -37,18 +38,10 @@ var assaults = map[string]func() (assault, error){
 		for i := range resources {
 			request.ResourceUris = append(request.ResourceUris, fmt.Sprintf("%s/%d", strings.Repeat("/a", depth), i))
 		}
-		can, err := canned(request)
-		return func(ctx context.Context, as *tenant) error {
-			_, err := as.Permissions().Check(ctx, nil, can)
-			return err
-		}, err
+		return canned(checkMethod, request)
 	},
 	"lists": func() (assault, error) {
-		can, err := canned(&permissionsv1.ListRolesRequest{ProjectName: project})
-		return func(ctx context.Context, as *tenant) error {
-			_, err := as.Permissions().ListRoles(ctx, nil, can)
-			return err
-		}, err
+		return canned(permissionsv1.PermissionsService_ListRoles_FullMethodName, &permissionsv1.ListRolesRequest{ProjectName: project})
 	},
 	"writes": func() (assault, error) {
 		var next atomic.Int64
@@ -64,11 +57,7 @@ var assaults = map[string]func() (assault, error){
 				Grant: &permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest{UserId: fmt.Sprintf("usr_%d", i), ResourceUri: "/together", Permissions: []string{permission}},
 			}})
 		}
-		can, err := canned(request)
-		return func(ctx context.Context, as *tenant) error {
-			_, err := changesv1.NewChangesServiceClient(as).Apply(ctx, nil, can)
-			return err
-		}, err
+		return canned(changesv1.ChangesService_Apply_FullMethodName, request)
 	},
 	"imports": func() (assault, error) {
 		var next atomic.Int64
@@ -77,11 +66,11 @@ var assaults = map[string]func() (assault, error){
 		}, nil
 	},
 	"long-uris": func() (assault, error) {
-		can, err := canned(&permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
+		call, err := canned(permissionsv1.PermissionsService_GetUserPermissionsAndRolesOnResource_FullMethodName, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
 			ProjectName: project, UserId: "usr_1", ResourceUri: strings.Repeat("/a", 10) + "/" + strings.Repeat("b", 3900<<10),
 		})
 		return func(ctx context.Context, as *tenant) error {
-			_, _ = as.Permissions().GetUserPermissionsAndRolesOnResource(ctx, nil, can) // it is denied
+			_ = call(ctx, as) // it is denied
 			return nil
 		}, err
 	},
@@ -166,11 +155,14 @@ func assail(ctx context.Context, args []string) error {
 	return err
 }
 
-// canned returns an option for calls that all send the same, and do not look at what they
-// are answered. Attackers share the machine with the node, and would take its time.
-func canned(request proto.Message) (grpc.CallOption, error) {
+// canned returns calls that all send the same bytes and ignore the response. Attackers share the machine with the node, and would
+// otherwise take its CPU time.
+func canned(method string, request proto.Message) (assault, error) {
 	data, err := proto.Marshal(request)
-	return grpc.ForceCodecV2(can{encoding.GetCodecV2(encodingproto.Name), mem.SliceBuffer(data)}), err
+	codec := grpc.ForceCodecV2(can{encoding.GetCodecV2(encodingproto.Name), mem.SliceBuffer(data)})
+	return func(ctx context.Context, as *tenant) error {
+		return as.Invoke(ctx, method, request, new(emptypb.Empty), codec)
+	}, err
 }
 
 type can struct {

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 	"sync/atomic"
@@ -90,6 +91,12 @@ func (c *rawConn) announce(stream uint32, size int) error {
 // message sends a whole message, and says whether it is the last one.
 func (c *rawConn) message(stream uint32, message []byte, end bool) error {
 	return c.framer.WriteData(stream, end, append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...))
+}
+
+// call opens a stream, and sends its only message.
+func (c *rawConn) call(method string, message []byte, fields ...hpack.HeaderField) error {
+	stream, err := c.open(method, false, fields...)
+	return errors.Join(err, c.message(stream, message, true))
 }
 
 // attacker is where attackers call from: so they take no port from the honest callers.

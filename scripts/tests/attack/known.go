@@ -1,15 +1,12 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/base64"
 	"errors"
 	"fmt"
 	"strings"
 	"time"
 
-	"golang.org/x/net/http2/hpack"
 	"google.golang.org/protobuf/proto"
 
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -27,8 +24,7 @@ func (on *siege) floodKnown(ctx context.Context, hostile *tenant, connections, e
 	}
 	err = on.flood(ctx, connections, each, pace{}, func(c *rawConn) error {
 		if c.last == 0 {
-			stream, err := c.open(checkMethod, false, hostile.authorization())
-			if err = errors.Join(err, c.message(stream, request, true), c.out.Flush(), harness.Sleep(ctx, 20*time.Millisecond)); err != nil {
+			if err := errors.Join(c.call(checkMethod, request, hostile.authorization()), c.out.Flush(), harness.Sleep(ctx, 20*time.Millisecond)); err != nil {
 				return err
 			}
 		}
@@ -58,11 +54,9 @@ func attackHealthBesideKey(ctx context.Context, s *scene) error {
 func attackWatchBesideKey(ctx context.Context, s *scene) error {
 	connections := s.size(1000, 100)
 	s.sent = fmt.Sprintf("health watches with 13 KiB of headers, 99 on each of %d connections that have shown a key", connections)
-	large := hpack.HeaderField{Name: "x-bin", Value: base64.RawStdEncoding.EncodeToString(bytes.Repeat([]byte("remit"), 500))}
 	return s.besiegeWithKey(ctx, s.node(), func(ctx context.Context, on *siege, hostile *tenant) error {
 		return on.floodKnown(ctx, hostile, connections, 99, func(c *rawConn) error {
-			stream, err := c.open(watchMethod, false, large, large, large, large)
-			return errors.Join(err, c.message(stream, nil, true))
+			return c.call(watchMethod, nil, largeHeader, largeHeader, largeHeader, largeHeader)
 		})
 	})
 }
@@ -93,8 +87,8 @@ func attackWritten(ctx context.Context, s *scene) error {
 			return err
 		}
 		return on.floodKnown(ctx, hostile, connections, 99, func(c *rawConn) error {
-			stream, err := c.open(permissionsv1.PermissionsService_CreateRole_FullMethodName, false, author.authorization())
-			return errors.Join(err, c.message(stream, request, true), c.out.Flush(), harness.Sleep(ctx, 3*time.Millisecond))
+			err := c.call(permissionsv1.PermissionsService_CreateRole_FullMethodName, request, author.authorization())
+			return errors.Join(err, c.out.Flush(), harness.Sleep(ctx, 3*time.Millisecond))
 		})
 	})
 }

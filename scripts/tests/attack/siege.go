@@ -115,6 +115,13 @@ func (s *scene) besiege(ctx context.Context, n *node, budget int, attack func(ct
 	return nil
 }
 
+// besiegeWithFlood is besiege with one flood of unauthenticated calls.
+func (s *scene) besiegeWithFlood(ctx context.Context, connections, each int, at pace, call func(c *rawConn) error) error {
+	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
+		return on.flood(ctx, connections, each, at, call)
+	})
+}
+
 // besiegeWithKey is besiege by a tenant.
 func (s *scene) besiegeWithKey(ctx context.Context, n *node, attack func(ctx context.Context, on *siege, hostile *tenant) error) error {
 	return s.besiege(ctx, n, tenantsMemory, func(ctx context.Context, on *siege) error {

@@ -6,6 +6,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -41,14 +42,12 @@ func attackReflection(ctx context.Context, s *scene) error {
 	connections := s.size(100, 40)
 	const questions = 4
 	s.sent = fmt.Sprintf("%d reflection streams of %d questions, answers not taken", connections*streams, questions)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, connections, streams, gently, func(c *rawConn) error {
-			stream, err := c.open(reflectionMethod, false)
-			for range questions {
-				err = errors.Join(err, c.message(stream, request, false))
-			}
-			return err
-		})
+	return s.besiegeWithFlood(ctx, connections, streams, gently, func(c *rawConn) error {
+		stream, err := c.open(reflectionMethod, false)
+		for range questions {
+			err = errors.Join(err, c.message(stream, request, false))
+		}
+		return err
 	})
 }
 
@@ -56,11 +55,9 @@ func attackReflection(ctx context.Context, s *scene) error {
 func attackTimeouts(ctx context.Context, s *scene) error {
 	calls := s.size(200_000, 60_000)
 	s.sent = fmt.Sprintf("%d calls without a key, with `grpc-timeout: 99999999H`", calls)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, 100, calls/100, pace{100, 5 * time.Millisecond}, func(c *rawConn) error {
-			_, err := c.open(checkMethod, true, hpack.HeaderField{Name: "grpc-timeout", Value: "99999999H"})
-			return err
-		})
+	return s.besiegeWithFlood(ctx, 100, calls/100, pace{100, 5 * time.Millisecond}, func(c *rawConn) error {
+		_, err := c.open(checkMethod, true, hpack.HeaderField{Name: "grpc-timeout", Value: "99999999H"})
+		return err
 	})
 }
 
@@ -68,11 +65,9 @@ func attackTimeouts(ctx context.Context, s *scene) error {
 func attackRefusals(ctx context.Context, s *scene) error {
 	calls := s.size(400_000, 50_000)
 	s.sent = fmt.Sprintf("%d calls without a key, as fast as they are refused", calls)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, 100, calls/100, pace{}, func(c *rawConn) error {
-			_, err := c.open(checkMethod, true)
-			return err
-		})
+	return s.besiegeWithFlood(ctx, 100, calls/100, pace{}, func(c *rawConn) error {
+		_, err := c.open(checkMethod, true)
+		return err
 	})
 }
 
@@ -80,11 +75,9 @@ func attackRefusals(ctx context.Context, s *scene) error {
 func attackResets(ctx context.Context, s *scene) error {
 	calls := s.size(400_000, 50_000)
 	s.sent = fmt.Sprintf("%d health checks, each reset at once", calls)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, 100, calls/100, pace{}, func(c *rawConn) error {
-			stream, err := c.open(healthMethod, false)
-			return errors.Join(err, c.framer.WriteRSTStream(stream, http2.ErrCodeCancel))
-		})
+	return s.besiegeWithFlood(ctx, 100, calls/100, pace{}, func(c *rawConn) error {
+		stream, err := c.open(healthMethod, false)
+		return errors.Join(err, c.framer.WriteRSTStream(stream, http2.ErrCodeCancel))
 	})
 }
 
@@ -104,21 +97,16 @@ func attackHeaders(ctx context.Context, s *scene) error {
 	})
 }
 
+var largeHeader = hpack.HeaderField{Name: "x-bin", Value: base64.RawStdEncoding.EncodeToString(bytes.Repeat([]byte("remit"), 500))}
+
 // attackMetadata makes long calls with headers that take a byte on the wire and 3 KB in
 // memory, since both sides remember the last ones.
 func attackMetadata(ctx context.Context, s *scene) error {
 	connections := s.size(100, 40)
-	large := hpack.HeaderField{Name: "x-bin", Value: base64.RawStdEncoding.EncodeToString(bytes.Repeat([]byte("remit"), 500))}
-	fields := make([]hpack.HeaderField, 17)
-	for i := range fields {
-		fields[i] = large
-	}
-	s.sent = fmt.Sprintf("%d health watches with %d KiB of headers, in %d bytes each", connections*streams, len(fields)*len(large.Value)>>10, len(fields)+30)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, connections, streams, gently, func(c *rawConn) error {
-			stream, err := c.open(watchMethod, false, fields...)
-			return errors.Join(err, c.message(stream, nil, true))
-		})
+	fields := slices.Repeat([]hpack.HeaderField{largeHeader}, 17)
+	s.sent = fmt.Sprintf("%d health watches with %d KiB of headers, in %d bytes each", connections*streams, len(fields)*len(largeHeader.Value)>>10, len(fields)+30)
+	return s.besiegeWithFlood(ctx, connections, streams, gently, func(c *rawConn) error {
+		return c.call(watchMethod, nil, fields...)
 	})
 }
 
@@ -127,16 +115,14 @@ func attackCrumbs(ctx context.Context, s *scene) error {
 	calls := s.size(200, 50)
 	const crumbs = 60_000 // less than the window of a stream
 	s.sent = fmt.Sprintf("%d health checks of 4 MiB, of which %d bytes come, each in a frame of its own", calls, crumbs)
-	return s.besiege(ctx, s.node(), strangersMemory, func(ctx context.Context, on *siege) error {
-		return on.flood(ctx, calls/10, 10, gently, func(c *rawConn) error {
-			stream, err := c.open(healthMethod, false)
-			err = errors.Join(err, c.announce(stream, 4<<20))
-			for range crumbs {
-				if err == nil {
-					err = c.framer.WriteData(stream, false, []byte{0})
-				}
+	return s.besiegeWithFlood(ctx, calls/10, 10, gently, func(c *rawConn) error {
+		stream, err := c.open(healthMethod, false)
+		err = errors.Join(err, c.announce(stream, 4<<20))
+		for range crumbs {
+			if err == nil {
+				err = c.framer.WriteData(stream, false, []byte{0})
 			}
-			return err
-		})
+		}
+		return err
 	})
 }

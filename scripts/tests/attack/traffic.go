@@ -140,8 +140,7 @@ func attackAnswers(ctx context.Context, s *scene) error {
 			return err
 		}
 		return errors.Join(on.flood(ctx, calls/streams, streams, gently, func(c *rawConn) error {
-			stream, err := c.open(permissionsv1.PermissionsService_ListRoles_FullMethodName, false, hostile.authorization())
-			return errors.Join(err, c.message(stream, request, true))
+			return c.call(permissionsv1.PermissionsService_ListRoles_FullMethodName, request, hostile.authorization())
 		}), on.linger(ctx))
 	})
 }
@@ -159,8 +158,7 @@ func attackConnections(ctx context.Context, s *scene) error {
 			return err
 		}
 		err = on.flood(ctx, connections, 1, gently, func(c *rawConn) error {
-			stream, err := c.open(checkMethod, false, hostile.authorization())
-			return errors.Join(err, c.message(stream, request, true))
+			return c.call(checkMethod, request, hostile.authorization())
 		})
 		on.beSilent(ctx, silent)
 		return errors.Join(err, on.linger(ctx))

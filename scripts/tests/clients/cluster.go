@@ -2,10 +2,10 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +16,27 @@ const nodes = 3
 
 // A cluster has three nodes, by the numbers 0 to 2. They keep their addresses over restarts.
 type cluster struct {
-	nodes      harness.Cluster[*harness.Node]
-	http, grpc [nodes]string
+	nodes harness.Cluster[*harness.Node]
+	addresses
+}
+
+// addresses are where clients reach the nodes.
+type addresses struct{ http, grpc [nodes]string }
+
+// env tells the remit command and the example applications about all nodes.
+func (a addresses) env() node {
+	return node{"REMIT_ADDR=" + strings.Join(a.grpc[:], ","), "REMIT_URL=http://" + strings.Join(a.http[:], ",http://")}
+}
+
+// settings tell an SDK about some nodes, or about all.
+func (a addresses) settings(numbers ...int) settings {
+	s := settings{Key: rootKey, Project: "production"}
+	for i := range nodes {
+		if len(numbers) == 0 || slices.Contains(numbers, i) {
+			s.URLs, s.Addresses = append(s.URLs, "http://"+a.http[i]), append(s.Addresses, a.grpc[i])
+		}
+	}
+	return s
 }
 
 // newCluster forms one. The caller kills its nodes, also if there is an error.
@@ -34,7 +53,9 @@ func newCluster(ctx context.Context, dir string) (*cluster, error) {
 }
 
 // operator is the nodes as the remit command reaches them.
-func (c *cluster) operator() node { return newNode(c.http[0], strings.Join(c.grpc[:], ",")) }
+func (c *cluster) operator() node {
+	return node{"REMIT_ADDR=" + strings.Join(c.grpc[:], ","), "REMIT_URL=http://" + c.http[0]}
+}
 
 // leader starts the nodes that are down, waits until all are healthy, and returns the one that leads.
 func (c *cluster) leader(ctx context.Context) (*harness.Node, error) {
@@ -45,41 +66,35 @@ func (c *cluster) leader(ctx context.Context) (*harness.Node, error) {
 }
 
 // An entrance has gates to all nodes.
-type entrance struct{ http, grpc [nodes]*gate }
+type entrance struct {
+	addresses
+	gates [nodes][2]*gate // for HTTP and gRPC
+}
 
-func (c *cluster) open() (*entrance, error) {
-	e := &entrance{}
+func (c *cluster) open() (_ *entrance, err error) {
+	e := &entrance{addresses: c.addresses}
 	for i := range nodes {
-		var failed, failed2 error
-		e.http[i], failed = newGate(c.http[i])
-		e.grpc[i], failed2 = newGate(c.grpc[i])
-		if err := errors.Join(failed, failed2); err != nil {
-			return nil, err
+		for j, address := range []*string{&e.http[i], &e.grpc[i]} {
+			if e.gates[i][j], err = newGate("127.0.0.1:0", *address); err != nil {
+				return nil, err
+			}
+			*address = e.gates[i][j].listener.Addr().String()
 		}
 	}
 	return e, nil
 }
 
-// env tells clients of all nodes.
-func (e *entrance) env() node {
-	var http, grpc []string
-	for i := range nodes {
-		http, grpc = append(http, e.http[i].addr()), append(grpc, e.grpc[i].addr())
-	}
-	return newNode(strings.Join(http, ",http://"), strings.Join(grpc, ","))
-}
-
 // hideAnswers keeps from clients what a node answers. It still does what they ask. So a write that a client sends
 // again as a new one happens twice.
-func (e *entrance) hideAnswers(node int) {
-	e.http[node].hide()
-	e.grpc[node].hide()
-}
+func (e *entrance) hideAnswers(nodes ...int) { e.each(nodes, (*gate).hide) }
 
-func (e *entrance) shut(nodes ...int) {
+func (e *entrance) shut(nodes ...int) { e.each(nodes, (*gate).shut) }
+
+func (e *entrance) each(nodes []int, do func(*gate)) {
 	for _, i := range nodes {
-		e.http[i].shut()
-		e.grpc[i].shut()
+		for _, g := range e.gates[i] {
+			do(g)
+		}
 	}
 }
 

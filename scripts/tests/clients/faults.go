@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"net"
 	"os"
@@ -36,37 +35,12 @@ func countedWrite(person, reason string, changes ...change) command {
 
 // wantEvents counts the writes for a person.
 func (c *cluster) wantEvents(p *puppet, person string, want int) {
-	printed, err := c.operator().remit(p.ctx, rootKey, "history", "--for", person, "--limit", strconv.Itoa(want+1), "--consistent", "--output", "json")
 	var history struct{ Events []struct{} }
-	if err == nil {
-		err = json.Unmarshal(printed, &history)
-	}
-	if err != nil {
+	if err := c.operator().query(p.ctx, &history, "history", "--for", person, "--limit", strconv.Itoa(want+1), "--consistent"); err != nil {
 		p.fail("%w", err)
 	} else if len(history.Events) != want {
 		p.fail("%d writes have left %d events", want, len(history.Events))
 	}
-}
-
-// settings are those for some nodes, or for all.
-func (c *cluster) settings(numbers ...int) settings { return settingsOf(c.http, c.grpc, numbers) }
-
-func (e *entrance) settings() settings {
-	var http, grpc [nodes]string
-	for i := range nodes {
-		http[i], grpc[i] = e.http[i].addr(), e.grpc[i].addr()
-	}
-	return settingsOf(http, grpc, nil)
-}
-
-func settingsOf(http, grpc [nodes]string, numbers []int) settings {
-	s := settings{Key: rootKey, Project: "production"}
-	for i := range nodes {
-		if len(numbers) == 0 || slices.Contains(numbers, i) {
-			s.URLs, s.Addresses = append(s.URLs, "http://"+http[i]), append(s.Addresses, grpc[i])
-		}
-	}
-	return s
 }
 
 func (t trial) playFaults(ctx context.Context, dir string, kinds []kind) error {
@@ -168,7 +142,7 @@ func (n *tlsNode) haveOneName(ctx context.Context, dir string, kinds []kind) err
 		_, port, _ := net.SplitHostPort(address)
 		named[i] = net.JoinHostPort(nodeName, port)
 		for _, host := range []string{"127.0.0.2", "127.0.0.3"} {
-			g, err := newGateAt(net.JoinHostPort(host, port), address)
+			g, err := newGate(net.JoinHostPort(host, port), address)
 			if err != nil {
 				return err
 			}
@@ -214,17 +188,14 @@ func (c *cluster) loseWrites(_ context.Context, all troupe) (string, error) {
 		c.wantEvents(p, person, nodes)
 
 		// Without any answer, the caller gets what it needs to repeat the write.
-		e.hideAnswers(1)
-		e.hideAnswers(2)
-		s := e.settings()
+		e.hideAnswers(1, 2)
 		write := countedWrite(person, "unknown")
 		r := p.do(write)
 		if r.reason() != "OUTCOME_UNKNOWN" || r.Error.Metadata["request_id"] == "" {
 			p.fail("a write without an answer gives %s", asJSON(r))
 			return
 		}
-		s.URLs, s.Addresses = c.settings().URLs, c.settings().Addresses
-		p.open(s)
+		p.open(c.settings())
 		write.RequestID = r.Error.Metadata["request_id"]
 		p.must(write)
 		c.wantEvents(p, person, nodes+1)
@@ -233,11 +204,8 @@ func (c *cluster) loseWrites(_ context.Context, all troupe) (string, error) {
 
 // newKey creates a key that can only check.
 func (c *cluster) newKey(p *puppet) (id, secret string) {
-	printed, err := c.operator().remit(p.ctx, rootKey, "key", "create", p.name, "--output", "json")
-	var created struct {
-		Key struct{ ID, Key string } `json:"api_key"`
-	}
-	if err := cmp.Or(err, json.Unmarshal(printed, &created)); err != nil {
+	var created createdKey
+	if err := c.operator().query(p.ctx, &created, "key", "create", p.name); err != nil {
 		p.fail("%w", err)
 	}
 	return created.Key.ID, created.Key.Key
@@ -267,9 +235,7 @@ func (c *cluster) limitRate(_ context.Context, all troupe) (string, error) {
 // warm asks until the cache answers: many answers come with next to nothing from the nodes.
 func (e *entrance) warm(p *puppet, ask command) {
 	told := func() (bytes int) {
-		for i := range nodes {
-			bytes += e.http[i].bytesTold() + e.grpc[i].bytesTold()
-		}
+		e.each([]int{0, 1, 2}, func(g *gate) { bytes += g.bytesTold() })
 		return bytes
 	}
 	p.until(patience, "the cache does not answer", func() bool {
@@ -318,9 +284,7 @@ func (c *cluster) deafenCaches(ctx context.Context, all troupe) (string, error) 
 	return "they do not answer after their bound", all.play(func(p *puppet) {
 		c.withCache(p, bound, 2*time.Second, func(e *entrance, _ string) {
 			e.warm(p, mayBobWrite)
-			for i := range nodes {
-				e.hideAnswers(i)
-			}
+			e.hideAnswers(0, 1, 2)
 			for deaf := time.Now(); p.err == nil; _ = harness.Sleep(ctx, 10*time.Millisecond) {
 				asked := time.Now()
 				if p.do(mayBobWrite).Error != nil {

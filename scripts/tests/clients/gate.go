@@ -20,9 +20,7 @@ type gate struct {
 	told   int // bytes of answers
 }
 
-func newGate(node string) (*gate, error) { return newGateAt("127.0.0.1:0", node) }
-
-func newGateAt(address, node string) (*gate, error) {
+func newGate(address, node string) (*gate, error) {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
 		return nil, err
@@ -31,8 +29,6 @@ func newGateAt(address, node string) (*gate, error) {
 	go g.accept()
 	return g, nil
 }
-
-func (g *gate) addr() string { return g.listener.Addr().String() }
 
 // hide lets requests pass, and no answers any more.
 func (g *gate) hide() {

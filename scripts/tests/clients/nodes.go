@@ -19,10 +19,6 @@ const (
 // A node is the environment by which the remit command and the clients reach one.
 type node []string
 
-func newNode(http, grpc string) node {
-	return node{"REMIT_ADDR=" + grpc, "REMIT_URL=http://" + http}
-}
-
 func (n node) with(key string) []string { return append(n[:len(n):len(n)], "REMIT_KEY="+key) }
 
 // remit runs the command line with a key.
@@ -31,21 +27,35 @@ func (n node) remit(ctx context.Context, key string, args ...string) ([]byte, er
 	return []byte(stdout), err
 }
 
+// query runs the command line with the root key, and decodes its JSON output.
+func (n node) query(ctx context.Context, into any, args ...string) error {
+	printed, err := n.remit(ctx, rootKey, append(args, "--output", "json")...)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(printed, into)
+}
+
+// createdKey is the output of a command that creates an API key.
+type createdKey struct {
+	Key struct{ ID, Key string } `json:"api_key"`
+}
+
 // newOrganisation creates an organisation with an empty project called production, and returns
 // its owner's key.
 func (n node) newOrganisation(ctx context.Context, name string) (key string, err error) {
-	created, err := n.remit(ctx, rootKey, "organisation", "create", name, "--output", "json")
-	if err != nil {
+	var owner createdKey
+	if err := n.query(ctx, &owner, "organisation", "create", name); err != nil {
 		return "", err
 	}
-	var organisation struct {
-		Key struct{ Key string } `json:"api_key"`
-	}
-	if err := json.Unmarshal(created, &organisation); err != nil {
-		return "", err
-	}
-	_, err = n.remit(ctx, organisation.Key.Key, "project", "create", "production")
-	return organisation.Key.Key, err
+	_, err = n.remit(ctx, owner.Key.Key, "project", "create", "production")
+	return owner.Key.Key, err
+}
+
+// pathWithRemit returns a PATH variable that finds the remit under test first.
+func pathWithRemit() string {
+	bin, _ := filepath.Abs(filepath.Dir(remit)) // fails only without a working directory, in which case no node has started
+	return "PATH=" + bin + ":" + os.Getenv("PATH")
 }
 
 // letBobWrite stores what the programs ask about.

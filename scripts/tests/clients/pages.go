@@ -70,13 +70,9 @@ func (u *user) ways(name string) []way {
 
 // followPages installs the packages as users do, and does what their pages say.
 func (t trial) followPages(ctx context.Context, n *tlsNode, dir string) error {
-	bin, err := filepath.Abs(filepath.Dir(remit))
-	if err != nil {
-		return err
-	}
 	u := &user{node: n, dir: dir, repository: filepath.Join(dir, "remit")}
 	u.env = []string{
-		"PATH=" + bin + ":" + os.Getenv("PATH"), "GIT_CONFIG_COUNT=1",
+		pathWithRemit(), "GIT_CONFIG_COUNT=1",
 		"GIT_CONFIG_KEY_0=url.file://" + u.repository + ".insteadOf", "GIT_CONFIG_VALUE_0=https://" + module,
 	}
 	// With what is not committed yet.

@@ -3,8 +3,6 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
-	"path/filepath"
 	"time"
 )
 
@@ -19,11 +17,7 @@ func callWithPermio(ctx context.Context, p *program, dir string) error {
 		return err
 	}
 	defer stop()
-	bin, err := filepath.Abs(filepath.Dir(remit))
-	if err != nil {
-		return err
-	}
-	env := append(n.with(rootKey), "PATH="+bin+":"+os.Getenv("PATH"),
+	env := append(n.with(rootKey), pathWithRemit(),
 		"PERMIO_BASE_URL=https://"+n.grpc, "GRPC_DEFAULT_SSL_ROOTS_FILE_PATH="+n.settings.CA, "no_grpc_proxy=127.0.0.1")
 	for _, heading := range []string{"First check", "Every method"} {
 		s := p.section(heading)

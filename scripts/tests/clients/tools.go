@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
 	"strings"
 	"time"
 )
@@ -18,11 +16,7 @@ func (c *cluster) guardTools(ctx context.Context, p *program) error {
 	if err != nil {
 		return err
 	}
-	bin, err := filepath.Abs(filepath.Dir(remit))
-	if err != nil {
-		return err
-	}
-	env := append(c.operator().with(owner), "PATH="+bin+":"+os.Getenv("PATH"))
+	env := append(c.operator().with(owner), pathWithRemit())
 	if _, err := p.run(ctx, p.section("Grant tools"), env, nil); err != nil {
 		return err
 	}

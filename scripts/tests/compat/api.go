@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -149,9 +150,7 @@ func (r route) request(ctx context.Context, base string, fields map[string]any) 
 	query := url.Values{}
 	if pagination, ok := fields["pagination"].(map[string]any); ok {
 		delete(fields, "pagination")
-		for name, value := range pagination {
-			fields[name] = value
-		}
+		maps.Copy(fields, pagination)
 	}
 	for name, value := range fields {
 		values, ok := value.([]any)

@@ -42,25 +42,24 @@ func (c *comparison) newClient(n *node) *client {
 	return &client{api: c.api, node: n, key: rootKey, said: memory{}, keys: []string{rootKey}}
 }
 
-// callAll makes the calls of some lines, whatever their responses.
-func (c *client) callAll(ctx context.Context, lines ...string) error {
-	for _, line := range lines {
-		if _, err := c.call(ctx, line); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // An answered call.
 type answered struct {
 	line   string
 	answer any
 }
 
-// replay makes the calls of a section that the earlier release has.
-func (c *client) replay(ctx context.Context, name string) (all []answered, err error) {
-	for _, line := range section(name) {
+// replay makes the calls of some sections that the earlier release has.
+func (c *client) replay(ctx context.Context, sections ...string) ([]answered, error) {
+	var lines []string
+	for _, name := range sections {
+		lines = append(lines, section(name)...)
+	}
+	return c.callAll(ctx, lines...)
+}
+
+// callAll makes the calls of some lines, whatever their responses. A line "(as KEY)" switches to that key.
+func (c *client) callAll(ctx context.Context, lines ...string) (all []answered, err error) {
+	for _, line := range lines {
 		if key, ok := strings.CutPrefix(line, "(as "); ok {
 			if c.only {
 				continue
@@ -165,16 +164,9 @@ func (c *comparison) calls(ctx context.Context) error {
 		}
 	}
 	for _, over := range []string{"gRPC", "permio", "REST"} {
-		err := c.both(ctx, "calls over "+over, func(ctx context.Context, caller *client) (all []answered, err error) {
+		err := c.both(ctx, "calls over "+over, func(ctx context.Context, caller *client) ([]answered, error) {
 			caller.over = over
-			for _, name := range []string{"write", "read", "more", "wrong", "delete"} {
-				answers, err := caller.replay(ctx, name)
-				if err != nil {
-					return nil, err
-				}
-				all = append(all, answers...)
-			}
-			return all, nil
+			return caller.replay(ctx, "write", "read", "more", "wrong", "delete")
 		})
 		if err != nil {
 			return fmt.Errorf("over %s: %w", over, err)

@@ -95,15 +95,11 @@ type result struct {
 // typeAll types the examples that the earlier release knows, with some program, at nodes of some release.
 func (c *comparison) typeAll(ctx context.Context, remit, serving string) (*typist, error) {
 	t := &typist{remit: remit, tree: c.tree, said: memory{}, used: map[string]bool{}}
-	nodes, err := c.newSecure(ctx, serving, nil, "first", "second")
-	if err != nil {
+	var err error
+	if t.first, t.second, err = c.startPair(ctx, serving, serving, nil); err != nil {
 		return nil, err
 	}
-	defer nodes.Kill()
-	t.first, t.second = nodes[0], nodes[1]
-	if err := errors.Join(t.first.StartReady(ctx, "--bootstrap-expect", "1"), t.second.Start(ctx)); err != nil {
-		return nil, err
-	}
+	defer harness.Cluster[*node]{t.first, t.second}.Kill()
 	t.said["gossip"], t.said["data"], t.said["backup"] = t.first.Gossip, t.first.Data, c.backup
 	t.said["dir"] = filepath.Join(c.dir, "typed-at-"+filepath.Base(t.first.Data))
 	for line := range strings.Lines(commandsFile) {

@@ -25,6 +25,15 @@ func (c *client) readAll(ctx context.Context) (all []answered, err error) {
 	return all, nil
 }
 
+// compareData reads everything again, and compares it with earlier responses for the same data.
+func (c *comparison) compareData(ctx context.Context, place string, caller *client, before []answered) error {
+	now, err := caller.readAll(ctx)
+	if err == nil {
+		c.compareAnswers(place, before, now, true)
+	}
+	return err
+}
+
 // data opens what the earlier release wrote: its folder, the folder of a node that was killed, and a backup.
 func (c *comparison) data(ctx context.Context) error {
 	caller, err := c.startSingle(ctx, c.remit, func(n *node) { n.Flags = append(n.Flags, often...) })
@@ -63,9 +72,7 @@ func (c *comparison) data(ctx context.Context) error {
 			c.breaks(place, "%v", err)
 			return nil
 		}
-		now, err := caller.readAll(ctx)
-		c.compareAnswers(place, before, now, true)
-		return err
+		return c.compareData(ctx, place, caller, before)
 	}
 	n.Binary = c.today
 	if err := opened("a data folder"); err != nil {
@@ -99,9 +106,7 @@ func (c *comparison) data(ctx context.Context) error {
 	if err := n.run(ctx, c.today, "snapshot", "restore", backup, "--yes"); err != nil {
 		c.breaks("a restored backup", "%v", err)
 	}
-	now, err := caller.readAll(ctx)
-	c.compareAnswers("a restored backup", before, now, true)
-	return err
+	return c.compareData(ctx, "a restored backup", caller, before)
 }
 
 const principals = `ListPrincipals {"project_name":"production","pagination":{"limit":2`

@@ -30,44 +30,30 @@ func (c *comparison) large(ctx context.Context) error {
 	if err := caller.fillLarge(ctx); err != nil {
 		return err
 	}
-	ask := func() (all []answered, err error) {
-		for _, line := range largeLines {
-			answers, err := caller.call(ctx, line)
-			if err != nil {
-				return nil, err
-			}
-			all = append(all, answered{line, answers[0]})
-		}
-		return all, nil
-	}
-	before, err := ask()
+	before, err := caller.callAll(ctx, largeLines...)
 	if err != nil {
 		return err
 	}
-	if err := caller.callAll(ctx, // what was created last is to be created again
+	if _, err := caller.callAll(ctx, // what was created last is to be created again
 		`DeleteProject {"organisation_id":"$organisation.id","project_name":"one-more"}`,
 		`RevokeUserPermissionsAndRolesOnResource {"project_name":"production","user_id":"one-more","resource_uri":"/","permissions":["p"]}`,
 	); err != nil {
 		return err
 	}
-	if err := n.stop(); err != nil {
-		return err
-	}
-	n.Binary = c.today
-	if err := n.StartReady(ctx); err != nil {
+	if err := n.restartWith(ctx, c.today); err != nil {
 		return err
 	}
 	if err := harness.Sleep(ctx, 12*time.Second); err != nil { // nodes look every 10 seconds whether there is memory for more
 		return err
 	}
-	now, err := ask()
+	now, err := caller.callAll(ctx, largeLines...)
 	c.compareAnswers("calls about much data", before, now, false)
 	return err
 }
 
 // fillLarge stores 40,000 grants and 10,000 projects, or as much of it as the node takes.
 func (c *client) fillLarge(ctx context.Context) error {
-	if err := c.callAll(ctx, `WhoAmI {}`, `CreatePermission {"project_name":"production","name":"p"}`); err != nil {
+	if _, err := c.callAll(ctx, `WhoAmI {}`, `CreatePermission {"project_name":"production","name":"p"}`); err != nil {
 		return err
 	}
 	err := harness.Each(ctx, 256, 40_000, func(ctx context.Context, i int) error {

@@ -35,7 +35,7 @@ func (c *comparison) limits(ctx context.Context) error {
 			return err
 		}
 		n := caller.node
-		if err := caller.callAll(ctx, `WhoAmI {}`, `CreatePermission {"project_name":"production","name":"p"}`); err != nil {
+		if _, err := caller.callAll(ctx, `WhoAmI {}`, `CreatePermission {"project_name":"production","name":"p"}`); err != nil {
 			return err
 		}
 		for _, w := range workloads {

@@ -22,10 +22,8 @@ func (c *comparison) metrics(ctx context.Context) error {
 		return nil // the release has none
 	}
 	return c.both(ctx, "pages of metrics", func(ctx context.Context, caller *client) ([]answered, error) {
-		for _, section := range []string{"write", "read"} {
-			if _, err := caller.replay(ctx, section); err != nil {
-				return nil, err
-			}
+		if _, err := caller.replay(ctx, "write", "read"); err != nil {
+			return nil, err
 		}
 		var page string
 		var err error

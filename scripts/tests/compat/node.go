@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -64,6 +65,17 @@ func (c *comparison) newSecure(ctx context.Context, remit string, flags []string
 	return nodes, nil
 }
 
+// startPair starts a cluster of one node, and a second node that waits to join it. Both use TLS.
+func (c *comparison) startPair(ctx context.Context, remit, secondRemit string, flags []string) (first, second *node, err error) {
+	nodes, err := c.newSecure(ctx, remit, flags, "first", "second")
+	if err != nil {
+		return nil, nil, err
+	}
+	first, second = nodes[0], nodes[1]
+	second.Binary = secondRemit
+	return first, second, errors.Join(first.StartReady(ctx, "--bootstrap-expect", "1"), second.Start(ctx))
+}
+
 // run runs a command of some release against the node, with the flags that all releases have.
 func (n *node) run(ctx context.Context, remit string, args ...string) error {
 	args = append(args, "--addr", n.GRPC, "--key", rootKey)
@@ -80,4 +92,13 @@ func (n *node) stop() error {
 		return fmt.Errorf("%s: %w", n.Name, harness.ErrStillRunning)
 	}
 	return nil
+}
+
+// restartWith stops the node, and starts it with another binary.
+func (n *node) restartWith(ctx context.Context, remit string) error {
+	if err := n.stop(); err != nil {
+		return err
+	}
+	n.Binary = remit
+	return n.StartReady(ctx)
 }

@@ -34,7 +34,7 @@ func (c *comparison) rightsOfKeys(ctx context.Context) error {
 			return nil, err
 		}
 		for _, r := range c.rights {
-			if err := caller.callAll(ctx,
+			if _, err := caller.callAll(ctx,
 				`CreateAPIKey {"organisation_id":"$organisation.id","project_name":"production","name":"`+r.name+`"}`,
 				`GrantUserPermissionsAndRolesOnResource {"project_name":"remit","user_id":"key:$api_key.id","resource_uri":"/organisation/$organisation.id","`+r.kind+`":["`+r.name+`"]}`,
 			); err != nil {
@@ -42,18 +42,16 @@ func (c *comparison) rightsOfKeys(ctx context.Context) error {
 			}
 			holder := *caller
 			holder.key, holder.only, holder.said = caller.said["api_key.key"], true, maps.Clone(caller.said)
-			for _, section := range []string{"write", "read"} {
-				answers, err := holder.replay(ctx, section)
-				if err != nil {
-					return nil, err
+			answers, err := holder.replay(ctx, "write", "read")
+			if err != nil {
+				return nil, err
+			}
+			for _, a := range answers {
+				code := any("OK")
+				if failed, ok := a.answer.(map[string]any)["error"].(map[string]any); ok {
+					code = failed["code"]
 				}
-				for _, a := range answers {
-					code := any("OK")
-					if failed, ok := a.answer.(map[string]any)["error"].(map[string]any); ok {
-						code = failed["code"]
-					}
-					all = append(all, answered{"with " + r.name + ", " + a.line, code})
-				}
+				all = append(all, answered{"with " + r.name + ", " + a.line, code})
 			}
 		}
 		return all, nil

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -104,14 +103,7 @@ func (c *comparison) upgrade(ctx context.Context) error {
 
 	for _, n := range nodes {
 		t.up = nodes.Without(n) // clients leave it first
-		err := t.during(ctx, func() error {
-			if err := n.stop(); err != nil {
-				return err
-			}
-			n.Binary = c.today
-			return n.StartReady(ctx)
-		})
-		if err != nil {
+		if err := t.during(ctx, func() error { return n.restartWith(ctx, c.today) }); err != nil {
 			return err
 		}
 		t.up = nodes
@@ -138,11 +130,9 @@ func (c *comparison) upgrade(ctx context.Context) error {
 		for _, user := range t.granted[1:] {
 			t.checks(ctx, caller, user, `"MINIMIZE_LATENCY"`)
 		}
-		now, err := caller.readAll(ctx)
-		if err != nil {
+		if err := c.compareData(ctx, "data after an upgrade", caller, before); err != nil {
 			return err
 		}
-		c.compareAnswers("data after an upgrade", before, now, true)
 	}
 	return nil
 }
@@ -151,13 +141,8 @@ func (c *comparison) upgrade(ctx context.Context) error {
 // operator has the earlier release's commands.
 func (c *comparison) replace(ctx context.Context) error {
 	const place = "data after a new node took over"
-	nodes, err := c.newSecure(ctx, c.remit, often, "first", "second")
+	first, second, err := c.startPair(ctx, c.remit, c.today, often)
 	if err != nil {
-		return err
-	}
-	first, second := nodes[0], nodes[1]
-	second.Binary = c.today
-	if err := errors.Join(first.StartReady(ctx, "--bootstrap-expect", "1"), second.Start(ctx)); err != nil {
 		return err
 	}
 	caller := c.newClient(first)
@@ -177,7 +162,5 @@ func (c *comparison) replace(ctx context.Context) error {
 		}
 	}
 	caller.node = second
-	now, err := caller.readAll(ctx)
-	c.compareAnswers(place, before, now, true)
-	return err
+	return c.compareData(ctx, place, caller, before)
 }
