@@ -89,7 +89,8 @@ linters:
           deny:
             - {pkg: github.com/remit-io/remit/cmd/remit/, desc: "move what commands share to cli, api or a package below internal"}
           allow: [github.com/remit-io/remit/cmd/remit/api, github.com/remit-io/remit/cmd/remit/cli, github.com/remit-io/remit/cmd/remit/internal/,
-                  github.com/remit-io/remit/cmd/remit/table, github.com/remit-io/remit/cmd/remit/tokens, github.com/remit-io/remit/cmd/remit/zanzibar]
+                  github.com/remit-io/remit/cmd/remit/definitions, github.com/remit-io/remit/cmd/remit/table,
+                  github.com/remit-io/remit/cmd/remit/tokens, github.com/remit-io/remit/cmd/remit/zanzibar]
         commands-below-internal:
           files: ["${base-path}/cmd/remit/*/**", "!$test", "!**/cmd/remit/internal/{root,clitest}/**"]
           deny: [{pkg: github.com/remit-io/remit/cmd/remit/internal/dbsync, desc: it is a command package}]
