@@ -2,8 +2,6 @@ package main
 
 import (
 	"context"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -28,27 +26,6 @@ func (r *release) promised(pkg string) bool {
 	return elements[0] != "cmd" && elements[0] != "scripts" && !slices.Contains(elements, "internal")
 }
 
-// changedPackage matches a line of apidiff about a name in a package, or about a whole package.
-var changedPackage = regexp.MustCompile(`^(?:\./([^.]+)\.|package ` + regexp.QuoteMeta(module) + `/(\S+):)`)
-
-// brokenAPI returns the lines of apidiff's report that break a promise of the release.
-func (r *release) brokenAPI(differences string) (broken []string) {
-	for line := range strings.Lines(differences) {
-		line, isChange := strings.CutPrefix(strings.TrimSpace(line), "- ")
-		if !isChange {
-			continue
-		}
-		pkg := "" // a type of another module, which any package may expose
-		if match := changedPackage.FindStringSubmatch(line); match != nil {
-			pkg = match[1] + match[2]
-		}
-		if r.promised(pkg) {
-			broken = append(broken, strings.TrimPrefix(line, "./"))
-		}
-	}
-	return broken
-}
-
 // promisedPackages returns the importable packages that the release promises.
 func (r *release) promisedPackages(ctx context.Context) ([]string, error) {
 	listed, err := harness.Go(ctx, r.sources, "list", "-find", "-f", `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}}{{end}}`, "./...")
@@ -66,29 +43,20 @@ func (c *comparison) packages(ctx context.Context) error {
 		c.breaks("protos", "%s", strings.TrimSpace(line))
 	}
 
-	tool, err := harness.Go(ctx, "", "tool", "-n", "-modfile=scripts/tools/go.mod", "apidiff")
-	if err != nil {
-		return err
-	}
-	before, now := filepath.Join(filepath.Dir(c.remit), "exported"), filepath.Join(c.dir, "exported")
-	if _, err := os.Stat(before); err != nil {
-		if _, err := harness.Exec(ctx, c.sources, tool, "-m", "-w", before, module); err != nil {
-			return err
-		}
-	}
-	if _, err := harness.Exec(ctx, "", tool, "-m", "-w", now, module); err != nil {
-		return err
-	}
-	differences, err := harness.Exec(ctx, "", tool, "-m", "-incompatible", before, now)
-	if err != nil {
-		return err
-	}
 	promised, err := c.promisedPackages(ctx)
 	if err != nil {
 		return err
 	}
 	c.count("Go packages", len(promised))
-	for _, line := range c.brokenAPI(differences) {
+	before, err := readGoAPI(ctx, c.sources, promised)
+	if err != nil {
+		return err
+	}
+	now, err := readGoAPI(ctx, "", promised) // fails if a package was removed
+	if err != nil {
+		return err
+	}
+	for _, line := range incompatible(before, now) {
 		c.breaks("Go packages", "%s", line)
 	}
 	return nil
