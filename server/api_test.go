@@ -19,7 +19,7 @@ import (
 	"github.com/remit-io/remit/server/signin"
 )
 
-// These are the types of this package as c100ae5e declares them. They are aliases now, which apidiff reports as changed, and does not look into.
+// These are the types of this package as c100ae5e declares them. They are aliases now.
 type (
 	addFunc = func(ctx context.Context, conn grpc.ClientConnInterface, node *clusterv1.AddMemberRequest) (done bool, err error)
 
