@@ -62,7 +62,6 @@ func (s settings) measureProject(ctx context.Context, tenants int) (size *row, c
 
 func withTenants(count int) populator {
 	return func(file, organisation string) error {
-		_, err := fixture.PopulateTenants(file, organisation, project, role, customPermission, count)
-		return err
+		return fixture.PopulateTenants(file, organisation, project, role, customPermission, count)
 	}
 }
