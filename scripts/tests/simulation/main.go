@@ -1,5 +1,5 @@
 // Simulation runs whole clusters in one process, with virtual time and a network in memory. A seed decides what clients
-// ask, which faults come, and in which order all happens. docs/concepts/reliability.md says what is real in it and what is not.
+// ask, which faults come, and in which order all happens. scripts/tests/README.md says what is real in it and what is not.
 //
 //	go run ./scripts/tests/simulation -minutes 10           # searches, from a random seed on
 //	go run ./scripts/tests/simulation -seed 7               # runs one schedule, and tells what happens

@@ -1,5 +1,5 @@
 // Torture runs a cluster of real nodes under faults that come from a seed, records every call of its clients, and checks the
-// record. docs/concepts/reliability.md says what it does and what it has found. It runs on Linux:
+// record. scripts/tests/README.md describes the faults and the checks. It runs on Linux:
 //
 //	make torture SEED=7 MINUTES=10
 //	make torture TORTURE="-faults partition,pause"

@@ -32,7 +32,7 @@ func (r run) play(ctx context.Context) error {
 	}
 	faults, leftOut := c.chosenFaults()
 	if len(r.Faults) > 0 && len(leftOut) > 0 {
-		return fmt.Errorf("%s %s: see docs/concepts/reliability.md for what they need", cannotHave, strings.Join(leftOut, ", "))
+		return fmt.Errorf("%s %s: see scripts/tests/README.md for what they need", cannotHave, strings.Join(leftOut, ", "))
 	}
 	c.say("seed %d: %d nodes for %s. Faults that this run cannot have: %v", r.Seed, len(c.members), r.Lasts, leftOut)
 	for _, n := range c.nodes {
