@@ -4,7 +4,6 @@
 package authzen
 
 import (
-	"bytes"
 	"encoding/json"
 	"io"
 	"net/http"
@@ -34,30 +33,30 @@ type handler struct {
 	templates   Templates
 	permissions permissionsv1.PermissionsServiceClient
 	access      accessv1.AccessServiceClient
-	methods     map[string]method // by path
 	next        http.Handler
 }
 
 // A method reads a request, and returns how to respond to it. These are two steps because a large request has to wait for
 // its turn to be read, and others may have the turn while remit is asked.
-type method func(request object) (respond, error)
+type method func(h *handler, request object) (respond, error)
+
+// methods has them by path.
+var methods = map[string]method{
+	evaluationPath:     (*handler).evaluation,
+	evaluationsPath:    (*handler).evaluations,
+	searchSubjectPath:  (*handler).searchSubject,
+	searchResourcePath: (*handler).searchResource,
+	searchActionPath:   (*handler).searchAction,
+}
 
 type respond func(c *httpcall.Call) (answer any, err error)
 
 // Handler serves the calls of AuthZEN by calls on conn. All other paths are for the next handler.
 func Handler(conn grpc.ClientConnInterface, options httpcall.Options, templates Templates, next http.Handler) http.Handler {
-	h := &handler{
+	return &handler{
 		options: options, templates: templates, next: next,
 		permissions: permissionsv1.NewPermissionsServiceClient(conn), access: accessv1.NewAccessServiceClient(conn),
 	}
-	h.methods = map[string]method{
-		evaluationPath:     h.evaluation,
-		evaluationsPath:    h.evaluations,
-		searchSubjectPath:  h.searchSubject,
-		searchResourcePath: h.searchResource,
-		searchActionPath:   h.searchAction,
-	}
-	return h
 }
 
 // ServeHTTP answers one request.
@@ -84,7 +83,7 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, isMetadata bool
 	if isMetadata {
 		return metadata(w, r)
 	}
-	method, ok := h.methods[r.URL.Path]
+	method, ok := methods[r.URL.Path]
 	if !ok {
 		return nil, unknownPath.With(httpcall.Excerpt(r.URL.Path))
 	}
@@ -105,7 +104,7 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, isMetadata bool
 		if err != nil {
 			return bodyWrong.With(httpcall.Excerpt(err.Error()))
 		}
-		respond, err = method(request)
+		respond, err = method(h, request)
 		return err
 	}); err != nil {
 		return nil, err
@@ -115,8 +114,7 @@ func (h *handler) answer(w http.ResponseWriter, r *http.Request, isMetadata bool
 	if err != nil {
 		return nil, inTermsOfAuthZEN(err)
 	}
-	text, err := encode(answer)
-	return c.Pack(text), err
+	return c.Pack(httpcall.Encode(answer)), nil
 }
 
 var (
@@ -158,12 +156,4 @@ func writeError(w http.ResponseWriter, err error) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(httpStatus)
 	_, _ = io.WriteString(w, status.Convert(err).Message()+"\n")
-}
-
-func encode(answer any) ([]byte, error) {
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false)
-	err := encoder.Encode(answer)
-	return body.Bytes(), err
 }

@@ -52,7 +52,7 @@ func failed(err error) decision {
 
 // evaluation answers one question.
 func (h *handler) evaluation(request object) (respond, error) {
-	q, err := h.question(request)
+	q, err := h.parts(request, nil).question()
 	return func(c *httpcall.Call) (any, error) {
 		if len(q.Groups) > 0 { // which the published call does not take
 			resp, err := h.access.BatchCheck(c.Context, &accessv1.BatchCheckRequest{Checks: []*accessv1.Question{q}}, c.Header())
@@ -67,11 +67,6 @@ func (h *handler) evaluation(request object) (respond, error) {
 		}, c.Header())
 		return decision{Decision: resp.GetPassed()}, err
 	}, err
-}
-
-// question reads an evaluation.
-func (h *handler) question(request object) (*accessv1.Question, error) {
-	return h.parts(request, nil).question()
 }
 
 // parts are the four of an evaluation, each with what is wrong with it.
@@ -163,7 +158,10 @@ func (h *handler) evaluations(request object) (respond, error) {
 				return nil, err
 			}
 			for i, result := range resp.Results {
-				decisions[places[i]] = decisionOf(result)
+				decisions[places[i]].Decision = result.Allowed
+				if err := problemOf(result); err != nil {
+					decisions[places[i]] = failed(err)
+				}
 			}
 		}
 		if i := slices.IndexFunc(decisions, isLast); i >= 0 {
@@ -171,13 +169,6 @@ func (h *handler) evaluations(request object) (respond, error) {
 		}
 		return map[string][]decision{"evaluations": decisions}, nil
 	}, nil
-}
-
-func decisionOf(a *accessv1.Answer) decision {
-	if err := problemOf(a); err != nil {
-		return failed(err)
-	}
-	return decision{Decision: a.Allowed}
 }
 
 // problemOf returns what is wrong with a question, if anything is.

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/httpcall"
 )
 
 const metadataPath = "/.well-known/authzen-configuration"
@@ -28,12 +29,12 @@ func metadata(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 		return nil, hostWrong.With(host)
 	}
 	at := "https://" + host
-	return encode(map[string]string{
+	return httpcall.Encode(map[string]string{
 		"policy_decision_point":       at,
 		"access_evaluation_endpoint":  at + evaluationPath,
 		"access_evaluations_endpoint": at + evaluationsPath,
 		"search_subject_endpoint":     at + searchSubjectPath,
 		"search_resource_endpoint":    at + searchResourcePath,
 		"search_action_endpoint":      at + searchActionPath,
-	})
+	}), nil
 }

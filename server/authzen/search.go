@@ -220,16 +220,9 @@ func hasExceptions(uri string, closed []string) bool {
 
 // meets reports whether a URI with wildcards stands for a resource on or below another one, or above it.
 func meets(pattern, uri string) bool {
-	segments := strings.Split(uri, "/")
-	for i, segment := range strings.Split(pattern, "/") {
-		if i == len(segments) {
-			break
-		}
-		if segment != "*" && segment != segments[i] {
-			return false
-		}
-	}
-	return true
+	wanted, segments := strings.Split(pattern, "/"), strings.Split(uri, "/")
+	n := min(len(wanted), len(segments))
+	return slices.EqualFunc(wanted[:n], segments[:n], func(want, segment string) bool { return want == "*" || want == segment })
 }
 
 // searchAction finds what a subject may do with a resource.

@@ -2,6 +2,7 @@ package httpcall
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"io"
 	"mime"
@@ -87,6 +88,15 @@ func wrongCoding(text []byte) error {
 		return bodyPacked.With()
 	}
 	return nil
+}
+
+// Encode returns a value as JSON with a final newline, without escaping HTML. The value must be one that JSON can represent.
+func Encode(value any) []byte {
+	var text bytes.Buffer
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value)
+	return text.Bytes()
 }
 
 // maxQuote is how many bytes of a caller's text a message repeats.

@@ -92,10 +92,9 @@ func (l *Lines) Next() ([]byte, error) {
 		return nil, lineTooLong.With(MaxLine)
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, linesQuiet.With(maxQuiet)
-	case err != nil && (!errors.Is(err, io.EOF) || len(line) == 0):
-		if errors.Is(err, io.EOF) {
-			return nil, io.EOF
-		}
+	case errors.Is(err, io.EOF) && len(line) == 0:
+		return nil, io.EOF
+	case err != nil && !errors.Is(err, io.EOF):
 		return nil, BodyUnreadable.With(err)
 	}
 	return bytes.TrimSpace(line), nil

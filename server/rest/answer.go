@@ -1,9 +1,8 @@
 package rest
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
+	"maps"
 	"net/http"
 	"strconv"
 
@@ -40,16 +39,11 @@ func errorBody(err error) []byte {
 		Reason   string            `json:"reason"`
 		Metadata map[string]string `json:"metadata"`
 	}
-	values := reason.Metadata(err)
-	if values == nil {
-		values = map[string]string{}
-	}
-	var body bytes.Buffer
-	encoder := json.NewEncoder(&body)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(map[string]answer{"error": {code, status.Convert(err).Message(), reason.Of(err), values}}) // texts and a number cannot fail
-	return body.Bytes()
+	return httpcall.Encode(map[string]answer{"error": {code, status.Convert(err).Message(), reason.Of(err), metadataOf(err)}})
 }
+
+// metadataOf is reason.Metadata, but never nil.
+func metadataOf(err error) map[string]string { return maps.Collect(maps.All(reason.Metadata(err))) }
 
 // writeMessage answers a message with its unset fields.
 func writeMessage(w http.ResponseWriter, m proto.Message, call *httpcall.Call) {

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"context"
-	"net/http"
 	"sync"
 
 	"google.golang.org/grpc"
@@ -15,30 +14,6 @@ import (
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
-
-// changesRoutes are the calls of the changes service.
-func changesRoutes(conn grpc.ClientConnInterface) []route {
-	const service base = "/changes-service/v1"
-	client := changesv1.NewChangesServiceClient(conn)
-	return []route{
-		service.at("/changes", methods{http.MethodPost: unary(client.Apply)}),
-		service.at("/sequence", methods{http.MethodPost: unary(client.ApplySequence)}),
-		service.at("/principals/{principal_id}", methods{http.MethodDelete: unary(client.RemovePrincipal)}),
-		service.at("/resources/remove-principal", methods{http.MethodPost: unary(client.RemovePrincipalFromResource)}),
-		service.at("/resources", methods{http.MethodDelete: unary(client.RemoveResource)}),
-		service.at("/export", methods{http.MethodGet: unary(client.Export)}).withLines(http.MethodGet, exportLines(client)),
-		service.at("/import", methods{http.MethodPost: importOnce(client)}).withLines(http.MethodPost, importLines(conn)),
-		service.at("/undo", methods{http.MethodPost: unary(client.Undo)}),
-		service.at("/undelete", methods{http.MethodPost: unary(client.Undelete)}),
-		service.at("/resources/move", methods{http.MethodPost: unary(client.MoveResource)}),
-		service.at("/resources/close", methods{http.MethodPost: unary(client.CloseResource)}),
-		service.at("/resources/open", methods{http.MethodPost: unary(client.OpenResource)}),
-		service.at("/resources/link", methods{http.MethodPost: unary(client.LinkResource)}),
-		service.at("/resources/unlink", methods{http.MethodPost: unary(client.UnlinkResource)}),
-		service.at("/resources/display-name", methods{http.MethodPost: unary(client.SetDisplayName)}),
-		service.at("/cursor", methods{http.MethodGet: unary(client.GetCursor), http.MethodPost: unary(client.SetCursor)}),
-	}
-}
 
 // withEnd makes a method of a generated client's function, for a change that can end by itself. Its request has one field more,
 // until. gRPC has that in changes alone: an older node would ignore a field that it does not know, and grant for ever. So with an

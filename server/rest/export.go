@@ -102,10 +102,7 @@ func nextPage(client changesv1.ChangesServiceClient, call *httpcall.Call, reques
 		}
 		cancel()
 		seconds, _ := strconv.Atoi(reason.Metadata(err)["retry_after"])
-		if seconds == 0 || isFirst {
-			return nil, nil, err
-		}
-		if !wait.Sleep(call.Context, time.Duration(seconds)*time.Second) {
+		if seconds == 0 || isFirst || !wait.Sleep(call.Context, time.Duration(seconds)*time.Second) {
 			return nil, nil, err
 		}
 	}

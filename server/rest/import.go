@@ -27,18 +27,14 @@ const rowsTogether = 1000
 
 // importOnce imports the rows of one message.
 func importOnce(client changesv1.ChangesServiceClient) method {
-	return func(ctx context.Context, fill func(proto.Message) error, opts ...grpc.CallOption) (proto.Message, error) {
-		request := &changesv1.ImportRequest{}
-		if err := fill(request); err != nil {
-			return nil, err
-		}
+	return unary(func(ctx context.Context, request *changesv1.ImportRequest, opts ...grpc.CallOption) (*changesv1.ImportResponse, error) {
 		stream, err := client.Import(ctx, opts...)
 		if err != nil {
 			return nil, err
 		}
 		_ = stream.Send(request) // the answer says what is wrong
 		return stream.CloseAndRecv()
-	}
+	})
 }
 
 // A stoppable stream can tell the handler why no more requests come, so that it says how far it came. One inside the process is.
@@ -77,8 +73,7 @@ func importLines(conn grpc.ClientConnInterface) lineMethod {
 // withCause replaces the cancellation in an import's error by its cause, and keeps how far the import came. net/http cancels a request
 // when a read of its body fails, and the handler may see that before the read's own error.
 func withCause(cancelled, cause error) error {
-	values := map[string]string{}
-	maps.Copy(values, reason.Metadata(cause))
+	values := metadataOf(cause)
 	maps.Copy(values, reason.Metadata(cancelled))
 	progress := strings.TrimPrefix(status.Convert(cancelled).Message(), context.Canceled.Error())
 	return reason.Error(status.Code(cause), reason.Of(cause), status.Convert(cause).Message()+progress, values)
@@ -154,10 +149,7 @@ func isRow(line []byte) bool {
 
 // inLine says which line an error is about.
 func inLine(number int32, err error) error {
-	values := reason.Metadata(err)
-	if values == nil {
-		values = map[string]string{}
-	}
+	values := metadataOf(err)
 	values["row"] = fmt.Sprint(number)
 	return reason.Error(status.Code(err), reason.Of(err), fmt.Sprintf("row %d: %s", number, status.Convert(err).Message()), values)
 }

@@ -2,7 +2,6 @@ package rest
 
 import (
 	"net/http"
-	"net/url"
 
 	"google.golang.org/protobuf/proto"
 
@@ -32,16 +31,7 @@ func (rt router) serveLines(w http.ResponseWriter, r *http.Request, method lineM
 		writeError(w, err)
 		return
 	}
-	answer, err := method(w, call, func(m proto.Message) error {
-		query, err := url.ParseQuery(r.URL.RawQuery)
-		if err != nil {
-			return queryWrong.With(err)
-		}
-		if err := noConditions(r); err != nil {
-			return err
-		}
-		return fillFromQuery(m.ProtoReflect(), r, query, nil)
-	})
+	answer, err := method(w, call, func(m proto.Message) error { return fill(m, r, nil, nil) })
 	switch {
 	case err != nil:
 		call.WriteHeaders()

@@ -27,7 +27,8 @@ import (
 var plainAddress = regexp.MustCompile(`([^&=]*)=[^&]*\+[\w.-]*@`)
 
 // fill makes the request message: POST and PUT take the fields from the body, the
-// other methods from the query, and all of them the path's variables.
+// other methods from the query, and all of them the path's variables. With a nil
+// call, the body holds JSON lines and is left unread, so the fields are in the query.
 func fill(m proto.Message, r *http.Request, variables []variable, call *httpcall.Call) error {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -37,7 +38,9 @@ func fill(m proto.Message, r *http.Request, variables []variable, call *httpcall
 		return err
 	}
 	message := m.ProtoReflect()
-	if r.Method == http.MethodPost || r.Method == http.MethodPut {
+	switch {
+	case call == nil:
+	case r.Method == http.MethodPost || r.Method == http.MethodPut:
 		if len(query) > 0 {
 			return queryWithBody.With(names(slices.Sorted(maps.Keys(query))), r.Method)
 		}
@@ -45,15 +48,11 @@ func fill(m proto.Message, r *http.Request, variables []variable, call *httpcall
 			return err
 		}
 		return setVariables(message, variables)
+	default:
+		if err := noBody(r); err != nil {
+			return err
+		}
 	}
-	if err := noBody(r); err != nil {
-		return err
-	}
-	return fillFromQuery(message, r, query, variables)
-}
-
-// fillFromQuery sets what the address says.
-func fillFromQuery(message protoreflect.Message, r *http.Request, query url.Values, variables []variable) error {
 	if plain := plainAddress.FindStringSubmatch(r.URL.RawQuery); plain != nil {
 		return plusInAddress.With(httpcall.Excerpt(plain[1]))
 	}
@@ -204,15 +203,10 @@ func parameter(m protoreflect.Message, name string) (protoreflect.Message, proto
 		}
 		return m, field
 	}
-	pagination := fields.ByName("pagination")
-	if pagination == nil {
-		return nil, nil
+	if pagination := fields.ByName("pagination"); pagination != nil && pagination.Message().Fields().ByName(protoreflect.Name(name)) != nil {
+		return parameter(m.Mutable(pagination).Message(), name)
 	}
-	field := pagination.Message().Fields().ByName(protoreflect.Name(name))
-	if field == nil {
-		return nil, nil
-	}
-	return m.Mutable(pagination).Message(), field
+	return nil, nil
 }
 
 // parse reads the text of a query parameter as a field's value.

@@ -34,9 +34,6 @@ func Handler(conn grpc.ClientConnInterface, options httpcall.Options) http.Handl
 	return newRouter(options, slices.Concat(permissionsRoutes(conn), organisationRoutes(conn), historyRoutes(conn), usageRoutes(conn), accessRoutes(conn), changesRoutes(conn), identityRoutes(conn), clusterRoutes(conn)))
 }
 
-// methods are the calls of one path by HTTP method.
-type methods map[string]method
-
 // A method fills a request message, calls one gRPC method with it and answers
 // the response message.
 type method func(ctx context.Context, fill func(proto.Message) error, opts ...grpc.CallOption) (proto.Message, error)
@@ -55,14 +52,11 @@ func unary[Q, A proto.Message](call func(context.Context, Q, ...grpc.CallOption)
 
 // ofEveryone is unary for a path that stands for everyone. Where paths have the name of a principal, any word can be one.
 func ofEveryone[Q, A proto.Message](call func(context.Context, Q, ...grpc.CallOption) (A, error)) method {
-	return func(ctx context.Context, fill func(proto.Message) error, opts ...grpc.CallOption) (proto.Message, error) {
-		return unary(call)(ctx, func(request proto.Message) error {
-			err := fill(request)
-			r := request.ProtoReflect()
-			r.Set(r.Descriptor().Fields().ByName("everyone"), protoreflect.ValueOfBool(true))
-			return err
-		}, opts...)
-	}
+	return unary(func(ctx context.Context, request Q, opts ...grpc.CallOption) (A, error) {
+		r := request.ProtoReflect()
+		r.Set(r.Descriptor().Fields().ByName("everyone"), protoreflect.ValueOfBool(true))
+		return call(ctx, request, opts...)
+	})
 }
 
 // ServeHTTP answers one request.

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"cmp"
 	"maps"
 	"net/http"
 	"net/url"
@@ -32,9 +33,8 @@ func newRouter(options httpcall.Options, routes []route) router {
 type route struct {
 	pattern string
 	parts   []part
-	methods methods
+	methods map[string]method     // by HTTP method
 	lines   map[string]lineMethod // those that take or answer JSON lines, if the caller wants that
-	allow   string
 }
 
 // A part matches one segment of a path or, as the last one, all that remain.
@@ -47,16 +47,29 @@ type part struct {
 // A variable is a field of the request and its value in the path.
 type variable struct{ name, value string }
 
-// A base is what the paths of one service begin with.
-type base string
+// A service collects the routes below a base path.
+type service struct {
+	base   string
+	routes []route
+}
 
-// at makes a route of a path below the base, in which {name} is one segment and
-// {name...} a resource URI.
-func (b base) at(path string, m methods) route {
-	if get, ok := m[http.MethodGet]; ok {
-		m[http.MethodHead] = get // net/http leaves out the body
+// handle adds an endpoint such as "GET /roles/{id}" or "GET,POST /holders", and returns its route. In the path, {name} is one segment
+// and {name...} a resource URI.
+func (s *service) handle(endpoint string, call method) *route {
+	verbs, path, _ := strings.Cut(endpoint, " ")
+	i := slices.IndexFunc(s.routes, func(rt route) bool { return rt.pattern == s.base+path })
+	if i < 0 {
+		i, s.routes = len(s.routes), append(s.routes, newRoute(s.base+path))
 	}
-	rt := route{pattern: string(b) + path, methods: m, allow: strings.Join(slices.Sorted(maps.Keys(m)), ", ")}
+	// GET implies HEAD, for which net/http omits the body.
+	for verb := range strings.SplitSeq(strings.Replace(verbs, "GET", "GET,HEAD", 1), ",") {
+		s.routes[i].methods[verb] = call
+	}
+	return &s.routes[i]
+}
+
+func newRoute(pattern string) route {
+	rt := route{pattern: pattern, methods: map[string]method{}}
 	for segment := range strings.SplitSeq(rt.pattern[1:], "/") {
 		p := part{literal: segment}
 		if name, ok := strings.CutPrefix(segment, "{"); ok {
@@ -68,9 +81,8 @@ func (b base) at(path string, m methods) route {
 }
 
 // withLines lets a method of the path take or answer JSON lines, too.
-func (rt route) withLines(method string, call lineMethod) route {
+func (rt *route) withLines(method string, call lineMethod) {
 	rt.lines = map[string]lineMethod{method: call}
-	return rt
 }
 
 // find answers the route that has the request's path and method.
@@ -86,8 +98,9 @@ func (rt router) find(w http.ResponseWriter, r *http.Request) (found *route, var
 		}
 	}
 	if _, ok := found.methods[r.Method]; !ok {
-		w.Header().Set("Allow", found.allow)
-		return nil, nil, httpcall.MethodNotAllowed.With(r.Method, httpcall.Excerpt(originalPath(r.URL)), found.allow)
+		allowed := strings.Join(slices.Sorted(maps.Keys(found.methods)), ", ")
+		w.Header().Set("Allow", allowed)
+		return nil, nil, httpcall.MethodNotAllowed.With(r.Method, httpcall.Excerpt(originalPath(r.URL)), allowed)
 	}
 	return found, variables, nil
 }
@@ -129,12 +142,7 @@ func (rt router) endsInName(segments []string) bool {
 // originalPath is the path as it came. RawPath is preferred to EscapedPath, which
 // escapes the decoded path anew, with escaped slashes lost, as soon as one
 // character of the original was not escaped that should have been.
-func originalPath(u *url.URL) string {
-	if u.RawPath != "" {
-		return u.RawPath
-	}
-	return u.EscapedPath()
-}
+func originalPath(u *url.URL) string { return cmp.Or(u.RawPath, u.EscapedPath()) }
 
 // split answers the segments of an escaped path, each decoded once.
 func split(path string) ([]string, error) {

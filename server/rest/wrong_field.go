@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/dynamicpb"
 
 	"github.com/remit-io/remit/server/httpcall"
 )
@@ -47,7 +48,7 @@ func wrongField(object []byte, m protoreflect.Message) error {
 				continue
 			}
 			if isOurs(field) && element[0] == '{' {
-				return wrongField(element, messageOf(m, field))
+				return wrongField(element, dynamicpb.NewMessage(field.Message()))
 			}
 			if field.Kind() == protoreflect.StringKind && element[0] == '"' {
 				return nil // protojson knows the character
@@ -70,14 +71,6 @@ func takes(m protoreflect.Message, field protoreflect.FieldDescriptor, value []b
 // isOurs reports whether a field holds a message with fields, and none that JSON writes as a text.
 func isOurs(field protoreflect.FieldDescriptor) bool {
 	return field.Message() != nil && !field.IsMap() && field.Message().ParentFile().Package() != "google.protobuf"
-}
-
-// messageOf returns an empty message of the kind that a field holds.
-func messageOf(m protoreflect.Message, field protoreflect.FieldDescriptor) protoreflect.Message {
-	if field.IsList() {
-		return m.NewField(field).List().NewElement().Message()
-	}
-	return m.NewField(field).Message()
 }
 
 func exampleOf(field protoreflect.FieldDescriptor) string {

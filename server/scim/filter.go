@@ -66,31 +66,25 @@ type parser struct {
 }
 
 func parseFilter(text string) (*filter, error) {
-	f, err := parse(text, (*parser).or)
-	if err != nil {
-		return nil, badRequest(invalidFilter, "invalid filter %q: %v", httpcall.Excerpt(text), err)
-	}
-	return f, nil
+	return parse(text, (*parser).or, invalidFilter, "filter")
 }
 
-func parsePath(text string) (path, error) {
-	p, err := parse(text, (*parser).path)
-	if err != nil {
-		return path{}, badRequest(invalidPath, "invalid path %q: %v", httpcall.Excerpt(text), err)
-	}
-	return p, nil
-}
+func parsePath(text string) (path, error) { return parse(text, (*parser).path, invalidPath, "path") }
 
-func parse[T any](text string, rule func(*parser) T) (result T, err error) {
-	if len(text) > maxFilter {
-		return result, fmt.Errorf("its length is %d bytes; the limit is %d", len(text), maxFilter)
-	}
+// parse reads all of a text by one rule. scimType and what are for its error.
+func parse[T any](text string, rule func(*parser) T, scimType, what string) (none T, _ error) {
 	p := &parser{rest: text}
-	result = rule(p)
+	if len(text) > maxFilter {
+		p.fail(fmt.Errorf("its length is %d bytes; the limit is %d", len(text), maxFilter))
+	}
+	result := rule(p)
 	if strings.TrimLeft(p.rest, " ") != "" {
 		p.expected("end of input")
 	}
-	return result, p.err
+	if p.err != nil {
+		return none, badRequest(scimType, "invalid %s %q: %v", what, httpcall.Excerpt(text), p.err)
+	}
+	return result, nil
 }
 
 func (p *parser) fail(err error) {

@@ -69,8 +69,8 @@ func (r *request) answer(status int, e *identityv1.Entry) answer {
 }
 
 // get answers GET of one resource.
-func (r *request) get(id string) (answer, error) {
-	e, err := r.entry(id, r.wantsRelated())
+func (r *request) get() (answer, error) {
+	e, err := r.entry(r.id, r.wantsRelated())
 	if err != nil {
 		return answer{}, err
 	}
@@ -126,7 +126,7 @@ func (r *request) filtered() (entries []*identityv1.Entry, total int, err error)
 	if err != nil {
 		return nil, 0, err
 	}
-	s.lookup.WithRelated = r.wantsRelated()
+	s.lookup.Kind, s.lookup.Count, s.lookup.WithRelated = r.kind.entry, 1, r.wantsRelated()
 	resp, err := r.page(s.lookup)
 	if err != nil || len(resp.Entries) == 0 {
 		return nil, 0, err

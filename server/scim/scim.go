@@ -39,6 +39,7 @@ type request struct {
 	call     *httpcall.Call
 	identity identityv1.IdentityServiceClient
 	kind     *kind
+	id       string // from the path; empty for a list and for POST
 	query    query
 	// token is that of the last answer. What is read next is at least as fresh.
 	token string
@@ -123,22 +124,22 @@ func (h *handler) route(c *httpcall.Call, w http.ResponseWriter, r *http.Request
 	if err != nil {
 		return answer{}, err
 	}
-	req := &request{ctx: forManyCalls(c.Context), call: c, identity: h.identity, kind: k, query: q}
+	req := &request{ctx: forManyCalls(c.Context), call: c, identity: h.identity, kind: k, id: id, query: q}
 	switch {
 	case id == "" && r.Method == http.MethodGet:
 		return req.list()
 	case id == "" && r.Method == http.MethodPost:
-		return req.create()
+		return req.write(readResource, req.create)
 	case id == "":
 		return refuse("GET, POST")
 	case r.Method == http.MethodGet:
-		return req.get(id)
+		return req.get()
 	case r.Method == http.MethodPut:
-		return req.replace(id)
+		return req.write(readResource, req.replace)
 	case r.Method == http.MethodPatch:
-		return req.patch(id)
+		return req.write(readPatch, req.patch)
 	case r.Method == http.MethodDelete:
-		return req.delete(id)
+		return req.delete()
 	}
 	return refuse("GET, PUT, PATCH, DELETE")
 }
@@ -153,13 +154,7 @@ func forManyCalls(ctx context.Context) context.Context {
 }
 
 // encode returns the JSON of a value. Equal values have equal texts.
-func encode(value any) []byte {
-	var text bytes.Buffer
-	encoder := json.NewEncoder(&text)
-	encoder.SetEscapeHTML(false)
-	_ = encoder.Encode(value) // all values here were JSON before, or are texts and numbers
-	return bytes.TrimSuffix(text.Bytes(), []byte("\n"))
-}
+func encode(value any) []byte { return bytes.TrimSuffix(httpcall.Encode(value), []byte("\n")) }
 
 // decode reads JSON, and keeps its numbers as they are written.
 func decode(text []byte, into any) error {

@@ -28,22 +28,15 @@ func (k *kind) newSearch(f *filter) (*search, error) {
 			s.member = &id
 			continue
 		}
-		lookup, value := &identityv1.ListEntriesRequest{Kind: k.entry, Count: 1}, validText(f.value)
-		switch {
-		case s.lookup != nil || f.path.where != nil || f.path.sub != "":
-			lookup = nil
-		case f.path.is("id"):
-			lookup.Id = &value
-		case f.path.is("externalId"):
-			lookup.ExternalId = &value
-		case f.path.is(k.nameAttribute):
-			lookup.Name = &value
+		value := validText(f.value)
+		switch isLookup := s.lookup == nil && f.path.where == nil && f.path.sub == ""; {
+		case isLookup && f.path.is("id"):
+			s.lookup = &identityv1.ListEntriesRequest{Id: &value}
+		case isLookup && f.path.is("externalId"):
+			s.lookup = &identityv1.ListEntriesRequest{ExternalId: &value}
+		case isLookup && f.path.is(k.nameAttribute):
+			s.lookup = &identityv1.ListEntriesRequest{Name: &value}
 		default:
-			lookup = nil
-		}
-		if lookup != nil {
-			s.lookup = lookup
-		} else {
 			s.rest.parts = append(s.rest.parts, f)
 		}
 	}

@@ -18,20 +18,21 @@ const (
 	byProvider = " by the identity provider"
 )
 
-func (r *request) readBody(read func(*kind, []byte) (*change, error)) (c *change, err error) {
-	err = r.call.ReadBodyAs(mediaType, func(body []byte) error {
+// write reads the body as a change, and then makes it.
+func (r *request) write(read func(*kind, []byte) (*change, error), apply func(*change) (answer, error)) (answer, error) {
+	var c *change
+	err := r.call.ReadBodyAs(mediaType, func(body []byte) (err error) {
 		c, err = read(r.kind, body)
 		return err
 	})
-	return c, err
-}
-
-// create answers POST.
-func (r *request) create() (answer, error) {
-	c, err := r.readBody(readResource)
 	if err != nil {
 		return answer{}, err
 	}
+	return apply(c)
+}
+
+// create answers POST.
+func (r *request) create(c *change) (answer, error) {
 	d := object{}
 	if err := c.apply(d); err != nil {
 		return answer{}, err
@@ -51,47 +52,39 @@ func (r *request) create() (answer, error) {
 }
 
 // replace answers PUT.
-func (r *request) replace(id string) (answer, error) {
-	c, err := r.readBody(readResource)
-	if err != nil {
-		return answer{}, err
-	}
-	e, err := r.update(id, c, func(before *identityv1.Entry) object {
+func (r *request) replace(c *change) (answer, error) {
+	e, err := r.update(c, func(before *identityv1.Entry) object {
 		// Okta may leave it out, and the principal may be made of it.
 		return object{"externalId": before.ExternalId}
 	})
 	if err != nil {
 		return answer{}, err
 	}
-	return r.written(http.StatusOK, id, e), nil
+	return r.written(http.StatusOK, r.id, e), nil
 }
 
 // patch answers PATCH.
-func (r *request) patch(id string) (answer, error) {
-	c, err := r.readBody(readPatch)
-	if err != nil {
-		return answer{}, err
-	}
-	if slices.ContainsFunc(c.ids, func(sent string) bool { return !strings.EqualFold(sent, id) }) {
+func (r *request) patch(c *change) (answer, error) {
+	if slices.ContainsFunc(c.ids, func(sent string) bool { return !strings.EqualFold(sent, r.id) }) {
 		return answer{}, readOnly("id")
 	}
 	withoutBody := r.kind == groups && r.query.attributes == nil // which would have all members
 	if withoutBody && len(c.edits) == 0 && !c.members.replace && len(c.members.joins) > 0 {
 		join, leave := c.members.difference(nil)
-		_, err := r.push(&identityv1.PushEntryRequest{Id: validText(id), Reason: "members changed" + byProvider}, join, leave)
+		_, err := r.push(&identityv1.PushEntryRequest{Id: validText(r.id), Reason: "members changed" + byProvider}, join, leave)
 		return answer{status: http.StatusNoContent}, err
 	}
-	e, err := r.update(id, c, r.kind.document)
+	e, err := r.update(c, r.kind.document)
 	if err != nil || withoutBody {
 		return answer{status: http.StatusNoContent}, err
 	}
-	return r.written(http.StatusOK, id, e), nil
+	return r.written(http.StatusOK, r.id, e), nil
 }
 
 // update reads an entry, makes the change to the document that start returns for it, and writes what differs.
-func (r *request) update(id string, c *change, start func(*identityv1.Entry) object) (*identityv1.Entry, error) {
+func (r *request) update(c *change, start func(*identityv1.Entry) object) (*identityv1.Entry, error) {
 	for range maxAttempts {
-		before, err := r.entry(id, c.members.replace)
+		before, err := r.entry(r.id, c.members.replace)
 		if err != nil {
 			return nil, err
 		}
@@ -179,12 +172,12 @@ func (r *request) written(status int, id string, sent *identityv1.Entry) answer 
 }
 
 // delete answers DELETE.
-func (r *request) delete(id string) (answer, error) {
-	if _, err := r.entry(id, false); err != nil {
+func (r *request) delete() (answer, error) {
+	if _, err := r.entry(r.id, false); err != nil {
 		return answer{}, err
 	}
 	for more := true; more; {
-		resp, err := r.identity.DeleteEntry(r.ctx, &identityv1.DeleteEntryRequest{Kind: r.kind.entry, Id: id, Reason: "deleted" + byProvider}, r.call.Header())
+		resp, err := r.identity.DeleteEntry(r.ctx, &identityv1.DeleteEntryRequest{Kind: r.kind.entry, Id: r.id, Reason: "deleted" + byProvider}, r.call.Header())
 		if err != nil {
 			return answer{}, err
 		}
