@@ -20,11 +20,6 @@ type position struct {
 // A bookmark is a position that lasts. Another target begins with the oldest event.
 type bookmark struct {
 	path   string
-	target string
-	position
-}
-
-type bookmarkContent struct {
 	Target string `json:"target"`
 	position
 }
@@ -32,10 +27,10 @@ type bookmarkContent struct {
 // openBookmark reads the bookmark. If there is none, or it is damaged, events come twice rather than
 // not at all.
 func openBookmark(folder string, target Target) bookmark {
-	b := bookmark{path: filepath.Join(folder, BookmarkFile), target: target.String()}
-	var content bookmarkContent
+	b := bookmark{path: filepath.Join(folder, BookmarkFile), Target: target.String()}
+	var content bookmark
 	text, err := os.ReadFile(b.path)
-	if err == nil && json.Unmarshal(text, &content) == nil && content.Target == b.target {
+	if err == nil && json.Unmarshal(text, &content) == nil && content.Target == b.Target {
 		b.position = content.position
 	}
 	return b
@@ -43,7 +38,7 @@ func openBookmark(folder string, target Target) bookmark {
 
 // move writes a new position. It does not sync, which would slow down the node's own log.
 func (b *bookmark) move(to position) error {
-	text, err := json.Marshal(bookmarkContent{b.target, to})
+	text, err := json.Marshal(bookmark{Target: b.Target, position: to})
 	if err == nil {
 		err = os.WriteFile(b.path+".tmp", append(text, '\n'), 0o600)
 	}

@@ -33,22 +33,17 @@ func openOwn(path string) (*os.File, error) {
 }
 
 // openFile opens a file, or makes it, and returns where its lines end.
-func openFile(path string, from position) (_ sink, at position, err error) {
+func openFile(path string, from position) (sink, position, error) {
 	f, err := openOwn(path)
 	if err != nil {
 		return nil, from, err
 	}
-	defer func() {
-		if err != nil {
-			f.Close()
-		}
-	}()
-	at, err = endOf(f, from)
-	if err != nil {
-		return nil, from, err
+	at, err := endOf(f, from)
+	if err == nil { // otherwise a power cut could take a new file away, or what a process that was killed has written
+		err = errors.Join(f.Sync(), syncFolder(filepath.Dir(path)))
 	}
-	// Otherwise a power cut could take a new file away, or what a process that was killed has written.
-	if err := errors.Join(f.Sync(), syncFolder(filepath.Dir(path))); err != nil {
+	if err != nil {
+		f.Close()
 		return nil, from, err
 	}
 	return &file{File: f, path: path, safe: at}, at, nil

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
-	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 )
 
 // timeFormat is RFC 3339 with milliseconds.
@@ -170,11 +169,14 @@ func lineOf(event *historyv1.Event, i int) changeLine {
 
 func recordOf(r *historyv1.Record) record {
 	all := record{
-		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(), Quotas: quotasOf(r.GetQuotas()),
+		Name: r.GetName(), Description: r.GetDescription(), Sensitive: r.GetSensitive(),
 		Conditions: r.GetConditions(), Actor: r.GetActorId(), Parent: r.GetParentUri(),
 	}
 	if until := r.GetUntil(); until != nil {
 		all.Until = Time(until.AsTime())
+	}
+	if q := r.GetQuotas(); q != nil {
+		all.Quotas = &quotas{Grants: q.GetGrants(), Bytes: q.GetBytes(), Keys: q.GetKeys(), Projects: q.GetProjects()}
 	}
 	if l := r.GetHistoryLimits(); l != nil {
 		all.HistoryLimits = &historyLimits{l.GetMaxBytes(), int64(l.GetMaxAge().AsDuration().Seconds())}
@@ -183,13 +185,6 @@ func recordOf(r *historyv1.Record) record {
 		all.RateLimits = &rateLimits{l.GetChecks(), l.GetManagement(), l.GetBulk()}
 	}
 	return all
-}
-
-func quotasOf(q *organisationv1.Quotas) *quotas {
-	if q == nil {
-		return nil
-	}
-	return &quotas{Grants: q.GetGrants(), Bytes: q.GetBytes(), Keys: q.GetKeys(), Projects: q.GetProjects()}
 }
 
 func namesAndIDs(records []*historyv1.NamedRecord) (names, ids []string) {

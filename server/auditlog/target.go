@@ -79,8 +79,7 @@ func (t Target) open(ctx context.Context, from position) (sink, position, error)
 		return dial(ctx, t, from)
 	case t.IsStandardOutput():
 		return openStandardOutput(ctx, from)
-	}
-	if t.isFile() {
+	case t.isFile():
 		return openFile(t.address, from)
 	}
 	if info, err := os.Stat(t.address); err == nil && info.Mode()&os.ModeSocket != 0 {

@@ -1,6 +1,7 @@
 package auditlog
 
 import (
+	"cmp"
 	"os"
 	"syscall"
 	"time"
@@ -19,10 +20,7 @@ func unread(conn syscall.Conn) (left int, err error) {
 		return 0, err
 	}
 	controlErr := raw.Control(func(fd uintptr) { left, err = unreadOf(int(fd)) })
-	if err == nil {
-		err = controlErr
-	}
-	return left, err
+	return left, cmp.Or(err, controlErr)
 }
 
 func unreadOf(fd int) (left int, err error) {
@@ -55,8 +53,5 @@ func limitSilence(network, _ string, conn syscall.RawConn) (err error) {
 	controlErr := conn.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(maxSilence.Milliseconds()))
 	})
-	if err == nil {
-		err = controlErr
-	}
-	return err
+	return cmp.Or(err, controlErr)
 }

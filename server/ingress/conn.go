@@ -2,13 +2,15 @@ package ingress
 
 import (
 	"container/list"
+	"context"
 	"io"
 	"math/rand/v2"
 	"net"
 	"runtime"
-	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/remit-io/remit/server/internal/wait"
 )
 
 const (
@@ -103,9 +105,9 @@ type conn struct {
 	ends     time.Time // see Caller.Ends
 	known    atomic.Bool
 	called   atomic.Bool // without a key
-	// settled is closed when it is known, or has ended: then nobody waits to read.
-	settled chan struct{}
-	settle  func()
+	// settled is done when it is known, or has ended: then nobody waits to read.
+	settled context.Context
+	settle  context.CancelFunc
 	due     time.Time    // when a stranger is read on
 	unpaid  atomic.Int64 // calls that the next Read has to count, less those that were answered
 	spoke   bool
@@ -125,11 +127,8 @@ type conn struct {
 }
 
 func newConn(inner net.Conn, l *Listener) *conn {
-	settled := make(chan struct{})
-	c := &conn{
-		Conn: inner, listener: l, accepted: time.Now(), settled: settled, settle: sync.OnceFunc(func() { close(settled) }),
-		receiving: make(chan struct{}, maxReceiving),
-	}
+	c := &conn{Conn: inner, listener: l, accepted: time.Now(), receiving: make(chan struct{}, maxReceiving)}
+	c.settled, c.settle = context.WithCancel(context.Background())
 	if l.age > 0 { // clients that came together do not come back together
 		c.ends = c.accepted.Add(l.age*9/10 + rand.N(l.age/5+1))
 	}
@@ -200,26 +199,17 @@ func (c *conn) begin() (end func(), ok bool) {
 			c.toKeyless()
 		}
 	}
-	most, settled := c.listener.places.KeylessCalls, c.isSettled()
+	most, settled := c.listener.places.KeylessCalls, c.settled.Err() != nil
 	if !c.calls.begin(most) && (settled || !c.awaitKey() || !c.calls.begin(most)) {
 		return func() {}, false
 	}
 	return c.calls.end, true
 }
 
-func (c *conn) isSettled() bool {
-	select {
-	case <-c.settled:
-		return true
-	default:
-		return false
-	}
-}
-
 // awaitKey waits for a while until the connection shows a key, unless too many wait.
 func (c *conn) awaitKey() bool {
 	if c.listener.queued.Add(1) <= maxQueued {
-		c.await(queuedWhile)
+		wait.Sleep(c.settled, queuedWhile)
 	}
 	c.listener.queued.Add(-1)
 	return c.known.Load()
@@ -236,8 +226,8 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.charge(max(owed-c.advance, 0))
 		c.advance = max(c.advance-owed, 0)
 	}
-	wait := time.Until(c.due)
-	if wait > 0 && !c.borrowed.Load() && c.listener.advances.take() {
+	delay := time.Until(c.due)
+	if delay > 0 && !c.borrowed.Load() && c.listener.advances.take() {
 		c.borrowed.Store(true)
 		c.advance = advanceBytes
 	}
@@ -246,9 +236,9 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.advance -= n
 		return n, err
 	}
-	if wait > 0 {
+	if delay > 0 {
 		c.listener.waiting.Add(1)
-		c.await(wait)
+		wait.Sleep(c.settled, delay)
 		c.listener.waiting.Add(-1)
 	}
 	n, err := c.readPart(p)
@@ -280,16 +270,6 @@ func (c *conn) readPart(p []byte) (int, error) {
 func (c *conn) charge(bytes int) {
 	if c.due = c.due.Add(timeFor(bytes)); time.Until(c.due) > 0 {
 		c.due = c.due.Add(timeFor(bytes * (int(c.listener.waiting.Load()) / few)))
-	}
-}
-
-// await waits for so long, or until a stranger is none any more.
-func (c *conn) await(wait time.Duration) {
-	over := time.NewTimer(wait)
-	defer over.Stop()
-	select {
-	case <-over.C:
-	case <-c.settled:
 	}
 }
 

@@ -3,6 +3,8 @@ package ingress
 import (
 	"container/list"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -77,15 +79,9 @@ func (p *Places) mustWait(next ...*group) bool {
 }
 
 // mostStrangers is the group that gives way if there are too many connections in all.
-func (p *Places) mostStrangers() *group {
-	most := p.strangers[0]
-	for _, g := range p.strangers {
-		if g.conns.Len() > most.conns.Len() {
-			most = g
-		}
-	}
-	return most
-}
+func (p *Places) mostStrangers() *group { return slices.MaxFunc(p.strangers, bySize) }
+
+func bySize(a, b *group) int { return a.conns.Len() - b.conns.Len() }
 
 // move puts a connection into a group of strangers, as its newest.
 func (p *Places) move(c *conn, to *group) {
@@ -183,12 +179,7 @@ func (p *Places) surplusClients() (closing []*conn) {
 		p.warned = time.Now()
 		p.Logger.Warn("rejecting new clients: this node has reached the connection limit that its memory and open file limit allow", "connections", p.Clients)
 	}
-	var largest *group
-	for _, g := range p.organisations {
-		if largest == nil || g.conns.Len() > largest.conns.Len() {
-			largest = g
-		}
-	}
+	largest := slices.MaxFunc(slices.Collect(maps.Values(p.organisations)), bySize)
 	return []*conn{largest.conns.Back().Value.(*conn)}
 }
 

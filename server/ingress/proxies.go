@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 )
 
@@ -27,12 +28,7 @@ func ParseProxies(texts []string) (all Proxies, err error) {
 }
 
 func (p Proxies) has(address netip.Addr) bool {
-	for _, network := range p {
-		if network.Contains(address) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(p, func(network netip.Prefix) bool { return network.Contains(address) })
 }
 
 // Origin returns for whom a proxy calls, as the values of X-Forwarded-For say: each proxy adds the address of its own

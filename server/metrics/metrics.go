@@ -2,11 +2,13 @@
 package metrics
 
 import (
+	"cmp"
 	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promauto"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"google.golang.org/grpc/codes"
 
@@ -34,8 +36,8 @@ type Metrics struct {
 	took     *prometheus.HistogramVec
 	checks   *prometheus.HistogramVec
 	compared map[bool]prometheus.Counter // by whether the answers differed
-	commit   prometheus.Histogram
-	apply    prometheus.Histogram
+	commit   prometheus.Observer
+	apply    prometheus.Observer
 	decided  map[decision]decided
 	proxied  *prometheus.CounterVec
 }
@@ -57,38 +59,32 @@ func New(version string) *Metrics {
 	// From 10 µs, which is a check inside the process, to 10 s. Alerts compare with 50 ms and 500 ms: between
 	// buckets, Prometheus would guess. Buckets are only added, since others have alerts and dashboards, too.
 	buckets := []float64{.00001, .00003, .0001, .0003, .001, .003, .01, .03, .05, .1, .3, .5, 1, 3, 10}
-	m := &Metrics{
-		registry: prometheus.NewRegistry(),
-		calls: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "remit_calls_total", Help: "Number of requests, by method and error reason (OK on success).",
-		}, []string{"method", "reason"}),
-		proxied: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "remit_forward_auth_requests_total", Help: "Authorization requests from reverse proxies, by result.",
-		}, []string{"result"}),
-		internal: prometheus.NewCounter(prometheus.CounterOpts{
-			Name: "remit_internal_errors_total", Help: "Number of requests that failed because of a bug in remit. See the log for details.",
-		}),
-		took: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "remit_call_duration_seconds", Help: "Request latency on this node, by method.", Buckets: buckets,
-		}, []string{"method"}),
-		checks: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "remit_check_duration_seconds", Help: "Latency of checks that returned a decision, by result and consistency.", Buckets: buckets,
-		}, []string{"result", "consistency"}),
-		commit: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "remit_raft_commit_duration_seconds", Help: "Time until a change was on the disks of a majority and applied by this node as the leader.",
-			Buckets: buckets,
-		}),
-		apply: prometheus.NewHistogram(prometheus.HistogramOpts{
-			Name: "remit_raft_apply_duration_seconds", Help: "Time that this node took to apply a batch of changes to its state.", Buckets: buckets,
-		}),
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	counters := func(name, help string, labels ...string) *prometheus.CounterVec {
+		return promauto.With(registry).NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels)
 	}
-	build := prometheus.NewGauge(prometheus.GaugeOpts{
+	durations := func(name, help string, labels ...string) *prometheus.HistogramVec {
+		return promauto.With(registry).NewHistogramVec(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}, labels)
+	}
+	m := &Metrics{
+		registry: registry,
+		handler:  &onceASecond{from: promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true})},
+		reasons:  knownReasons(),
+		calls:    counters("remit_calls_total", "Number of requests, by method and error reason (OK on success).", "method", "reason"),
+		proxied:  counters("remit_forward_auth_requests_total", "Authorization requests from reverse proxies, by result.", "result"),
+		internal: counters("remit_internal_errors_total",
+			"Number of requests that failed because of a bug in remit. See the log for details.").WithLabelValues(),
+		took:   durations("remit_call_duration_seconds", "Request latency on this node, by method.", "method"),
+		checks: durations("remit_check_duration_seconds", "Latency of checks that returned a decision, by result and consistency.", "result", "consistency"),
+		commit: durations("remit_raft_commit_duration_seconds",
+			"Time until a change was on the disks of a majority and applied by this node as the leader.").WithLabelValues(),
+		apply: durations("remit_raft_apply_duration_seconds", "Time that this node took to apply a batch of changes to its state.").WithLabelValues(),
+	}
+	promauto.With(registry).NewGauge(prometheus.GaugeOpts{
 		Name: "remit_build_info", Help: "Always 1, labelled with the release version.", ConstLabels: prometheus.Labels{"version": version},
-	})
-	build.Set(1)
-	compared := prometheus.NewCounterVec(prometheus.CounterOpts{
-		Name: "remit_compared_checks_total", Help: "Number of checks that included another system's result, by whether remit agreed.",
-	}, []string{"result"})
+	}).Set(1)
+	compared := counters("remit_compared_checks_total", "Number of checks that included another system's result, by whether remit agreed.", "result")
 	m.compared = map[bool]prometheus.Counter{false: compared.WithLabelValues("same"), true: compared.WithLabelValues("different")}
 	m.decided = map[decision]decided{}
 	for result, passed := range map[string]bool{"allowed": true, "denied": false} {
@@ -100,10 +96,6 @@ func New(version string) *Metrics {
 			}
 		}
 	}
-	m.registry.MustRegister(m.calls, m.internal, m.took, m.checks, compared, m.commit, m.apply, m.proxied, build,
-		collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-	m.handler = &onceASecond{from: promhttp.HandlerFor(m.registry, promhttp.HandlerOpts{DisableCompression: true})}
-	m.reasons = knownReasons()
 	return m
 }
 
@@ -152,13 +144,8 @@ func (m *Metrics) CallEnded(c *server.EndedCall) {
 		}
 		d.checks.Observe(took)
 	}
-	method, why := c.Method, c.Reason
-	if method == "" {
-		method = "unknown"
-	}
-	if why == "" {
-		why = ok
-	} else if !m.reasons[why] {
+	method, why := cmp.Or(c.Method, "unknown"), cmp.Or(c.Reason, ok)
+	if why != ok && !m.reasons[why] {
 		why = "other"
 	}
 	if why == internal {

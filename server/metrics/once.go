@@ -2,6 +2,7 @@ package metrics
 
 import (
 	"bytes"
+	"maps"
 	"net/http"
 	"sync"
 	"time"
@@ -30,9 +31,7 @@ func (p *page) Write(text []byte) (n int, e error) { return p.body.Write(text) }
 
 func (h *onceASecond) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	header, code, body := h.newest(r)
-	for name, values := range header {
-		w.Header()[name] = values
-	}
+	maps.Copy(w.Header(), header)
 	w.WriteHeader(code)
 	_, _ = w.Write(body) // fails if the caller has gone
 }

@@ -24,9 +24,11 @@ func (n *Node) CallEnded(c *server.EndedCall) {
 	}
 }
 
+var verdicts = map[bool]string{true: "allowed", false: "denied"}
+
 func decisionOf(c *server.EndedCall, d *server.Decision) *auditlog.Decision {
 	line := &auditlog.Decision{
-		Time: auditlog.Time(c.Ended), Decision: "denied", Organisation: c.Caller.Organisation.ID.String(), Project: d.ProjectName,
+		Time: auditlog.Time(c.Ended), Decision: verdicts[d.Passed], Organisation: c.Caller.Organisation.ID.String(), Project: d.ProjectName,
 		Groups: d.Groups, Actor: d.Actor, Permissions: d.Permissions, Resources: d.Resources, Cut: d.MoreParents,
 		Consistency: metrics.Consistency(d.Consistency), Revision: d.Revision,
 		KeyID: c.Caller.ID().String(), KeyName: c.Caller.Name(), Address: c.Address(), Request: requestOf(forwardauth.OutcomeOf(c)),
@@ -38,14 +40,8 @@ func decisionOf(c *server.EndedCall, d *server.Decision) *auditlog.Decision {
 	for _, link := range d.Parents {
 		line.Parents = append(line.Parents, auditlog.Link{Resource: link.Child, Parent: link.Parent})
 	}
-	if d.Passed {
-		line.Decision = "allowed"
-	}
 	if d.Expected != nil {
-		line.Expected, line.Mismatch = "denied", d.Differs()
-		if *d.Expected {
-			line.Expected = "allowed"
-		}
+		line.Expected, line.Mismatch = verdicts[*d.Expected], d.Differs()
 	}
 	for _, missing := range d.Missing {
 		line.Missing = append(line.Missing, auditlog.Missing{Resource: missing.ResourceUri, Permissions: missing.MissingPermissions})

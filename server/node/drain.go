@@ -63,7 +63,5 @@ func (n *Node) lastAnswer(w http.ResponseWriter, from ingress.Caller) {
 func (n *Node) stepDown() {
 	ctx, cancel := context.WithTimeout(context.Background(), stepDownTimeout)
 	defer cancel()
-	if err := n.cluster.StepDown(ctx); err != nil {
-		n.logger.Warn("could not transfer leadership before shutdown", "reason", err)
-	}
+	n.warnIf(n.cluster.StepDown(ctx), "could not transfer leadership before shutdown")
 }

@@ -153,12 +153,15 @@ func (n *Node) newHTTPServer() *http.Server {
 			conn.RemoteAddr().(ingress.Caller).Idle(state == http.StateIdle)
 		},
 
-		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return peer.NewContext(ctx, &peer.Peer{Addr: conn.RemoteAddr()})
-		},
+		ConnContext:                  withPeer,
 		DisableGeneralOptionsHandler: true,
 		ErrorLog:                     log.New(httpLog{n.logger}, "", 0),
 	}
+}
+
+// withPeer puts the caller of an HTTP connection into its context, where gRPC would.
+func withPeer(ctx context.Context, conn net.Conn) context.Context {
+	return peer.NewContext(ctx, &peer.Peer{Addr: conn.RemoteAddr()})
 }
 
 // connectionLimits are those of the ports for clients together, and those of strangers at each. They depend on how many

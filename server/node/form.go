@@ -73,8 +73,8 @@ func (n *Node) Form(ctx context.Context) error {
 			ctx, stop = outlive(told, initialiseTimeout)
 			defer stop()
 		}
-		if err := sleep(ctx, pollInterval); err != nil {
-			return fmt.Errorf("wait until the cluster is initialised: %w", err)
+		if !wait.Sleep(ctx, pollInterval) {
+			return fmt.Errorf("wait until the cluster is initialised: %w", ctx.Err())
 		}
 	}
 	if n.bootstrap.drawn != "" && n.HasKey(n.bootstrap.drawn) {
@@ -86,8 +86,8 @@ func (n *Node) Form(ctx context.Context) error {
 		}
 	}
 	for n.server.Load().Ready() != nil {
-		if err := sleep(ctx, pollInterval); err != nil {
-			return fmt.Errorf("wait until the node is ready: %w", err)
+		if !wait.Sleep(ctx, pollInterval) {
+			return fmt.Errorf("wait until the node is ready: %w", ctx.Err())
 		}
 	}
 	n.formed.Store(true)
@@ -171,7 +171,8 @@ func (n *Node) retryLater(ctx context.Context, cause error) error {
 		n.bootstrap.waitsFor = kind
 		n.logger.Warn("the cluster is not initialised yet; retrying", "reason", cause)
 	}
-	return sleep(ctx, retryInterval)
+	wait.Sleep(ctx, retryInterval)
+	return ctx.Err()
 }
 
 // drawFirstCommand makes the first command, and a root key if none was given.
@@ -200,11 +201,4 @@ func (n *Node) drawFirstCommand() error {
 	var err error
 	n.bootstrap.command, err = command.Encode()
 	return err
-}
-
-func sleep(ctx context.Context, d time.Duration) error {
-	if !wait.Sleep(ctx, d) {
-		return ctx.Err()
-	}
-	return nil
 }

@@ -80,17 +80,15 @@ func (n *Node) ready(mayKnow bool) error {
 		return errStarting
 	}
 	err := s.Ready()
-	if err == nil {
+	switch {
+	case err == nil:
 		return nil
-	}
-	if !mayKnow && !n.cluster.HasState() {
-		return errors.New("this node belongs to no cluster yet: see its log for the reason")
-	}
-	if !mayKnow {
-		return err
-	}
-	if !n.cluster.HasState() {
+	case !n.cluster.HasState() && mayKnow:
 		return errors.New("this node belongs to no cluster yet: " + n.cluster.Waiting())
+	case !n.cluster.HasState():
+		return errors.New("this node belongs to no cluster yet: see its log for the reason")
+	case !mayKnow:
+		return err
 	}
 	if why := n.cluster.AwaitsFirst(); why != "" {
 		return errors.New(why)

@@ -1,15 +1,12 @@
 package node
 
 import (
-	"context"
 	"log"
-	"net"
 	"net/http"
 	"time"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/grpc/peer"
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/server/ingress"
@@ -45,10 +42,8 @@ func (n *Node) newMetricsServer() *http.Server {
 			mux.ServeHTTP(w, r)
 		}),
 		MaxHeaderBytes: maxHeaderBytes, ReadTimeout: 10 * time.Second, WriteTimeout: 10 * time.Second,
-		ConnContext: func(ctx context.Context, conn net.Conn) context.Context {
-			return peer.NewContext(ctx, &peer.Peer{Addr: conn.RemoteAddr()})
-		},
-		ErrorLog: log.New(httpLog{n.logger}, "", 0),
+		ConnContext: withPeer,
+		ErrorLog:    log.New(httpLog{n.logger}, "", 0),
 	}
 	s.SetKeepAlivesEnabled(false) // so that nobody sends many requests at a time
 	return s

@@ -166,6 +166,13 @@ func (n *Node) openCluster() (err error) {
 	return err
 }
 
+// warnIf logs an error that the node can live with.
+func (n *Node) warnIf(err error, message string) {
+	if err != nil {
+		n.logger.Warn(message, "reason", err)
+	}
+}
+
 // advertised is how others reach an address that the node listens on, at a port of its own unless that is 0.
 func (n *Node) advertised(l net.Listener, port int) string {
 	address := reachable(l.Addr().String(), n.cfg.AdvertiseAddr, n.cfg.RaftAddr)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/internal/wait"
 )
 
 const (
@@ -102,7 +103,7 @@ func readKeyRequest(path string) (hash [32]byte, err error) {
 // until the context ends.
 func (n *Node) takeKeyRequests(ctx context.Context) {
 	said := map[fsm.ID]string{} // why a request is not taken
-	for sleep(ctx, keyRequestInterval) == nil {
+	for wait.Sleep(ctx, keyRequestInterval) {
 		files, err := os.ReadDir(n.cfg.DataDir)
 		if err != nil {
 			n.logger.Debug("cannot look for key requests in the data directory", "error", err)

@@ -17,9 +17,7 @@ const sessionKeyFile = "session-key"
 // newVerifier returns what reads people's tokens. The node must hold its data folder.
 func (n *Node) newVerifier() *signin.Verifier {
 	key, err := sessionKey(n.cfg.GossipKey, n.cfg.DataDir)
-	if err != nil { // that is no reason to refuse all checks
-		n.logger.Warn("cannot save the session key, so users will have to sign in again after a restart", "reason", err)
-	}
+	n.warnIf(err, "cannot save the session key, so users will have to sign in again after a restart") // no reason to deny all checks
 	return signin.New(signin.Config{PrivateIssuers: n.cfg.PrivateIssuers, RootCAs: n.cfg.IssuerCAs, Proxy: n.cfg.IssuerProxy, SessionKey: key})
 }
 

@@ -82,42 +82,41 @@ func (n *Node) serveHTTP() {
 		"http": ingress.NewListener(s.httpListener, httpLimits, places), "grpc": ingress.NewListener(s.grpcListener, grpcLimits, places),
 	}
 	s.http = n.newHTTPServer()
-	listener := rest.Listener(n.encrypted(s.clients["http"]), s.http)
+	s.run("HTTP", s.http.Serve, rest.Listener(n.encrypted(s.clients["http"]), s.http))
+}
+
+// run serves a listener in the background, and reports if that ends with an error.
+func (s *servers) run(name string, serve func(net.Listener) error, listener net.Listener) {
 	s.running.Go(func() {
-		if err := s.http.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-			s.failed <- fmt.Errorf("serve HTTP: %w", err)
+		if err := serve(listener); err != nil && !errors.Is(err, http.ErrServerClosed) {
+			s.failed <- fmt.Errorf("serve %s: %w", name, err)
 		}
 	})
 }
 
 // A lateHandler lets requests wait until it has a handler for them.
 type lateHandler struct {
-	once    sync.Once
-	open    chan struct{}
-	isOpen  atomic.Bool
-	handler http.Handler
+	open    chan struct{} // closed once handler is set
+	handler atomic.Pointer[http.Handler]
 }
 
 // set gives it the handler, unless it has one.
 func (l *lateHandler) set(handler http.Handler) {
-	l.once.Do(func() {
-		l.handler = handler
-		l.isOpen.Store(true)
+	if l.handler.CompareAndSwap(nil, &handler) {
 		close(l.open)
-	})
+	}
 }
 
 func (l *lateHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if l.isOpen.Load() { // the select would allocate a channel, and lock one that all requests share
-		l.handler.ServeHTTP(w, r)
-		return
+	if l.handler.Load() == nil { // the select would allocate a channel, and lock one that all requests share
+		select {
+		case <-l.open:
+		case <-r.Context().Done(): // a client that has only half-closed its connection still reads, and must not get 200
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 	}
-	select {
-	case <-l.open:
-		l.handler.ServeHTTP(w, r)
-	case <-r.Context().Done(): // a client that has only half-closed its connection still reads, and must not get 200
-		w.WriteHeader(http.StatusServiceUnavailable)
-	}
+	(*l.handler.Load()).ServeHTTP(w, r)
 }
 
 // serve starts to answer calls.
@@ -126,19 +125,10 @@ func (n *Node) serve(api *server.Server) {
 	s.grpc = n.newClientServer(api)
 	s.nodes, s.nodesListener = newNodeServer(api), n.cluster.APIListener()
 	n.calls.set(n.httpHandler(api))
-	s.running.Go(func() {
-		if err := s.grpc.Serve(s.clients["grpc"]); err != nil {
-			s.failed <- fmt.Errorf("serve gRPC: %w", err)
-		}
-	})
+	s.run("gRPC", s.grpc.Serve, s.clients["grpc"])
 	if s.metricsListener != nil {
 		s.metrics = n.newMetricsServer()
-		listener := n.encrypted(ingress.NewListener(s.metricsListener, metricsLimits, s.places))
-		s.running.Go(func() {
-			if err := s.metrics.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
-				s.failed <- fmt.Errorf("serve metrics: %w", err)
-			}
-		})
+		s.run("metrics", s.metrics.Serve, n.encrypted(ingress.NewListener(s.metricsListener, metricsLimits, s.places)))
 	}
 	s.running.Go(func() { _ = s.nodes.Serve(s.nodesListener) }) // ends with the node
 }

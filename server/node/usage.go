@@ -19,26 +19,16 @@ func (n *Node) comparisonsFile() string { return filepath.Join(n.cfg.DataDir, "c
 // loadUsage reads what the node has written. The file of comparisons then says that the node runs: if it still says so
 // when the next one starts, the last comparisons are lost.
 func (n *Node) loadUsage(s *server.Server) {
-	if err := s.LoadUsage(n.usageFile()); err != nil {
-		n.logger.Warn("cannot load the saved usage stats, so they are lost", "reason", err)
-	}
-	if err := s.LoadComparisons(n.comparisonsFile()); err != nil {
-		n.logger.Warn("cannot load the saved check comparisons, so they are lost", "reason", err)
-	}
-	if err := s.SaveComparisons(n.comparisonsFile(), false); err != nil {
-		n.logger.Warn("cannot save the check comparisons", "reason", err)
-	}
+	n.warnIf(s.LoadUsage(n.usageFile()), "cannot load the saved usage stats, so they are lost")
+	n.warnIf(s.LoadComparisons(n.comparisonsFile()), "cannot load the saved check comparisons, so they are lost")
+	n.warnIf(s.SaveComparisons(n.comparisonsFile(), false), "cannot save the check comparisons")
 }
 
 // keepUsage writes what the node has counted, now and then and when it ends.
 func (n *Node) keepUsage(ctx context.Context) {
 	for ended := false; !ended; {
 		ended = !wait.Sleep(ctx, usageInterval)
-		if err := n.server.Load().SaveUsage(n.usageFile()); err != nil {
-			n.logger.Warn("cannot save the usage stats", "reason", err)
-		}
-		if err := n.server.Load().SaveComparisons(n.comparisonsFile(), ended); err != nil {
-			n.logger.Warn("cannot save the check comparisons", "reason", err)
-		}
+		n.warnIf(n.server.Load().SaveUsage(n.usageFile()), "cannot save the usage stats")
+		n.warnIf(n.server.Load().SaveComparisons(n.comparisonsFile(), ended), "cannot save the check comparisons")
 	}
 }

@@ -59,9 +59,8 @@ func (s Seed) Part(place int) Seed {
 
 // NewID draws an id.
 func NewID() fsm.ID {
-	var b [16]byte
-	rand.Read(b[:]) // never fails
-	return idOf(b[:])
+	random := New()
+	return idOf(random[:])
 }
 
 // idOf makes a UUID of version 4.
@@ -72,11 +71,7 @@ func idOf(random []byte) fsm.ID {
 }
 
 // NewSecret draws the secret of a key, 256 bits, and hashes it as keys are kept.
-func NewSecret() (secret string, hash [32]byte) {
-	var b [32]byte
-	rand.Read(b[:]) // never fails
-	return secretOf(b)
-}
+func NewSecret() (secret string, hash [32]byte) { return secretOf(New()) }
 
 func secretOf(random [32]byte) (secret string, hash [32]byte) {
 	secret = KeyPrefix + base64.RawURLEncoding.EncodeToString(random[:])

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/remit-io/remit/fsm"
 )
@@ -118,11 +117,7 @@ func (c claims) name(p *fsm.Provider) string {
 		name, _ := c.find(claim).(string)
 		name = strings.Join(strings.Fields(strings.Map(visible, name)), " ")
 		if len(name) > fsm.MaxNameBytes {
-			end := fsm.MaxNameBytes
-			for !utf8.RuneStart(name[end]) {
-				end--
-			}
-			name = strings.Clone(name[:end])
+			name = strings.Clone(strings.ToValidUTF8(name[:fsm.MaxNameBytes], "")) // the cut can be inside a character
 		}
 		if fsm.ValidateKeyName(name, fsm.MaxLevel) == nil {
 			return name

@@ -117,18 +117,13 @@ func explain(err error) error {
 			return own
 		}
 	}
-	var (
-		large       *http.MaxBytesError
-		name        *net.DNSError
-		certificate *tls.CertificateVerificationError
-		network     net.Error
-	)
+	var network net.Error
 	switch {
-	case errors.As(err, &large):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return fmt.Errorf("the response exceeds %d bytes", maxAnswerBytes)
-	case errors.As(err, &name):
+	case errors.As(err, new(*net.DNSError)):
 		return errors.New("the node cannot resolve the host name")
-	case errors.As(err, &certificate):
+	case errors.As(err, new(*tls.CertificateVerificationError)):
 		return errors.New("the TLS certificate has expired, does not match the host name, or has an untrusted CA: an operator can add a CA with --issuer-ca")
 	case errors.Is(err, context.Canceled):
 		return errClosed

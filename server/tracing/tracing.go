@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -143,8 +145,8 @@ func (t *Tracer) Begin(ctx context.Context, method string) context.Context {
 // End ends the span of a call. code is a gRPC status code as Go names it, and reason is empty if the call did not fail.
 func (t *Tracer) End(ctx context.Context, code, reason string, fault bool) {
 	span := trace.SpanFromContext(ctx)
+	defer span.End()
 	if !span.IsRecording() {
-		span.End()
 		return
 	}
 	status := cmp.Or(statusNames[code], "UNKNOWN")
@@ -156,7 +158,6 @@ func (t *Tracer) End(ctx context.Context, code, reason string, fault bool) {
 		span.SetAttributes(semconv.ErrorTypeKey.String(status))
 		span.SetStatus(codes.Error, "")
 	}
-	span.End()
 }
 
 // Carry puts the span into the metadata of a call that another node gets.
@@ -179,10 +180,4 @@ func (c carrier) Get(name string) string { return strings.Join(metadata.MD(c).Ge
 
 func (c carrier) Set(name, value string) { metadata.MD(c).Set(name, value) }
 
-func (c carrier) Keys() []string {
-	names := make([]string, 0, len(c))
-	for name := range c {
-		names = append(names, name)
-	}
-	return names
-}
+func (c carrier) Keys() []string { return slices.Collect(maps.Keys(c)) }

@@ -2,6 +2,7 @@ package usage
 
 import (
 	"encoding/binary"
+	"maps"
 	"math/bits"
 	"sync"
 	"sync/atomic"
@@ -87,11 +88,7 @@ func (g *grants) forget(since int32) {
 	for i := range g.shards {
 		s := &g.shards[i]
 		s.mu.Lock()
-		for key, a := range s.days {
-			if a.last() < since {
-				delete(s.days, key)
-			}
-		}
+		maps.DeleteFunc(s.days, func(_ uint64, a activity) bool { return a.last() < since })
 		s.mu.Unlock()
 	}
 }
