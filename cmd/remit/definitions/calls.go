@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
@@ -28,21 +29,28 @@ func firstCall(changes []*changesv1.Change) []*changesv1.Change {
 	return changes
 }
 
-// parts returns the changes of each call that applies a plan.
+// parts returns the changes of each call that applies a plan. If it takes several, they are in an order that is safe to interrupt.
 func (p *plan) parts() (all [][]*changesv1.Change) {
-	left := p.changes
-	if p.staged != nil {
-		left = p.staged
+	if calls(p.changes) == 1 {
+		return [][]*changesv1.Change{p.changes}
 	}
-	for len(left) > 0 {
-		part := firstCall(left)
-		if p.staged != nil {
-			part = withFewDefinitions(part)
-		}
-		if i := slices.IndexFunc(part, p.isMove); i > 0 && len(part) < len(left) && p.isMove(left[len(part)]) {
-			part = part[:i] // so that the moves are atomic, if one call has room for them
-		}
-		all, left = append(all, part), left[len(part):]
+	o := p.comparison.Order(p.differences)
+	if len(o.Replacements) == 0 {
+		return inCalls(p.changes[:p.strays], o.All())
+	}
+	// The replacements start a call, so that they are atomic if it has room for them.
+	return append(inCalls(p.changes[:p.strays], slices.Concat(o.Restrictions, o.NewRoles)), inCalls(nil, slices.Concat(o.Replacements, o.Additions, o.Labels))...)
+}
+
+// inCalls splits some first changes, and those of ordered differences, into calls.
+func inCalls(first []*changesv1.Change, ordered []*planner.Difference) (all [][]*changesv1.Change) {
+	changes, sources := planner.Changes(ordered, limits)
+	changes = slices.Concat(first, changes)
+	for done := 0; done < len(changes); {
+		n := planner.Cut(len(withFewDefinitions(firstCall(changes[done:]))), len(changes)-done, func(i int) bool {
+			return done+i >= len(first) && sources[done+i-len(first)].Joined
+		})
+		all, done = append(all, changes[done:done+n]), done+n
 	}
 	return all
 }

@@ -10,26 +10,20 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
 
 // deletions are what the changes of a plan delete.
 type deletions struct {
-	permissions, roles, groups  map[string]bool
-	opened, links, displayNames int
+	permissions, roles, groups map[string]bool
 	// stored has the grants and memberships that the changes name: true if they are gone in the end.
-	stored map[stored]bool
-	// grants and memberships count those that are gone in the end, also with a deleted role, permission or group.
-	grants, memberships int
+	stored map[planner.Record]bool
+	// count has the other kinds. It includes the grants and memberships that go with a deleted role, permission or group.
+	count map[planner.Kind]int
 	// isPartial is whether counting stopped early, with more than enough.
 	isPartial bool
-}
-
-// stored is one role or permission of a grant or, without a right, a membership in the group that stands in place of the resource.
-type stored struct {
-	grantKey
-	rightKey
 }
 
 // limitDeletions fails if a plan deletes more than most things. It counts from the changes, so it works for saved plans too.
@@ -43,8 +37,9 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 		count int
 		name  string
 	}{
-		{d.grants, "grant"}, {d.memberships, "membership"}, {len(d.roles), "role"}, {len(d.groups), "group"}, {len(d.permissions), "permission"},
-		{d.opened, "closed mark"}, {d.links, "link"}, {d.displayNames, "display name"},
+		{d.count[planner.Grant], "grant"}, {d.count[planner.Membership], "membership"},
+		{len(d.roles), "role"}, {len(d.groups), "group"}, {len(d.permissions), "permission"},
+		{d.count[planner.Closed], "closed mark"}, {d.count[planner.Link], "link"}, {d.count[planner.DisplayName], "display name"},
 	} {
 		if kind.count > 0 {
 			kinds = append(kinds, cli.Count(kind.count, kind.name))
@@ -65,12 +60,18 @@ func (p *plan) limitDeletions(l looker, most uint) error {
 }
 
 func (d *deletions) total() int {
-	return d.grants + d.memberships + len(d.roles) + len(d.groups) + len(d.permissions) + d.opened + d.links + d.displayNames
+	total := len(d.roles) + len(d.groups) + len(d.permissions)
+	for _, n := range d.count {
+		total += n
+	}
+	return total
 }
 
 // deletionsOf counts what changes name. Its roles are ids. An expiry that comes sooner deletes nothing yet.
 func deletionsOf(changes []*changesv1.Change) *deletions {
-	d := &deletions{permissions: map[string]bool{}, roles: map[string]bool{}, groups: map[string]bool{}, stored: map[stored]bool{}}
+	d := &deletions{
+		permissions: map[string]bool{}, roles: map[string]bool{}, groups: map[string]bool{}, stored: map[planner.Record]bool{}, count: map[planner.Kind]int{},
+	}
 	type grantOrRevoke interface {
 		GetUserId() string
 		GetEveryone() bool
@@ -79,9 +80,9 @@ func deletionsOf(changes []*changesv1.Change) *deletions {
 		GetRoles() []string
 	}
 	note := func(g grantOrRevoke, isGone bool) {
-		key := grantKey{cli.HolderOf(&changesv1.Row{PrincipalId: g.GetUserId(), Everyone: g.GetEveryone()}), g.GetResourceUri()}
-		for _, right := range rightsOf(g.GetPermissions(), g.GetRoles()) {
-			d.stored[stored{key, right}] = isGone
+		holder := cli.HolderOf(&changesv1.Row{PrincipalId: g.GetUserId(), Everyone: g.GetEveryone()})
+		for r := range planner.Grants(holder, g.GetResourceUri(), g.GetPermissions(), g.GetRoles()) {
+			d.stored[r] = isGone
 		}
 	}
 	for _, c := range changes {
@@ -95,7 +96,7 @@ func deletionsOf(changes []*changesv1.Change) *deletions {
 		case *changesv1.Change_RemoveMembers:
 			for _, member := range change.RemoveMembers.GetMembers() {
 				if c.Until == nil {
-					d.stored[stored{grantKey: grantKey{member, change.RemoveMembers.GetName()}}] = true
+					d.stored[membership(change.RemoveMembers.GetName(), member)] = true
 				}
 			}
 		case *changesv1.Change_DeletePermission:
@@ -105,59 +106,39 @@ func deletionsOf(changes []*changesv1.Change) *deletions {
 		case *changesv1.Change_DeleteGroup:
 			d.groups[change.DeleteGroup.GetName()] = true
 		case *changesv1.Change_OpenResource:
-			d.opened++
+			d.count[planner.Closed]++
 		case *changesv1.Change_UnlinkResource:
-			d.links++
+			d.count[planner.Link]++
 		case *changesv1.Change_SetDisplayName:
 			if change.SetDisplayName.GetDisplayName() == "" {
-				d.displayNames++
+				d.count[planner.DisplayName]++
 			}
 		}
 	}
-	for what, isGone := range d.stored {
-		switch {
-		case isGone && what.name == "":
-			d.memberships++
-		case isGone:
-			d.grants++
+	for r, isGone := range d.stored {
+		if isGone {
+			d.count[r.Kind]++
 		}
 	}
 	return d
-}
-
-func rightsOf(permissions, roles []string) (all []rightKey) {
-	for _, permission := range permissions {
-		all = append(all, rightKey{permission, false})
-	}
-	for _, role := range roles {
-		all = append(all, rightKey{role, true})
-	}
-	return all
 }
 
 // addDependents counts the grants and memberships that deleted roles, permissions and groups take with them. In a large project, it
 // stops once there are more deletions than most.
 func (d *deletions) addDependents(l looker, most uint) error {
 	spans, err := d.spans(l)
-	seen, pages := map[stored]bool{}, 0
-	count := func(what stored, into *int) {
-		if !seen[what] {
-			seen[what] = true
-			*into++
-		}
-	}
+	pages := 0
 	take := func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 		for _, row := range answer.GetRows() {
-			holder := cli.HolderOf(row)
-			if what := (stored{grantKey: grantKey{holder, row.GetGroup()}}); what.resource != "" && (d.groups[what.resource] || d.groups[holder]) && !d.stored[what] {
-				count(what, &d.memberships)
-			}
-			for _, right := range rightsOf(row.GetPermissions(), row.GetRoles()) {
-				what := stored{grantKey{holder, row.GetResourceUri()}, right}
-				isGone, isNamed := d.stored[what]
-				isDeleted := right.isRole && d.roles[l.roles[right.name].GetId()] || !right.isRole && d.permissions[right.name]
-				if !isGone && (isDeleted || d.groups[holder] && !isNamed) {
-					count(what, &d.grants)
+			for r := range planner.RecordsOf(row) {
+				isGone, isNamed := d.stored[r]
+				isDeleted := r.IsRole && d.roles[l.roles[r.Name].GetId()] || !r.IsRole && d.permissions[r.Name]
+				if r.Kind == planner.Membership {
+					isDeleted = d.groups[r.Name]
+				}
+				if !isGone && (isDeleted || d.groups[r.Principal] && !isNamed) {
+					d.stored[r] = true // a page can come twice
+					d.count[r.Kind]++
 				}
 			}
 		}

@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v4"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -65,21 +65,16 @@ func (f *file) openDoubts(now *project) (open mistakes) {
 	}
 	for group := range now.groups {
 		has[group], has[strings.TrimPrefix(group, fsm.GroupPrefix)] = true, true
-		for member := range now.members[group] {
-			has[member] = true
+	}
+	for r := range now.Records {
+		if has[r.Principal], has[r.Resource] = true, true; r.Kind == planner.Link {
+			has[r.Name] = true
 		}
 	}
-	for key := range now.grants {
-		has[key.principal], has[key.resource] = true, true
-	}
-	for child, parents := range now.parents {
-		has[child] = true
-		maps.Copy(has, setOf(parents))
-	}
-	for uri := range now.displayNames {
+	for uri := range now.Names {
 		has[uri] = true
 	}
-	maps.Copy(has, now.closed)
+	delete(has, "")
 	for _, d := range f.doubts {
 		if has[d.about] == d.changes && !open.has(d.at) {
 			open = append(open, d.mistake)

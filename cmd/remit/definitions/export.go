@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -62,7 +63,7 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 		e.displayNames = append(e.displayNames, displayName{name{text: r.ResourceUri}, r.DisplayName})
 	}
 	for _, row := range page.GetRows() {
-		until, holder := endOf(row.Until), cli.HolderOf(row)
+		until, holder := planner.ExpiryOf(row.Until).Time(), cli.HolderOf(row)
 		if row.Group != "" {
 			e.members[row.Group] = append(e.members[row.Group], member{name{text: row.PrincipalId}, until})
 			continue
@@ -134,38 +135,37 @@ func (r right) compare(other right) int {
 
 // keepWhatIsUsed drops the definitions that the file does not own, and that nothing in it needs.
 func (e *Export) keepWhatIsUsed() {
-	permissions, roles, groups := map[string]bool{}, map[string]bool{}, map[string]bool{}
-	includes, members := map[string][]name{}, map[string][]name{}
-	for _, r := range e.roles {
-		includes[r.text] = r.includes
-	}
-	for _, g := range e.groups {
-		for _, m := range g.members {
-			members[g.text] = append(members[g.text], m.name)
-		}
-	}
+	var usedRoles, usedGroups []string
+	permissions := map[string]bool{}
 	for _, r := range e.roles {
 		if r.scope != "" && e.owns(r.scope) {
-			follow(r.name, includes, roles)
+			usedRoles = append(usedRoles, r.text)
 		}
 	}
 	for _, g := range e.groups {
 		if g.scope != "" && e.owns(g.scope) {
-			follow(g.name, members, groups)
+			usedGroups = append(usedGroups, g.text)
 		}
 	}
 	for _, g := range e.grants {
-		follow(g.principal, members, groups)
+		usedGroups = append(usedGroups, g.principal.text)
 		for _, r := range g.rights {
 			if r.isRole {
-				follow(r.name, includes, roles)
+				usedRoles = append(usedRoles, r.text)
 			} else {
 				permissions[r.text] = true
 			}
 		}
 	}
-	e.roles = slices.DeleteFunc(e.roles, func(r role) bool { return !roles[r.text] })
-	e.groups = slices.DeleteFunc(e.groups, func(g group) bool { return !groups[g.text] })
+	roles := planner.SetOf(e.roleDefinitions().IncludedFirst(usedRoles))
+	groups := planner.SetOf(planner.PostOrder(usedGroups, func(group string) (members []string) {
+		for _, m := range e.members[group] {
+			members = append(members, m.text)
+		}
+		return members
+	}))
+	e.roles = slices.DeleteFunc(e.roles, func(r role) bool { return !roles.Has(r.text) })
+	e.groups = slices.DeleteFunc(e.groups, func(g group) bool { return !groups.Has(g.text) })
 	for _, r := range e.roles {
 		for _, p := range r.permissions {
 			permissions[p.text] = true
@@ -174,32 +174,17 @@ func (e *Export) keepWhatIsUsed() {
 	e.permissions = slices.DeleteFunc(e.permissions, func(p permission) bool { return !permissions[p.text] })
 }
 
-// follow notes a name, and all to which it leads.
-func follow(from name, leads map[string][]name, seen map[string]bool) {
-	if !seen[from.text] {
-		seen[from.text] = true
-		for _, next := range leads[from.text] {
-			follow(next, leads, seen)
-		}
-	}
-}
-
 // leaveOutInherited leaves out the permissions that roles also have from those that they include: a role that is made with both has
 // them from these alone.
 func (e *Export) leaveOutInherited() (notes []string) {
-	contents, isConditional := roleContents{}, map[string]bool{}
-	for _, r := range e.roles {
-		contents[r.text] = roleContent{setOfNames(r.permissions), setOfNames(r.includes)}
-		isConditional[r.text] = len(r.conditions) > 0
-	}
-	inheritedBy := contents.inheritance(isConditional)
+	inheritedBy := e.roleDefinitions().Inherited(e.roleNames())
 	for i, r := range e.roles {
-		inherited := inheritedBy(r.text)
+		inherited := inheritedBy[r.text]
 		e.roles[i].permissions = slices.DeleteFunc(r.permissions, func(p name) bool {
-			if inherited[p.text] {
+			if inherited.Has(p.text) {
 				notes = append(notes, fmt.Sprintf("role %s has %s both directly and through an included role: the file keeps only the latter", cli.Name(r.text), cli.Name(p.text)))
 			}
-			return inherited[p.text]
+			return inherited.Has(p.text)
 		})
 	}
 	return notes

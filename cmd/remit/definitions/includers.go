@@ -6,12 +6,14 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
 // includerNotes says which roles outside the file change with the roles that a plan edits or deletes. Every tenant can have some, so it
 // reads a sample, and says so if that was not all.
 func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
-	changed := slices.Concat(p.deleted, p.edited)
+	deleted := planner.SetOf(p.roles(planner.Remove))
+	changed := slices.Concat(deleted, p.roles(planner.Update))
 	if len(changed) == 0 {
 		return nil, nil
 	}
@@ -25,11 +27,11 @@ func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
 		}
 	}
 	_, defined, _ := f.defined()
-	deleted, includers := setOf(p.deleted), map[string][]name{}
+	includers := map[string][]string{}
 	for text, r := range l.roles {
 		for _, included := range r.GetIncludedRoles().GetRoles() {
-			if !deleted[text] || deleted[included] {
-				includers[included] = append(includers[included], name{text: text})
+			if !deleted.Has(text) || deleted.Has(included) {
+				includers[included] = append(includers[included], text)
 			}
 		}
 	}
@@ -37,15 +39,10 @@ func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
 		if len(notes) == maxShown {
 			return append(notes, fmt.Sprintf("only the first %d such roles are shown", maxShown)), nil
 		}
-		others := map[string]bool{}
-		follow(name{text: role}, includers, others)
-		for other := range others {
-			if defined[other] || deleted[other] {
-				delete(others, other)
-			}
-		}
+		others := planner.PostOrder([]string{role}, func(role string) []string { return includers[role] })
+		others = slices.DeleteFunc(others, func(other string) bool { return defined[other] || deleted.Has(other) })
 		fate := "the change applies to them too"
-		if deleted[role] {
+		if deleted.Has(role) {
 			fate = "they lose the permissions that they have only through it"
 		}
 		count, hasAll := cli.Count(len(others), "role"), isComplete[l.roles[role].GetScope()]
@@ -53,7 +50,7 @@ func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
 			count = "at least " + count
 		}
 		if len(others) > 0 {
-			notes = append(notes, fmt.Sprintf("role %s is included by %s outside the file, such as %s: %s", cli.Name(role), count, cli.Name(firstKey(others)), fate))
+			notes = append(notes, fmt.Sprintf("role %s is included by %s outside the file, such as %s: %s", cli.Name(role), count, cli.Name(slices.Min(others)), fate))
 		} else if !hasAll {
 			notes = append(notes, fmt.Sprintf("role %s may be included by roles that were not read: if so, %s", cli.Name(role), fate))
 		}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/zanzibar"
 )
 
@@ -97,9 +98,10 @@ func TestLinkStagesAllowNoMoreThanTheEnds_Long(t *testing.T) {
 
 func TestMoveIsNotSplitBetweenCalls(t *testing.T) {
 	f, _ := read("f", []byte("owns: /\nlinks: {/moved: /new}"))
-	now := &project{parents: map[string][]string{"/moved": {"/old"}}}
+	now := &project{State: planner.NewState()}
+	now.Put(link("/moved", "/old"), nil)
 	for i := range maxChanges - 1 {
-		now.parents[fmt.Sprint("/", i)] = []string{"/old"}
+		now.Put(link(fmt.Sprint("/", i), "/old"), nil)
 	}
 	parts := newPlan(f, now, true, time.Now()).parts()
 	if last := parts[len(parts)-1]; len(last) != 2 || last[0].GetUnlinkResource().GetResourceUri() != "/moved" {

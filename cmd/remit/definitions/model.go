@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/server/seed"
 )
@@ -334,31 +335,46 @@ func textsOf(names []name) (texts []string) {
 	return texts
 }
 
-// rolesInOrder returns the roles, each behind those that it includes.
+func setOfNames(names []name) map[string]bool {
+	set := make(map[string]bool, len(names))
+	for _, n := range names {
+		set[n.text] = true
+	}
+	return set
+}
+
+func sorted(set map[string]bool) []string { return slices.Sorted(maps.Keys(set)) }
+
+func (f *file) roleNames() (all []string) {
+	for _, r := range f.roles {
+		all = append(all, r.text)
+	}
+	return all
+}
+
+func (f *file) roleDefinitions() planner.Roles {
+	all := map[string]*planner.Definition{}
+	for _, r := range f.roles {
+		all[r.text] = r.definition()
+	}
+	return func(name string) *planner.Definition { return all[name] }
+}
+
+// rolesInOrder returns the roles, each after those that it includes.
 func (f *file) rolesInOrder(wrong *mistakes) (all []role) {
-	const begun, done = 1, 2
-	byName, state := map[string]role{}, map[string]int{}
+	byName, isDone := map[string]role{}, map[string]bool{}
 	for _, r := range f.roles {
 		byName[r.text] = r
 	}
-	var add func(r role)
-	add = func(r role) {
-		state[r.text] = begun
+	for _, text := range planner.PostOrder(f.roleNames(), func(role string) []string { return textsOf(byName[role].includes) }) {
+		r, isHere := byName[text]
 		for _, included := range r.includes {
-			switch next, isHere := byName[included.text]; {
-			case !isHere || state[included.text] == done:
-			case state[included.text] == begun:
+			if !isDone[included.text] {
 				wrong.add(included.at, "%s and %s include each other: remove one of the inclusions", cli.Name(r.text), cli.Name(included.text))
-			default:
-				add(next)
 			}
 		}
-		state[r.text] = done
-		all = append(all, r)
-	}
-	for _, r := range f.roles {
-		if state[r.text] == 0 {
-			add(r)
+		if isDone[text] = true; isHere {
+			all = append(all, r)
 		}
 	}
 	return all

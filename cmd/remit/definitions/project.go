@@ -5,8 +5,6 @@ import (
 	"context"
 	"math"
 	"slices"
-	"strings"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
@@ -15,6 +13,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -31,29 +30,14 @@ type project struct {
 	permissions map[string]*permissionsv1.Permission
 	roles       map[string]*permissionsv1.Role
 	groups      map[string]*accessv1.Group
-	members     map[string]map[string]time.Time // by group; zero if it does not end
-	grants      map[grantKey]map[rightKey]time.Time
-	closed      map[string]bool // of those that the file owns
-	// parents and displayNames are by resource, likewise.
-	parents      map[string][]string
-	displayNames map[string]string
+	// State has the memberships that were read, and the grants, closed resources, links and display names that the file owns.
+	planner.State
 	// mayHaveLinks is whether an export of grants said that it omits links or display names.
 	mayHaveLinks bool
 	// leftScoped is a role or group in a scope that the file owns, if the file has no scopes.
 	leftScoped string
-	// strays has all grants of each stray group, also those that the file does not own. See file.strayGroups.
-	strays map[string]map[grantKey]map[rightKey]time.Time
-}
-
-type grantKey struct{ principal, resource string }
-
-func (k grantKey) compare(other grantKey) int {
-	return cmp.Or(strings.Compare(k.resource, other.resource), strings.Compare(k.principal, other.principal))
-}
-
-type rightKey struct {
-	name   string
-	isRole bool
+	// strays has the members and all grants of each stray group, also those that the file does not own. See file.strayGroups.
+	strays map[string]planner.State
 }
 
 // A looker asks a node for a project.
@@ -72,8 +56,7 @@ func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) 
 	permissions, access := permissionsv1.NewPermissionsServiceClient(node), accessv1.NewAccessServiceClient(node)
 	return looker{ctx, permissions, access, changesv1.NewChangesServiceClient(node), name, names, &project{
 		permissions: names.Permissions.Known, roles: names.Roles.Known, groups: names.Groups.Known,
-		members: map[string]map[string]time.Time{}, grants: map[grantKey]map[rightKey]time.Time{}, closed: map[string]bool{},
-		strays: map[string]map[grantKey]map[rightKey]time.Time{}, parents: map[string][]string{}, displayNames: map[string]string{},
+		State: planner.NewState(), strays: map[string]planner.State{},
 	}}
 }
 
@@ -143,25 +126,25 @@ func (l looker) lookAtMembers(f *file) error {
 		}
 	}
 	for _, group := range groups {
-		if err := l.lookAtGroup(group); err != nil {
+		if err := l.lookAtGroup(group, l.State); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (l looker) lookAtGroup(group string) error {
+func (l looker) lookAtGroup(group string, into planner.State) error {
 	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
-		return l.pageOfMembers(group, page)
+		return l.pageOfMembers(group, page, into)
 	})
 }
 
-func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
+func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest, into planner.State) (*paginationv1.PaginationResponse, error) {
 	answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
 		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.freshness(), Token: l.token,
 	})
 	for _, m := range answer.GetMembers() {
-		l.membersOf(group)[m.GetPrincipalId()] = endOf(m.GetUntil())
+		into.Add(membership(group, m.GetPrincipalId()), planner.Value{Until: planner.ExpiryOf(m.GetUntil())})
 	}
 	return answer.GetPagination(), err
 }
@@ -169,25 +152,15 @@ func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest
 // lookAtStrays reads the members and the grants of the stray groups.
 func (l looker) lookAtStrays(f *file) error {
 	for _, group := range f.strayGroups(l.project) {
-		grants := map[grantKey]map[rightKey]time.Time{}
-		l.strays[group] = grants
-		err := l.eachAssignment(group, "", func(resource string, rights map[rightKey]time.Time) { grants[grantKey{group, resource}] = rights })
-		if err != nil {
+		l.strays[group] = planner.NewState()
+		if err := l.eachAssignment(group, "", l.strays[group].Add); err != nil {
 			return err
 		}
-		if err := l.lookAtGroup(group); err != nil {
+		if err := l.lookAtGroup(group, l.strays[group]); err != nil {
 			return err
 		}
 	}
 	return nil
-}
-
-// endOf is when something ends; zero if it does not. In a file, the year 9999 says that too, so it must not make a difference.
-func endOf(until *timestamppb.Timestamp) time.Time {
-	if until == nil || until.AsTime().Year() == 9999 {
-		return time.Time{}
-	}
-	return until.AsTime()
 }
 
 // few is up to how many principals or groups it is quicker to ask for the grants or members of each than for all that there are.
@@ -210,9 +183,10 @@ func (f *file) principals() map[string]bool {
 
 // lookAtPrincipals reads what each principal of a file has in the spans where the file grants to it.
 func (l looker) lookAtPrincipals(f *file, spans []span) error {
-	pairs := map[grantKey]bool{}
+	type pair struct{ principal, top string }
+	pairs := map[pair]bool{}
 	for _, g := range f.grants {
-		pairs[grantKey{g.principal.text, spanOf(g.resource.text, spans).top}] = true
+		pairs[pair{g.principal.text, spanOf(g.resource.text, spans).top}] = true
 	}
 	if len(pairs) > few {
 		if err := l.lookBelow(f, spans); !api.IsDenied(err) {
@@ -220,9 +194,9 @@ func (l looker) lookAtPrincipals(f *file, spans []span) error {
 		}
 	}
 	for pair := range pairs {
-		err := l.eachAssignment(pair.principal, pair.resource, func(resource string, rights map[rightKey]time.Time) {
-			if f.owns(resource) {
-				l.grants[grantKey{pair.principal, resource}] = rights
+		err := l.eachAssignment(pair.principal, pair.top, func(r planner.Record, v planner.Value) {
+			if f.owns(r.Resource) {
+				l.Add(r, v)
 			}
 		})
 		if api.IsDenied(err) { // a tenant's key may read the grants on its resources instead
@@ -282,14 +256,8 @@ func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComple
 	return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 		l.mayHaveLinks = l.mayHaveLinks || answer.GetOmitsLinks()
 		for _, row := range answer.GetRows() {
-			switch isDone = s.isPast(row.GetResourceUri()); {
-			case row.GetGroup() != "":
-				l.membersOf(row.GetGroup())[row.GetPrincipalId()] = endOf(row.GetUntil())
-			case f.owns(row.GetResourceUri()):
-				held := l.held(cli.HolderOf(row), row.GetResourceUri())
-				for _, right := range rightsOf(row.GetPermissions(), row.GetRoles()) {
-					held[right] = endOf(row.GetUntil())
-				}
+			if isDone = s.isPast(row.GetResourceUri()); row.GetGroup() != "" || f.owns(row.GetResourceUri()) {
+				l.AddRow(row)
 			}
 		}
 		if !isDone || answer.GetPagination().GetNextCursor() == "" {
@@ -315,7 +283,7 @@ func (l looker) lookAtClosed(f *file, spans []span) error {
 		return l.export(request, pages, func(answer *changesv1.ExportResponse) (isDone bool, err error) {
 			for _, uri := range answer.GetDefinitions().GetClosedResources() {
 				if isDone = s.isPast(uri); f.owns(uri) {
-					l.closed[uri] = true
+					l.Put(closedMark(uri), nil)
 				}
 			}
 			return isDone || len(answer.GetRows()) > 0, nil // closed resources come before all grants
@@ -323,39 +291,24 @@ func (l looker) lookAtClosed(f *file, spans []span) error {
 	})
 }
 
-// membersOf returns the members of a group, as far as they were read.
-func (l looker) membersOf(group string) map[string]time.Time {
-	if l.members[group] == nil {
-		l.members[group] = map[string]time.Time{}
-	}
-	return l.members[group]
-}
-
-// held is what a principal was granted on a resource, as far as it was read.
-func (l looker) held(principal, resource string) map[rightKey]time.Time {
-	key := grantKey{principal, resource}
-	if l.grants[key] == nil {
-		l.grants[key] = map[rightKey]time.Time{}
-	}
-	return l.grants[key]
-}
-
 // eachAssignment reads the stored grants of a principal below a resource, or all of them if that is empty.
-func (l looker) eachAssignment(principal, below string, each func(resource string, rights map[rightKey]time.Time)) error {
+func (l looker) eachAssignment(principal, below string, each func(planner.Record, planner.Value)) error {
 	who := cli.Holder(principal)
 	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page, Consistency: l.freshness(), Token: l.token,
 		})
 		for _, a := range answer.GetAssignments() {
-			rights := map[rightKey]time.Time{}
+			add := func(name string, isRole bool, until *timestamppb.Timestamp) {
+				each(planner.Record{Kind: planner.Grant, IsRole: isRole, Principal: principal, Resource: a.GetResourceUri(), Name: name},
+					planner.Value{Until: planner.ExpiryOf(until)})
+			}
 			for _, p := range a.GetPermissions() {
-				rights[rightKey{p.GetName(), false}] = endOf(p.GetUntil())
+				add(p.GetName(), false, p.GetUntil())
 			}
 			for _, r := range a.GetRoles() {
-				rights[rightKey{r.GetName(), true}] = endOf(r.GetUntil())
+				add(r.GetName(), true, r.GetUntil())
 			}
-			each(a.GetResourceUri(), rights)
 		}
 		return answer.GetPagination(), err
 	})

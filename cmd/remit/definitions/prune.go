@@ -2,54 +2,27 @@ package definitions
 
 import (
 	"maps"
-	"slices"
-	"time"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
-
-	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
-// prune deletes what the file owns, and names nowhere.
-func (p *plan) prune(f *file, now *project, today time.Time) {
-	named := map[grantKey]bool{}
-	permissions, roles, groups := f.defined()
-	elsewhere := f.references()
-	maps.Copy(permissions, setOfNames(elsewhere.permissions))
-	maps.Copy(roles, setOfNames(elsewhere.roles))
-	maps.Copy(groups, setOfNames(elsewhere.groups))
-	for _, g := range f.grants {
-		named[grantKey{g.principal.text, g.resource.text}] = true
-		groups[g.principal.text] = true
-	}
-	for _, key := range slices.SortedFunc(maps.Keys(now.grants), grantKey.compare) {
-		if !named[key] {
-			p.grant(key, nil, now.grants[key], today)
+// prunable returns a function that reports whether a file owns a stored record, and does not refer to it.
+func (f *file) prunable(now *project) func(planner.Record) bool {
+	used := f.references()
+	permissions, roles, groups := setOfNames(used.permissions), setOfNames(used.roles), setOfNames(used.groups)
+	maps.Copy(groups, f.principals())
+	hasSection := map[planner.Kind]bool{planner.Grant: true, planner.Closed: f.hasClosed, planner.Link: f.hasLinks, planner.DisplayName: f.hasDisplayNames}
+	return func(r planner.Record) bool {
+		switch r.Kind {
+		case planner.Permission:
+			return !permissions[r.Name] && f.ownsPermissions
+		case planner.Role:
+			return !roles[r.Name] && f.ownsRole(now, r.Name)
+		case planner.Group:
+			return !groups[r.Name] && f.ownsGroup(now, r.Name)
 		}
-	}
-	p.open(f, now)
-	for _, role := range slices.Sorted(maps.Keys(now.roles)) {
-		if !roles[role] && f.ownsRole(now, role) {
-			p.say("- role %s", cli.Name(role))
-			p.change(&changesv1.Change{Change: &changesv1.Change_DeleteRole{DeleteRole: &permissionsv1.DeleteRoleRequest{Id: now.roles[role].GetId()}}})
-			p.deleted = append(p.deleted, role)
-		}
-	}
-	for _, group := range slices.Sorted(maps.Keys(now.groups)) {
-		if !groups[group] && f.ownsGroup(now, group) {
-			p.say("- %s", cli.Name(group))
-			p.change(&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: group}}})
-		}
-	}
-	if f.ownsPermissions {
-		for _, permission := range slices.Sorted(maps.Keys(now.permissions)) {
-			if !permissions[permission] {
-				p.say("- permission %s", cli.Name(permission))
-				p.change(&changesv1.Change{Change: &changesv1.Change_DeletePermission{DeletePermission: &permissionsv1.DeletePermissionRequest{Name: permission}}})
-			}
-		}
+		return hasSection[r.Kind] && f.owns(r.Resource)
 	}
 }
 
@@ -71,27 +44,19 @@ func (f *file) strayGroups(now *project) (strays []string) {
 
 // deleteStray deletes a group, and keeps what its name was granted. A deletion takes the grants along, so they are given again. They
 // and the members are removed before it: a node deletes a large group in the background, and rejects grants to it until then.
-func (p *plan) deleteStray(group string, now *project) {
-	p.members(group, now.members[group], nil)
-	p.say("- %s, but not its grants", cli.Name(group))
-	grants, describe := now.strays[group], func(r rightKey) string { return r.name }
-	keys := slices.SortedFunc(maps.Keys(grants), grantKey.compare)
-	for _, key := range keys {
-		p.changeGrant(key, compare(grants[key], nil, describe))
-	}
-	p.change(&changesv1.Change{Change: &changesv1.Change_DeleteGroup{DeleteGroup: &accessv1.DeleteGroupRequest{Name: group}}})
-	for _, key := range keys {
-		p.changeGrant(key, compare(nil, grants[key], describe))
-	}
-}
-
-// open opens what is closed and does not stand in the list of the file, if it has one.
-func (p *plan) open(f *file, now *project) {
-	closed := setOfNames(f.closed)
-	for _, uri := range slices.Sorted(maps.Keys(now.closed)) {
-		if f.hasClosed && !closed[uri] {
-			p.say("- closed %s", cli.Name(uri))
-			p.change(&changesv1.Change{Change: &changesv1.Change_OpenResource{OpenResource: &changesv1.OpenResourceRequest{ResourceUri: uri}}})
+func (p *plan) deleteStray(group string, stored planner.State) {
+	stored.Put(planner.Record{Kind: planner.Group, Name: group}, nil)
+	deletion := planner.Comparison{Stored: stored, Boundary: func(planner.Record) bool { return true }}
+	restoration := planner.Comparison{Desired: stored, Boundary: func(r planner.Record) bool { return r.Kind == planner.Grant }}
+	for _, c := range [...]planner.Comparison{deletion, restoration} {
+		differences := c.Differences()
+		sortAsListed(differences, nil)
+		for _, d := range differences {
+			if d.Kind == planner.Membership {
+				p.lines = append(p.lines, p.line(d))
+			}
 		}
+		p.add(c.Atomic(differences))
 	}
+	p.lines = append(p.lines, "- "+cli.Name(group)+", but not its grants")
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/conditions"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/server/lookalike"
@@ -395,10 +396,10 @@ func (r *reader) resources(n *yaml.Node, what string, each func(resource name, v
 }
 
 func (r *reader) rights(n *yaml.Node) (all []right) {
-	seen := map[rightKey]bool{}
+	seen := map[planner.Record]bool{}
 	for _, item := range r.list(n) {
 		given, ok := r.right(item)
-		if key := (rightKey{given.text, given.isRole}); ok && seen[key] {
+		if key := (grant{}).record(given); ok && seen[key] {
 			r.twice(given.name)
 		} else if ok {
 			seen[key] = true

@@ -86,7 +86,7 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 		if err := protojson.Unmarshal(text, change); err != nil { // nothing may be left out, as by an older release
 			return nil, &cli.Failure{Message: fmt.Sprintf("%s contains a change that this version does not support: %v", cli.Name(path), err), Cause: err}
 		}
-		p.change(change)
+		p.changes = append(p.changes, change)
 	}
 	return p, p.fitsOneCall()
 }

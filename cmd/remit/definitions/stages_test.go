@@ -3,6 +3,7 @@ package definitions
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -34,7 +35,8 @@ func (s testProject) applyInSteps(text string) {
 			}
 		}
 	}
-	changes := newPlan(f, now, true, time.Now()).inStages(compareRoles(f, now), f.definesAllItGives())
+	p := newPlan(f, now, true, time.Now())
+	changes := slices.Concat(inCalls(p.changes[:p.strays], p.comparison.Order(p.differences).All())...)
 	states := [][]bool{s.check(questions)}
 	for _, change := range changes {
 		request := &changesv1.ApplyRequest{ProjectName: s.project, Changes: []*changesv1.Change{change}}
@@ -89,10 +91,13 @@ func TestInterruptedApply_Long(t *testing.T) {
 	large.WriteString("  /w/last: {key:6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11: r}\n") // only the node sees that there is none
 	_, _, err := s.run("apply", large.String(), "--prune", "-o", "json")
 	failed, ok := err.(*cli.Failure)
-	if !ok || !strings.Contains(failed.Message, "only partly updated: request 2 of 2 failed") || !strings.Contains(failed.Hint, "revoke: 1, create role: 1)") {
+	if !ok || !strings.Contains(failed.Message, "only partly updated: request 2 of 2 failed") || !strings.Contains(failed.Hint, "create role: 1)") || strings.Contains(failed.Hint, "revoke") {
 		t.Errorf("%+v", failed)
 	}
-	if s.allows("leaver", "write", "/w") {
-		t.Error("the role was widened before its old grant was revoked")
+	if s.allows("leaver", "read", "/w") || s.allows("leaver", "write", "/w") {
+		t.Error("the failure held back a revocation")
+	}
+	if first := "/w/0" + strings.Repeat("x", 1500); !s.allows("anna", "read", first) || s.allows("anna", "write", first) {
+		t.Error("the role is to be widened after all grants")
 	}
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/zanzibar"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -103,15 +104,8 @@ func (s *Store) Write(to io.Writer) error {
 	for i, g := range written.groups {
 		written.groups[i].members = longest(g.members, func(m member) (string, time.Time) { return m.text, m.until })
 	}
-	type holding struct {
-		grantKey
-		rightKey
-	}
 	tops := map[string]bool{}
-	all := longest(s.grants, func(g grant) (holding, time.Time) {
-		r := g.rights[0]
-		return holding{grantKey{g.principal.text, g.resource.text}, rightKey{r.text, r.isRole}}, r.until
-	})
+	all := longest(s.grants, func(g grant) (planner.Record, time.Time) { return g.record(g.rights[0]), g.rights[0].until })
 	slices.SortStableFunc(all, func(a, b grant) int {
 		return cmp.Or(strings.Compare(a.resource.text, b.resource.text), strings.Compare(a.principal.text, b.principal.text))
 	})
@@ -193,24 +187,13 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 	for _, w := range wanted.patternWarnings(now) {
 		d.Warnings = append(d.Warnings, w.text)
 	}
-	for _, r := range compareRoles(wanted, now) {
-		changes := &plan{}
-		changes.role(r)
-		if r.now != nil {
-			d.Changed = append(d.Changed, changes.lines...)
-			d.TakesAway = d.TakesAway || isLess(r.had.own, r.wanted.own) || isLess(r.had.includes, r.wanted.includes)
+	p := newPlan(wanted, now, false, time.Now())
+	for i, difference := range p.differences {
+		if was, role := difference.StoredDefinition, difference.Definition; was != nil {
+			d.Changed = append(d.Changed, p.lines[i])
+			d.TakesAway = d.TakesAway || len(was.Permissions.Minus(role.Permissions))+len(was.Includes.Minus(role.Includes)) > 0
 		}
 	}
-	d.Calls = newPlan(wanted, now, false, time.Now()).parts()
+	d.Calls = p.parts()
 	return d, nil
-}
-
-// isLess reports whether a set loses something.
-func isLess(before, after map[string]bool) bool {
-	for name := range before {
-		if !after[name] {
-			return true
-		}
-	}
-	return false
 }

@@ -1,10 +1,13 @@
 package definitions
 
 import (
+	"cmp"
 	"google.golang.org/protobuf/proto"
+	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
@@ -14,9 +17,10 @@ import (
 
 // lookAtUncompared reads what the warnings need. A key that may not read it can still apply the file.
 func (l looker) lookAtUncompared(f *file, prune bool) error {
+	first := l.firstMembers()
 	for _, g := range f.groups {
-		if g.isBare && l.groups[g.text] != nil && len(l.members[g.text]) == 0 {
-			if _, err := l.pageOfMembers(g.text, &paginationv1.PaginationRequest{Limit: proto.Int32(1)}); err != nil && !api.IsDenied(err) {
+		if g.isBare && l.groups[g.text] != nil && first[g.text] == "" {
+			if _, err := l.pageOfMembers(g.text, &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, l.State); err != nil && !api.IsDenied(err) {
 				return err
 			}
 		}
@@ -43,22 +47,23 @@ func (l looker) lookAtUncompared(f *file, prune bool) error {
 
 // uncompared returns the warnings about what is not compared.
 func (f *file) uncompared(now *project, prune bool) (warnings mistakes) {
+	first := now.firstMembers()
 	for _, g := range f.groups {
-		if members := now.members[g.text]; g.isBare && len(members) > 0 {
+		if g.isBare && first[g.text] != "" {
 			warnings.add(g.at, "%s keeps its members, such as %s: write [] after its name to remove all of them, or {} if they are managed elsewhere",
-				cli.Name(g.text), cli.Name(firstKey(members)))
+				cli.Name(g.text), cli.Name(first[g.text]))
 		}
 	}
 	if !prune {
 		return warnings
 	}
-	if !f.hasClosed && len(now.closed) > 0 {
+	if closed := now.resourcesOf(planner.Closed); !f.hasClosed && len(closed) > 0 {
 		warnings.add(place{}, "the file has no closed list, so --prune leaves %s closed, such as %s: list them under closed to compare them",
-			cli.Count(len(now.closed), "resource"), cli.Name(firstKey(now.closed)))
+			cli.Count(len(closed), "resource"), cli.Name(slices.Min(closed)))
 	}
-	if !f.hasLinks && len(now.parents) > 0 {
+	if children := now.resourcesOf(planner.Link); !f.hasLinks && len(children) > 0 {
 		warnings.add(place{}, "the file has no links, so --prune keeps those of its resources, such as %s: list them under links to compare them",
-			cli.Name(firstKey(now.parents)))
+			cli.Name(slices.Min(children)))
 	}
 	if now.leftScoped != "" {
 		warnings.add(place{}, "the file has no scopes, so --prune keeps the scoped roles and groups on its resources, such as %s: "+
@@ -79,12 +84,23 @@ func (f *file) uncompared(now *project, prune bool) (warnings mistakes) {
 	return warnings
 }
 
-// firstKey returns the least key of a map that is not empty.
-func firstKey[V any](all map[string]V) (first string) {
-	for key := range all {
-		if first == "" || key < first {
-			first = key
+// firstMembers returns the least member of each group, among those that were read.
+func (p *project) firstMembers() map[string]string {
+	first := map[string]string{}
+	for r := range p.Records {
+		if r.Kind == planner.Membership {
+			first[r.Name] = min(cmp.Or(first[r.Name], r.Principal), r.Principal)
 		}
 	}
 	return first
+}
+
+// resourcesOf returns the resource of each record of a kind.
+func (p *project) resourcesOf(kind planner.Kind) (all []string) {
+	for r := range p.Records {
+		if r.Kind == kind {
+			all = append(all, r.Resource)
+		}
+	}
+	return all
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/server/lookalike"
 )
 
@@ -98,28 +99,45 @@ func (n name) mention() namecheck.Mention {
 func (f *file) newUses(now *project, today time.Time) (all []namecheck.Use) {
 	for _, g := range f.groups {
 		for _, m := range g.members {
-			if _, isMember := now.members[g.text][m.text]; !isMember && !isOver(m.until, today) {
+			if !now.Has(membership(g.text, m.text)) && !isOver(m.until, today) {
 				all = append(all, namecheck.Use{Principal: m.mention()})
 			}
 		}
 	}
+	lists := map[planner.Record]bool{}
+	for r := range now.Records {
+		lists[r.List()] = true
+	}
 	for _, g := range f.grants {
 		isGiven := slices.ContainsFunc(g.rights, func(r right) bool { return !isOver(r.until, today) })
-		if isGiven && len(now.grants[grantKey{g.principal.text, g.resource.text}]) == 0 {
+		if isGiven && !lists[g.record(right{})] {
 			all = append(all, namecheck.Use{Principal: g.principal.mention(), Resource: g.resource.mention()})
 		}
 	}
 	for _, l := range f.links {
 		for _, parent := range l.parents {
-			if !slices.Contains(now.parents[l.text], parent.text) {
+			if !now.Has(link(l.text, parent.text)) {
 				all = append(all, namecheck.Use{Resource: l.mention()}, namecheck.Use{Resource: parent.mention()})
 			}
 		}
 	}
 	for _, c := range f.closed {
-		if !now.closed[c.text] {
+		if !now.Has(closedMark(c.text)) {
 			all = append(all, namecheck.Use{Resource: c.mention()})
 		}
 	}
 	return all
+}
+
+// closedLinks warns about new links of resources that are closed once the file is applied.
+func (f *file) closedLinks(now *project, prune bool) (warnings mistakes) {
+	closed := setOfNames(f.closed)
+	for _, l := range f.links {
+		staysClosed := now.Has(closedMark(l.text)) && (!prune || !f.hasClosed)
+		isNew := func(parent name) bool { return !now.Has(link(l.text, parent.text)) }
+		if (closed[l.text] || staysClosed) && slices.ContainsFunc(l.parents, isNew) {
+			warnings.add(l.at, "%s is closed, so its links have no effect until it is reopened", cli.Name(l.text))
+		}
+	}
+	return warnings
 }

@@ -12,7 +12,7 @@ import (
 
 // lookAlikes returns what remit grant and remit group add would warn about. Groups that the definitions create count as existing.
 func lookAlikes(
-	ctx context.Context, c *api.Connection, client clients, place string, entries, links []entry, definitions ...[]*changesv1.Change,
+	ctx context.Context, c *api.Connection, client clients, place string, entries []entry, links *linkPlan, definitions ...[]*changesv1.Change,
 ) (warnings []string) {
 	file := namecheck.File{Place: place, Everyone: "true in the everyone column", Uses: func(yield func(namecheck.Use) bool) {
 		for _, e := range entries {
@@ -20,9 +20,9 @@ func lookAlikes(
 				return
 			}
 		}
-		for _, e := range links {
-			for _, uri := range []string{e.resource, e.parent} {
-				if !yield(namecheck.Use{Resource: namecheck.Mention{Name: uri, Line: e.line}}) {
+		for _, d := range links.linked {
+			for _, uri := range []string{d.Resource, d.Name} {
+				if !yield(namecheck.Use{Resource: namecheck.Mention{Name: uri, Line: links.lineOf(d)}}) {
 					return
 				}
 			}

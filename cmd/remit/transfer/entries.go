@@ -21,6 +21,7 @@ type entry struct {
 	principal, role, permission, resource, group string
 	toGroup                                      bool      // whether the principal comes from the column of the groups
 	revoked                                      bool      // whether it is to end: at once, or at the time until
+	joined                                       bool      // whether it belongs in the same call as the previous entry
 	until                                        time.Time // zero if it does not end
 	stored                                       time.Time // the expiry that the grant has now, as far as that is known
 	// With one of these, it is instead a link or the display name of the resource.

@@ -19,6 +19,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/table"
 	"github.com/remit-io/remit/index"
 
@@ -229,22 +230,23 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if err := source.warnOfUnscoped(cmd); err != nil {
 		return err
 	}
-	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, source.links.linked, source.definitions...) {
+	source.links.compare()
+	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, &source.links, source.definitions...) {
 		cmd.PrintErrln("warning: " + warning)
 	}
 	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], place: source.place, bar: &bar{cmd: cmd}}
-	var replacement plan
+	var grants []*planner.Difference
 	if o.below == "" { // grants and memberships each take calls of their own, which are quicker
 		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
 	} else if !o.columns.ofLinks {
-		if replacement, err = o.replace(c, cmd, client, entries); err != nil {
+		if grants, entries, err = o.replace(c, cmd, client, entries); err != nil {
 			return err
 		}
-		entries = append(replacement.missing, replacement.revoked...) // first what is given, so that nobody is without access between two calls
 	}
-	if entries, err = o.withLinks(cmd, source, entries); err != nil {
+	if err := o.reviewLinks(cmd, source); err != nil {
 		return err
 	}
+	entries = source.inOrder(grants, entries)
 	canUndo, err := o.checkUndoSize(c, cmd, source.definitions, entries)
 	if err != nil {
 		return err
@@ -257,7 +259,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		if c.Output != cli.AsJSON && err == nil && !differs {
 			tellMemberships(cmd, entries)
 		}
-		stored := append(replacement.lines(), source.links.lines()...)
+		stored := append(grantLines(grants), source.links.lines()...)
 		if err == nil && c.Output != cli.AsJSON {
 			err = cli.WriteLines(cmd, stored)
 		} else if err == nil && !differs && len(stored) > 0 { // the JSON has only the effect
@@ -324,30 +326,6 @@ func keepSource(flag, path string, sources ...string) error {
 		}
 	}
 	return nil
-}
-
-// replace returns what makes the entries the whole truth below a resource. It asks before it revokes.
-func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients, entries []entry) (plan, error) {
-	existing, err := readHoldings(cmd, c, client, string(o.below))
-	if err != nil {
-		return plan{}, api.ExplainLook(err, "--replace-below compares the file with all grants on the resource; unless the node runs an older version, "+
-			"that requires only principal.list and principal.assignment.get on the resource")
-	}
-	p := replaceBelow(string(o.below), entries, existing)
-	deed := ""
-	switch lost := len(p.removed); {
-	case o.dryRun || lost == 0:
-	case p.wanted == 0:
-		deed = fmt.Sprintf("revokes all grants on %s and below it (%d), because the file has none", cli.Name(string(o.below)), lost)
-	case cli.IsTerminal(cmd.InOrStdin()): // a job in the night follows the file
-		deed = fmt.Sprintf("revokes %d of %s on %s and below it, which are not in the file", lost, cli.Count(len(existing), "grant"), cli.Name(string(o.below)))
-	}
-	if deed != "" {
-		if err := o.confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
-			return plan{}, err
-		}
-	}
-	return p, nil
 }
 
 // operationOf names the import, so that its history is one, and one undo takes it back. A run that goes on where another one stopped has

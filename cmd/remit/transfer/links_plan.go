@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"path"
 	"slices"
 
@@ -12,8 +11,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	"github.com/remit-io/remit/cmd/remit/internal/linkgraph"
-	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
 // A linkPlan compares the links and display names of a file with the stored ones. The zero value changes nothing.
@@ -21,13 +19,13 @@ type linkPlan struct {
 	below              string // the subtree that the file replaces, if any
 	hasLinks, hasNames bool   // what the file is about: only that is replaced
 	stored             storedLinks
-	graph              linkgraph.Graph
-	kept               map[fsm.Link]bool  // stored links that the file has too
-	names              map[string]string  // of the file
+	graph              planner.Graph
 	resources          map[string]listing // of the file
+	rowLines           []int              // of the file's links and names, by row
 	wantsAny           bool               // whether the file has anything in the replaced subtree
 
-	unlinked, linked, unnamed, named []entry
+	planner.Comparison
+	differences, linked []*planner.Difference
 }
 
 // A listing sums up the rows about one resource.
@@ -38,8 +36,8 @@ type listing struct {
 
 func newLinkPlan(below string, hasLinks, hasNames bool) linkPlan {
 	return linkPlan{
-		below: below, hasLinks: hasLinks, hasNames: hasNames,
-		kept: map[fsm.Link]bool{}, names: map[string]string{}, resources: map[string]listing{},
+		below: below, hasLinks: hasLinks, hasNames: hasNames, resources: map[string]listing{}, rowLines: []int{0},
+		Comparison: planner.Comparison{Desired: planner.NewState()},
 	}
 }
 
@@ -58,7 +56,7 @@ func (p *linkPlan) load(ctx context.Context, c *api.Connection, client clients, 
 
 // add adds a row, unless it conflicts with earlier rows or with the links that stay.
 func (p *linkPlan) add(row linkRow) error {
-	earlier := p.names[row.resource]
+	earlier := p.Desired.Names[row.resource].Text
 	if earlier != "" && row.name != "" && earlier != row.name {
 		return fmt.Errorf("an earlier row gives %s the display name %s: use the same name, or leave one empty", quoted(row.resource), quoted(earlier))
 	}
@@ -70,69 +68,75 @@ func (p *linkPlan) add(row linkRow) error {
 	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0, listed.removesName || row.removesName}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
 	for _, uri := range added {
-		if slices.Contains(p.stored.parents[row.resource], uri) {
-			p.kept[fsm.Link{Child: row.resource, Parent: uri}] = true
-		} else {
-			p.linked = append(p.linked, entry{line: row.line, resource: row.resource, parent: uri})
-		}
+		p.Desired.Add(planner.Record{Kind: planner.Link, Resource: row.resource, Name: uri}, planner.Value{Until: planner.Never, Row: p.newRow(row.line)})
 	}
 	if earlier == "" && row.name != "" {
-		if p.names[row.resource] = row.name; p.stored.names[row.resource] != row.name {
-			p.named = append(p.named, entry{line: row.line, resource: row.resource, name: row.name})
-		}
+		p.Desired.Names[row.resource] = planner.Label{Text: row.name, Row: p.newRow(row.line)}
 	}
 	return nil
 }
 
-// prune finds what the replaced subtree has, and the file does not.
-func (p *linkPlan) prune() {
-	for _, child := range slices.Sorted(maps.Keys(p.stored.parents)) {
-		for _, uri := range p.stored.parents[child] {
-			if p.hasLinks && p.replaces(child) && !p.kept[fsm.Link{Child: child, Parent: uri}] {
-				p.unlinked = append(p.unlinked, entry{resource: child, parent: uri, revoked: true})
+func (p *linkPlan) newRow(line int) int {
+	p.rowLines = append(p.rowLines, line)
+	return len(p.rowLines) - 1
+}
+
+// lineOf returns the line that a link or display name comes from, or 0 for one that is removed.
+func (p *linkPlan) lineOf(d *planner.Difference) int { return p.rowLines[d.Row] }
+
+// nameOf returns the display name that is set or removed.
+func (p *linkPlan) nameOf(d *planner.Difference) string {
+	return cmp.Or(d.DisplayName, p.stored.names[d.Resource].Text)
+}
+
+// compare finds the differences once all rows are added.
+func (p *linkPlan) compare() {
+	p.graph = planner.Graph{} // which frees its memory for the stored side
+	p.Stored = planner.State{Records: map[planner.Record]planner.Value{}, Names: p.stored.names}
+	p.Boundary = func(r planner.Record) bool {
+		if r.Kind == planner.Link {
+			return p.hasLinks && p.replaces(r.Resource) || p.Desired.Has(r)
+		}
+		return p.hasNames && p.replaces(r.Resource) || p.Desired.Names[r.Resource].Text != "" || p.resources[r.Resource].removesName
+	}
+	for child, parents := range p.stored.parents {
+		for _, uri := range parents {
+			if r := (planner.Record{Kind: planner.Link, Resource: child, Name: uri}); p.Boundary(r) {
+				p.Stored.Put(r, nil)
 			}
 		}
 	}
-	for _, uri := range slices.Sorted(maps.Keys(p.stored.names)) {
-		if (p.hasNames && p.replaces(uri) || p.resources[uri].removesName) && p.names[uri] == "" && p.stored.names[uri] != "" {
-			p.unnamed = append(p.unnamed, entry{resource: uri, name: p.stored.names[uri], revoked: true})
-		}
-	}
+	p.differences = p.Differences()
+	p.linked = only(p.differences, planner.Link, planner.Add)
 }
 
-// withLinks adds the changes of links to the other entries, and asks before it removes any. Links are removed first and added last, so
-// that an old link never passes on a new grant or the reverse, and old and new links cannot form a cycle.
-func (o *options) withLinks(cmd *cobra.Command, s *source, others []entry) ([]entry, error) {
+// reviewLinks warns about the changes of links, and asks before it removes any.
+func (o *options) reviewLinks(cmd *cobra.Command, s *source) error {
 	p := &s.links
-	if !p.hasLinks && !p.hasNames {
-		return others, nil
-	}
-	p.prune()
 	p.warn(cmd, s.place)
 	p.warnOfEmptyParents(cmd, s.place)
 	if len(o.columns.templates[parent].columns()) > 0 {
 		p.noteUnknownParents(cmd, s.place)
 	}
-	if p.below != "" && len(p.unlinked)+len(p.unnamed) > 0 && !o.dryRun && (o.columns.ofLinks && !p.wantsAny || cli.IsTerminal(cmd.InOrStdin())) {
+	unlinked, unnamed := len(only(p.differences, planner.Link, planner.Remove)), len(only(p.differences, planner.DisplayName, planner.Remove))
+	if p.below != "" && unlinked+unnamed > 0 && !o.dryRun && (o.columns.ofLinks && !p.wantsAny || cli.IsTerminal(cmd.InOrStdin())) {
 		deed := fmt.Sprintf("removes %s and %s on %s and below it, which are not in the file",
-			cli.Count(len(p.unlinked), "link"), cli.Count(len(p.unnamed), "display name"), cli.Name(p.below))
+			cli.Count(unlinked, "link"), cli.Count(unnamed, "display name"), cli.Name(p.below))
 		confirm := cli.Confirmation{Yes: o.confirm.Yes, Verb: "remove"}
-		if err := confirm.Agree(cmd, "This "+deed+".", "this "+deed); err != nil {
-			return nil, err
-		}
+		return confirm.Agree(cmd, "This "+deed+".", "this "+deed)
 	}
-	return slices.Concat(p.unlinked, others, p.linked, p.unnamed, p.named), nil
+	return nil
 }
 
 // warn names the new links that have no effect, and those that could be mistaken for a move.
 func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 	var closed, shared []int
-	for _, e := range p.linked {
-		if p.stored.closed[e.resource] {
-			closed = append(closed, e.line)
+	for _, d := range p.linked {
+		if p.stored.closed[d.Resource] {
+			closed = append(closed, p.lineOf(d))
 		}
-		if len(p.stored.parents[e.resource]) > 0 && !p.replaces(e.resource) {
-			shared = append(shared, e.line)
+		if len(p.stored.parents[d.Resource]) > 0 && !p.replaces(d.Resource) {
+			shared = append(shared, p.lineOf(d))
 		}
 	}
 	if len(closed) > 0 {
@@ -163,10 +167,10 @@ func (p *linkPlan) warnOfEmptyParents(cmd *cobra.Command, place string) {
 func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 	var lines []int
 	var example string
-	for _, e := range p.linked {
-		_, isListed := p.resources[e.parent]
-		if !isListed && path.Dir(e.parent) == path.Dir(e.resource) && len(p.stored.parents[e.parent]) == 0 && p.stored.names[e.parent] == "" {
-			lines, example = append(lines, e.line), cmp.Or(example, e.parent)
+	for _, d := range p.linked {
+		_, isListed := p.resources[d.Name]
+		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.parents[d.Name]) == 0 && p.stored.names[d.Name].Text == "" {
+			lines, example = append(lines, p.lineOf(d)), cmp.Or(example, d.Name)
 		}
 	}
 	if len(lines) > 0 {
@@ -176,26 +180,14 @@ func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 }
 
 // lines describes the changes for a dry run, whose effect omits those that change nobody's access.
-func (p *linkPlan) lines() (all []string) {
-	for _, kind := range []struct {
-		entries    []entry
-		noun, fate string
-	}{{p.unlinked, "link", "removed"}, {p.linked, "link", "added"}, {p.unnamed, "display name", "removed"}, {p.named, "display name", "set"}} {
-		if len(kind.entries) > 0 {
-			all = append(all, cli.Count(len(kind.entries), kind.noun)+" would be "+kind.fate)
-		}
-		for _, e := range kind.entries[:min(len(kind.entries), maxPlaces)] {
-			if e.parent != "" {
-				all = append(all, "  "+cli.Name(e.resource)+" to "+cli.Name(e.parent))
-			} else {
-				all = append(all, "  "+cli.Name(e.resource)+": "+cli.Name(e.name))
-			}
-		}
-		if more := len(kind.entries) - maxPlaces; more > 0 {
-			all = append(all, fmt.Sprintf("  … and %d more", more))
-		}
-	}
-	return all
+func (p *linkPlan) lines() []string {
+	link := func(d *planner.Difference) string { return cli.Name(d.Resource) + " to " + cli.Name(d.Name) }
+	name := func(d *planner.Difference) string { return cli.Name(d.Resource) + ": " + cli.Name(p.nameOf(d)) }
+	return slices.Concat(
+		fateLines(only(p.differences, planner.Link, planner.Remove), "would be removed", link),
+		fateLines(p.linked, "would be added", link),
+		fateLines(only(p.differences, planner.DisplayName, planner.Remove), "would be removed", name),
+		fateLines(only(p.differences, planner.DisplayName, planner.Add, planner.Update), "would be set", name))
 }
 
 // maxPreviewedLinks is how many links a dry run previews. Each costs as much as all the grants that it passes on.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
@@ -23,7 +24,7 @@ const maxDescribed = 100
 // storedLinks is what a project has for the resources of an import and their ancestors, as far as the key may read it.
 type storedLinks struct {
 	parents map[string][]string
-	names   map[string]string
+	names   map[string]planner.Label
 	closed  map[string]bool
 }
 
@@ -54,7 +55,7 @@ func (s *storedLinks) read(ctx context.Context, c *api.Connection, client client
 }
 
 func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client clients, top string, pages int) (isComplete bool, err error) {
-	restart := func() { *s = storedLinks{map[string][]string{}, map[string]string{}, map[string]bool{}} }
+	restart := func() { *s = storedLinks{map[string][]string{}, map[string]planner.Label{}, map[string]bool{}} }
 	restart()
 	next, err := (&api.Paging{Limit: pages}).EachKept(restart, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		page.Limit = new(int32(exportPage))
@@ -72,7 +73,7 @@ func (s *storedLinks) readSubtree(ctx context.Context, c *api.Connection, client
 			s.parents[link.ResourceUri] = append(s.parents[link.ResourceUri], link.ParentUri)
 		}
 		for _, r := range answer.GetDefinitions().GetDisplayNames() {
-			s.names[r.ResourceUri] = r.DisplayName
+			s.names[r.ResourceUri] = planner.Label{Text: r.DisplayName}
 		}
 		return 1, answer.GetPagination(), err
 	})
@@ -97,7 +98,7 @@ func (s *storedLinks) readAncestors(ctx context.Context, c *api.Connection, clie
 				return err
 			}
 			for _, r := range answer.Resources {
-				s.parents[r.ResourceUri], s.names[r.ResourceUri], s.closed[r.ResourceUri] = r.ParentUris, r.DisplayName, r.Closed
+				s.parents[r.ResourceUri], s.names[r.ResourceUri], s.closed[r.ResourceUri] = r.ParentUris, planner.Label{Text: r.DisplayName}, r.Closed
 			}
 		}
 		resources = nil

@@ -2,47 +2,33 @@ package transfer
 
 import (
 	"cmp"
-	"maps"
+	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
-// held is one role or permission that a principal was granted on a resource.
-type held struct {
-	principal, role, permission, resource string
-}
-
-// holdings are all grants on a resource and below it, with their ends.
-type holdings map[held]time.Time
-
-// readHoldings reads all stored grants on a resource and below it, as of one revision: also those that allow nothing now.
-func readHoldings(cmd *cobra.Command, c *api.Connection, client clients, parent string) (holdings, error) {
-	all := holdings{}
-	_, err := (&api.Paging{Limit: math.MaxInt32}).EachKept(func() { clear(all) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+// readGrants reads all stored grants on a resource and below it, as of one revision: also those that allow nothing now.
+func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below string) (planner.State, error) {
+	all := planner.NewState()
+	_, err := (&api.Paging{Limit: math.MaxInt32}).EachKept(func() { clear(all.Records) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		page.Limit = new(int32(exportPage))
 		answer, err := client.changes.Export(cmd.Context(), &changesv1.ExportRequest{
-			ProjectName: c.Project, ResourceUri: parent, GrantsOnly: true, Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
+			ProjectName: c.Project, ResourceUri: below, GrantsOnly: true, Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		})
 		for _, row := range answer.GetRows() {
-			if row.Group != "" { // a node of an earlier release ignores grants_only
-				continue
-			}
-			for _, role := range row.Roles {
-				all[held{principal: cli.HolderOf(row), role: role, resource: row.ResourceUri}] = asTime(row.Until)
-			}
-			for _, permission := range row.Permissions {
-				all[held{principal: cli.HolderOf(row), permission: permission, resource: row.ResourceUri}] = asTime(row.Until)
+			if row.Group == "" { // a node of an earlier release ignores grants_only
+				all.AddRow(row)
 			}
 		}
 		return 0, answer.GetPagination(), err
@@ -50,78 +36,134 @@ func readHoldings(cmd *cobra.Command, c *api.Connection, client clients, parent 
 	return all, err
 }
 
-// asTime is when a grant ends: the zero time if it does not.
-func asTime(t *timestamppb.Timestamp) time.Time {
-	if t == nil {
-		return time.Time{}
+// replace compares the grants on and below a resource with the entries, and asks before it revokes any. The row of a difference is the
+// position of its entry, from 1. It also returns the entries that are not compared, and only added.
+func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients, entries []entry) (all []*planner.Difference, others []entry, err error) {
+	below := string(o.below)
+	isReplaced := func(r planner.Record) bool { return r.Kind == planner.Grant && api.IsBelow(r.Resource, below) }
+	stored, err := readGrants(cmd, c, client, below)
+	if err != nil {
+		return nil, nil, api.ExplainLook(err, "--replace-below compares the file with all grants on the resource; unless the node runs an older version, "+
+			"that requires only principal.list and principal.assignment.get on the resource")
 	}
-	return t.AsTime()
-}
-
-// A plan is what makes the entries the whole truth below a resource.
-type plan struct {
-	missing []entry // what is to be given
-	revoked []entry
-	wanted  int // grants of the file below the resource
-	// How the stored grants below the resource differ from the file, one role or permission each.
-	added, removed, moved []entry
-}
-
-// replaceBelow compares the entries with what there is. What is right already stays.
-func replaceBelow(parent string, entries []entry, existing holdings) (p plan) {
-	wanted := holdings{}
-	for _, e := range entries {
-		if e.resource == "" || !api.IsBelow(e.resource, parent) {
-			p.missing = append(p.missing, e)
+	desired := planner.NewState()
+	for i, e := range entries {
+		if !isReplaced(e.record()) {
+			others = append(others, e)
 			continue
 		}
-		p.wanted++
-		e.until = e.until.Truncate(time.Millisecond) // as it is stored
-		isMissing := false
-		for _, h := range []held{{principal: e.principal, role: e.role, resource: e.resource}, {principal: e.principal, permission: e.permission, resource: e.resource}} {
-			if h.role+h.permission == "" {
-				continue
-			}
-			before, twice := wanted[h]
-			if !twice || lasts(e.until, before) {
-				wanted[h] = e.until
-			}
-			switch now, has := existing[h]; {
-			case !has:
-				if isMissing = true; !twice {
-					p.added = append(p.added, h.entry(e.until))
-				}
-			case lasts(e.until, now):
-				isMissing, e.stored = true, now
-				p.moved = append(p.moved, h.entry(e.until))
-			}
-		}
-		if isMissing {
-			p.missing = append(p.missing, e)
+		for r := range planner.Grants(e.principal, e.resource, list(e.permission), list(e.role)) {
+			desired.Add(r, planner.Value{Until: planner.ExpiryAt(e.until), Row: i + 1})
 		}
 	}
-	byResource := func(a, b held) int {
-		return cmp.Or(cmp.Compare(a.resource, b.resource), cmp.Compare(a.principal, b.principal), cmp.Compare(a.role, b.role), cmp.Compare(a.permission, b.permission))
+	all = (&planner.Comparison{Stored: stored, Desired: desired, Boundary: isReplaced}).Differences()
+	deed := ""
+	switch lost := len(only(all, planner.Grant, planner.Remove)); {
+	case o.dryRun || lost == 0:
+	case len(desired.Records) == 0:
+		deed = fmt.Sprintf("revokes all grants on %s and below it (%d), because the file has none", cli.Name(below), lost)
+	case cli.IsTerminal(cmd.InOrStdin()): // a nightly job follows the file
+		deed = fmt.Sprintf("revokes %d of %s on %s and below it, which are not in the file", lost, cli.Count(len(stored.Records), "grant"), cli.Name(below))
 	}
-	for _, h := range slices.SortedFunc(maps.Keys(existing), byResource) {
-		if end, keeps := wanted[h]; !keeps || lasts(existing[h], end) {
-			e := h.entry(end)
-			e.revoked, e.stored = true, existing[h]
-			if p.revoked = append(p.revoked, e); keeps {
-				p.moved = append(p.moved, e)
-			} else {
-				p.removed = append(p.removed, e)
-			}
-		}
+	if deed != "" {
+		err = o.confirm.Agree(cmd, "This "+deed+".", "this "+deed)
 	}
-	return p
+	return all, others, err
 }
 
-func (h held) entry(until time.Time) entry {
-	return entry{principal: h.principal, role: h.role, permission: h.permission, resource: h.resource, until: until}
+func list(name string) []string {
+	if name == "" {
+		return nil
+	}
+	return []string{name}
 }
 
-// lasts reports whether one end comes after another. None is the latest.
-func lasts(end, other time.Time) bool {
-	return !other.IsZero() && (end.IsZero() || end.After(other))
+// only returns the differences of a kind that have one of some actions.
+func only(all []*planner.Difference, kind planner.Kind, actions ...planner.Action) (some []*planner.Difference) {
+	for _, d := range all {
+		if d.Kind == kind && slices.Contains(actions, d.Action) {
+			some = append(some, d)
+		}
+	}
+	return some
+}
+
+// inOrder returns the entries for the differences of grants, links and display names, together with those that were not compared.
+func (s *source) inOrder(grants []*planner.Difference, others []entry) []entry {
+	all := slices.Concat(grants, s.links.differences)
+	if len(all) == 0 {
+		return others
+	}
+	o, entries := s.links.Order(all), make([]entry, 0, len(all)+len(others))
+	add := func(differences []*planner.Difference) {
+		for i, d := range differences {
+			// One entry can grant both a role and a permission.
+			if i == 0 || d.Restricts() || differences[i-1].Restricts() || differences[i-1].List() != d.List() || differences[i-1].Row != d.Row {
+				entries = append(entries, s.entryOf(d))
+			}
+		}
+	}
+	add(slices.Concat(o.Restrictions, o.Replacements))
+	entries = append(entries, others...)
+	add(o.Additions)
+	add(o.Labels)
+	return entries
+}
+
+func (s *source) entryOf(d *planner.Difference) entry {
+	e := entry{principal: d.Principal, resource: d.Resource, revoked: d.Restricts() || d.Action == planner.Remove}
+	switch {
+	case d.Kind == planner.Link:
+		e.line, e.parent = s.links.lineOf(d), d.Name
+	case d.Kind == planner.DisplayName:
+		e.line, e.name = s.links.lineOf(d), s.links.nameOf(d)
+	case !e.revoked:
+		e = s.entries[d.Row-1]
+	case d.IsRole:
+		e.role = d.Name
+	default:
+		e.permission = d.Name
+	}
+	e.until, e.stored, e.joined = d.Until.Time(), d.Stored.Time(), d.Joined
+	return e
+}
+
+// grantLines names the stored grants that differ from the file. The effect leaves out those that change nobody's access now, such as the
+// grants of a stopped principal.
+func grantLines(all []*planner.Difference) []string {
+	byResource := func(action planner.Action) []*planner.Difference {
+		some := only(all, planner.Grant, action)
+		slices.SortFunc(some, func(a, b *planner.Difference) int {
+			return cmp.Or(cmp.Compare(a.Resource, b.Resource), cmp.Compare(a.Principal, b.Principal), a.Compare(b.Record))
+		})
+		return some
+	}
+	line := func(d *planner.Difference) string {
+		text := cli.Holder(d.Principal).String() + ": " + d.Granted() + " on " + cli.Name(d.Resource)
+		if !d.Until.IsZero() {
+			return text + cli.AndUntil(timestamppb.New(d.Until.Time()))
+		} else if d.Action == planner.Extend {
+			return text + " without expiry"
+		}
+		return text
+	}
+	return slices.Concat(
+		fateLines(append(only(all, planner.Grant, planner.Extend), byResource(planner.Shorten)...), "would get a different expiry", line),
+		fateLines(only(all, planner.Grant, planner.Add), "would be added", line),
+		fateLines(byResource(planner.Remove), "would be revoked", line))
+}
+
+// fateLines says what would happen to records of one kind, and names the first ones.
+func fateLines(all []*planner.Difference, fate string, line func(*planner.Difference) string) []string {
+	if len(all) == 0 {
+		return nil
+	}
+	lines := []string{cli.Count(len(all), all[0].Kind.Noun()) + " " + fate}
+	for _, d := range all[:min(len(all), maxPlaces)] {
+		lines = append(lines, "  "+line(d))
+	}
+	if more := len(all) - maxPlaces; more > 0 {
+		lines = append(lines, fmt.Sprintf("  … and %d more", more))
+	}
+	return lines
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -143,36 +142,6 @@ func (p prerequisites) before(entries []entry) []*changesv1.Change {
 		}
 	}
 	return append(changes, changesFor(entries)...)
-}
-
-// lines names the stored grants that differ from the file. The effect leaves out those that change nobody's access now, such as the grants
-// of a stopped principal.
-func (p *plan) lines() []string {
-	return slices.Concat(grantLines(p.moved, "would get a different expiry", " without expiry"), grantLines(p.added, "would be added", ""),
-		grantLines(p.removed, "would be revoked", ""))
-}
-
-// grantLines says what would happen to grants, and names the first ones.
-func grantLines(grants []entry, fate, withoutExpiry string) []string {
-	if len(grants) == 0 {
-		return nil
-	}
-	lines := []string{cli.Count(len(grants), "grant") + " " + fate}
-	for _, e := range grants[:min(len(grants), maxPlaces)] {
-		what := "permission " + cli.Name(e.permission)
-		if e.role != "" {
-			what = "role " + cli.Name(e.role)
-		}
-		end := withoutExpiry
-		if !e.until.IsZero() {
-			end = cli.AndUntil(timestamppb.New(e.until))
-		}
-		lines = append(lines, fmt.Sprintf("  %s: %s on %s%s", cli.Holder(e.principal), what, cli.Name(e.resource), end))
-	}
-	if more := len(grants) - maxPlaces; more > 0 {
-		lines = append(lines, fmt.Sprintf("  … and %d more", more))
-	}
-	return lines
 }
 
 // wholePrincipals returns how many of the first entries, up to a limit, have all entries of their principals. If one principal has

@@ -1,7 +1,6 @@
 package transfer
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
@@ -28,7 +28,7 @@ func resume(ctx context.Context, c *api.Connection, client historyv1.HistoryServ
 		return entries, operations[0]
 	}
 	last := answer.GetEvents()[0]
-	made := map[held]bool{}
+	made := map[planner.Record]bool{}
 	for _, change := range last.GetChanges() {
 		for _, what := range whatOf(change) {
 			made[what] = true
@@ -37,7 +37,7 @@ func resume(ctx context.Context, c *api.Connection, client historyv1.HistoryServ
 	// What stands in the file twice was made when it came first.
 	done := 0
 	for i, e := range entries {
-		if what := e.what(); made[what] {
+		if what := e.record(); made[what] {
 			delete(made, what)
 			done = i + 1
 		}
@@ -48,24 +48,10 @@ func resume(ctx context.Context, c *api.Connection, client historyv1.HistoryServ
 	return entries[done:], last.GetOperation()
 }
 
-// what names what an entry gives. If that is a role and a permission, it is the role.
-func (e entry) what() held {
-	if e.role != "" {
-		return held{principal: e.principal, role: e.role, resource: e.resource}
-	}
-	return held{principal: e.principal, permission: e.permission, resource: cmp.Or(e.resource, e.group)}
-}
-
-// whatOf names what a change of the history gave.
-func whatOf(change *historyv1.Change) (all []held) {
-	for _, r := range change.GetRoles() {
-		all = append(all, held{principal: cli.HolderOf(change), role: r.GetName(), resource: change.GetResourceUri()})
-	}
-	for _, p := range change.GetPermissions() {
-		all = append(all, held{principal: cli.HolderOf(change), permission: p.GetName(), resource: change.GetResourceUri()})
-	}
+// whatOf identifies the grants or the membership that a change of the history gave.
+func whatOf(change *historyv1.Change) []planner.Record {
 	if change.GetResourceUri() == "" {
-		all = append(all, held{principal: cli.HolderOf(change), resource: change.GetRecord().GetName()})
+		return []planner.Record{{Kind: planner.Membership, Principal: cli.HolderOf(change), Name: change.GetRecord().GetName()}}
 	}
-	return all
+	return slices.Collect(planner.Grants(cli.HolderOf(change), change.GetResourceUri(), cli.Names(change.GetPermissions()), cli.Names(change.GetRoles())))
 }

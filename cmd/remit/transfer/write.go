@@ -14,6 +14,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -42,6 +43,7 @@ func (w *writer) write(cmd *cobra.Command, entries []entry) error {
 	for done := 0; done < len(entries); {
 		w.bar.show(done)
 		n := alike(entries[done:min(len(entries), done+w.most)])
+		n = planner.Cut(n, len(entries)-done, func(i int) bool { return entries[done+i].joined })
 		changes := changesFor(entries[done : done+n])
 		applied, err := w.apply(cmd, changes)
 		if isTooLarge(err) && n > 1 {

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/remit-io/remit/cmd/remit/internal/linkgraph"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 )
 
@@ -103,7 +103,7 @@ func (t *translator) linkKinds() map[linkKind]bool {
 
 // makeLinks turns the tuples of some kinds into links.
 func (t *translator) makeLinks(kinds map[linkKind]bool) {
-	var graph linkgraph.Graph
+	var graph planner.Graph
 	for i, kind := range t.linkable {
 		if !kinds[kind] {
 			continue

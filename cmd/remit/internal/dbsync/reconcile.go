@@ -12,6 +12,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/reconcile"
 	"github.com/remit-io/remit/index"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -49,7 +50,7 @@ type reconciliation struct {
 }
 
 func (e *endpoints) newReconcileCommand() *cobra.Command {
-	r := &reconciler{Comparison: reconcile.Comparison{Remit: e.Connection, Queries: map[reconcile.Kind]string{}}}
+	r := &reconciler{Comparison: reconcile.Comparison{Remit: e.Connection, Queries: map[planner.Kind]string{}}}
 	cmd := &cobra.Command{
 		Use:   "reconcile",
 		Short: "Make remit's data match SQL queries",
@@ -96,7 +97,7 @@ differences, and 2 on error.`,
 	}
 	cmd.Flags().StringVar(&r.On, "on", "", "reconcile this `resource` and everything below it (required)")
 	for _, kind := range reconcile.Kinds {
-		cmd.Flags().String(kind.Flag(), "", "`SQL` query for the "+kind.Plural()+", or @FILE")
+		cmd.Flags().String(reconcile.Flag(kind), "", "`SQL` query for the "+reconcile.Plural(kind)+", or @FILE")
 	}
 	cmd.Flags().StringVar((*string)(&r.Tenants), "tenants", "", "the `pattern` of the tenants' resources, such as '/ws/*': skip only those with errors")
 	cmd.Flags().BoolVar(&r.dryRun, "dry-run", false, "list the differences without changing anything")
@@ -120,7 +121,7 @@ func (r *reconciler) readFlags(cmd *cobra.Command) (err error) {
 		}
 	}
 	for _, kind := range reconcile.Kinds {
-		flag := cmd.Flag(kind.Flag())
+		flag := cmd.Flag(reconcile.Flag(kind))
 		if !flag.Changed {
 			continue
 		}
@@ -137,7 +138,7 @@ func (r *reconciler) readFlags(cmd *cobra.Command) (err error) {
 	if len(r.Queries) == 0 {
 		return cli.Usagef("at least one of --grants, --groups, --memberships, --links, --roles, --closed, --stops and --display-names is required")
 	}
-	if r.Queries[reconcile.Stopped] != "" && r.On != "/" {
+	if r.Queries[planner.Stopped] != "" && r.On != "/" {
 		return cli.Usagef("--stops needs --on /, because a stop applies to the whole project")
 	}
 	return nil
@@ -290,10 +291,10 @@ func (r *reconciler) print(cmd *cobra.Command, result *reconciliation) error {
 	var rows [][]string
 	for _, d := range all[:min(len(all), maxDifferencesShown)] {
 		expiry := cmp.Or(d.Until, d.Stored).String()
-		if d.Action == reconcile.Shorten || d.Action == reconcile.Extend {
+		if d.Action == planner.Shorten || d.Action == planner.Extend {
 			expiry = cmp.Or(d.Stored.String(), "never") + " -> " + cmp.Or(d.Until.String(), "never")
 		}
-		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), d.String(), expiry})
+		rows = append(rows, []string{string(d.Action), d.Kind.Noun(), reconcile.Describe(d), expiry})
 	}
 	if err := cli.WriteTable(cmd.OutOrStdout(), []string{"ACTION", "KIND", "RECORD", "EXPIRES"}, rows); err != nil {
 		return err

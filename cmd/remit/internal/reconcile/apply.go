@@ -3,12 +3,14 @@ package reconcile
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
-	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -27,8 +29,8 @@ type Origin struct{ Operation, Reason, OnBehalfOf string }
 
 // Apply applies the plan in batches. It returns what is known to be applied, also with an error. If remit rejects a tenant's change, the
 // tenant is added to Skipped and the others continue.
-func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin) (applied []*Difference, err error) {
-	w := &writer{Plan: p, session: session, origin: origin, limit: batchRecords, applied: []*Difference{}, unlabelled: map[string]bool{}}
+func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin) (applied Differences, err error) {
+	w := &writer{Plan: p, session: session, origin: origin, limit: batchRecords, unlabelled: map[string]bool{}}
 	first, rest := p.order()
 	if len(p.Differences) <= batchRecords {
 		first, rest = nil, slices.Concat(first, rest)
@@ -41,20 +43,36 @@ func (p *Plan) Apply(ctx context.Context, session *outbox.Session, origin Origin
 	return w.applied, err
 }
 
+// order returns what only takes access away, and the rest. Additions are for one tenant after another, so that a full quota leaves the earlier
+// ones complete. Shared data is first, since they can use its groups.
+func (p *Plan) order() (first, rest Differences) {
+	o, byTenant := p.comparison.Order(p.Differences), map[string]Differences{}
+	for _, d := range o.Additions {
+		tenant := p.failures.tenantOf(d)
+		byTenant[tenant] = append(byTenant[tenant], d)
+	}
+	rest = slices.Concat(o.NewRoles, o.Replacements)
+	for _, tenant := range slices.Sorted(maps.Keys(byTenant)) {
+		rest = append(rest, byTenant[tenant]...)
+	}
+	return o.Restrictions, append(rest, o.Labels...)
+}
+
 type writer struct {
 	*Plan
 	session    *outbox.Session
 	origin     Origin
 	limit      int
-	passed     Expiry // by the leader's clock
-	applied    []*Difference
+	passed     planner.Expiry // by the leader's clock
+	applied    Differences
 	unlabelled map[string]bool // the tenants of which remit has rejected a display name
 }
 
-func (w *writer) write(ctx context.Context, steps []step) error {
-	for len(steps) > 0 {
-		batch, n := w.next(steps)
-		changes, sources := w.changes(batch)
+func (w *writer) write(ctx context.Context, left Differences) error {
+	for len(left) > 0 {
+		n := w.next(left)
+		batch := w.pending(left[:n])
+		changes, sources := planner.Changes(batch, planner.Limits{planner.Membership: changeMembers})
 		var err error
 		if len(changes) > 0 {
 			err = w.session.Apply(ctx, &changesv1.ApplyRequest{
@@ -62,8 +80,8 @@ func (w *writer) write(ctx context.Context, steps []step) error {
 			})
 		}
 		if err == nil {
-			w.complete(steps[:n])
-			steps, w.limit = steps[n:], min(2*w.limit, batchRecords)
+			w.complete(left[:n])
+			left, w.limit = left[n:], min(2*w.limit, batchRecords)
 			continue
 		}
 		rejection, ok := errors.AsType[*outbox.Rejection](err)
@@ -89,9 +107,9 @@ func (w *writer) write(ctx context.Context, steps []step) error {
 }
 
 // reject leaves out what cannot be applied without a difference. It returns an error if that is everything.
-func (w *writer) reject(d *Difference, why string) error {
-	switch tenant, err := w.failures.tenantOf(d), errors.New(d.failure()+why); {
-	case d.Kind == DisplayName:
+func (w *writer) reject(d *planner.Difference, why string) error {
+	switch tenant, err := w.failures.tenantOf(d), errors.New(failure(d)+why); {
+	case d.Kind == planner.DisplayName:
 		w.unlabelled[tenant], w.Warnings = true, append(w.Warnings, "skipped the tenant's remaining display names: "+err.Error())
 	case tenant == shared:
 		return err
@@ -102,77 +120,66 @@ func (w *writer) reject(d *Difference, why string) error {
 	return nil
 }
 
-func (w *writer) allows(d *Difference) bool {
-	return w.failures.allows(d) && (d.Kind != DisplayName || !w.unlabelled[w.failures.tenantOf(d)])
+func (w *writer) allows(d *planner.Difference) bool {
+	return w.failures.allows(d) && (d.Kind != planner.DisplayName || !w.unlabelled[w.failures.tenantOf(d)])
 }
 
-// complete notes the outcome of the steps of an applied batch.
-func (w *writer) complete(steps []step) {
-	for _, d := range slices.Concat(steps...) {
+// complete notes the outcome of the differences of an applied batch.
+func (w *writer) complete(batch Differences) {
+	for _, d := range batch {
 		if w.allows(d) {
-			if w.applied = append(w.applied, d); d.restricts() {
+			if w.applied = append(w.applied, d); d.Restricts() {
 				w.failures.restrictions[w.failures.tenantOf(d)]--
 			}
-		} else if d.Kind != DisplayName {
+		} else if d.Kind != planner.DisplayName {
 			w.failures.drop(d)
 		}
 	}
 }
 
-func (d *Difference) failure() string {
-	if d.Kind == Membership { // its change can have other members
-		return "cannot change the members of " + Record{Kind: Group, Group: d.Group}.String() + ": "
+func failure(d *planner.Difference) string {
+	if d.Kind == planner.Membership { // its change can have other members
+		return "cannot change the members of " + cli.Name(d.Name) + ": "
 	}
-	return "cannot " + string(d.Action) + " the " + d.Kind.Noun() + " (" + d.Record.String() + "): "
+	return "cannot " + string(d.Action) + " the " + d.Kind.Noun() + " (" + describe(d.Record) + "): "
 }
 
-// next returns a batch, and how many steps it covers: at least one.
-func (w *writer) next(steps []step) (batch []*Difference, n int) {
-	bytes := 0
-	for i, s := range steps {
-		before := len(batch)
-		for _, d := range s {
-			if w.allows(d) {
-				batch, bytes = append(batch, d), bytes+d.bytes()
-			}
+// next returns how many differences the next batch covers: at least one.
+func (w *writer) next(left Differences) int {
+	records, bytes := 0, 0
+	for i, d := range left {
+		if !w.allows(d) {
+			continue
 		}
-		if before > 0 && (len(batch) > w.limit || bytes > batchBytes) {
-			return batch[:before], i
+		if records, bytes = records+1, bytes+bytesOf(d); records > 1 && (records > w.limit || bytes > batchBytes) {
+			return planner.Cut(i, len(left), func(i int) bool { return left[i].Joined })
 		}
 	}
-	return batch, len(steps)
+	return len(left)
 }
 
-func (d *Difference) bytes() int {
-	bytes := len(d.Group) + len(d.Principal) + len(d.Resource) + len(d.Role) + len(d.Permission) + len(d.Parent) + len(d.DisplayName)
+func bytesOf(d *planner.Difference) int {
+	bytes := len(d.Principal) + len(d.Resource) + len(d.Name) + len(d.DisplayName)
 	if role := d.Definition; role != nil {
-		for _, text := range slices.Concat(role.Permissions, role.Includes, role.Conditions, set{role.Description}) {
+		for _, text := range slices.Concat(role.Permissions, role.Includes, role.Conditions, planner.Set{role.Description}) {
 			bytes += len(text) + referenceBytes
 		}
 	}
 	return bytes
 }
 
-// changes returns the changes of a batch, and the first difference of each.
-func (w *writer) changes(batch []*Difference) (changes []*changesv1.Change, sources []*Difference) {
-	for _, d := range batch {
-		canExpire := d.Kind == Grant || d.Kind == Membership
-		if d.isImplied || canExpire && d.Until <= w.passed && !d.restricts() {
-			continue
-		}
-		// remit inspects a group's grants for each change that adds members.
-		if last := len(changes) - 1; last >= 0 && d.Kind == Membership && !d.restricts() && d.Until == sources[last].Until {
-			if add := changes[last].GetAddMembers(); add.GetName() == d.Group && len(add.Members) < changeMembers {
-				add.Members = append(add.Members, d.Principal)
-				continue
-			}
-		}
-		for _, change := range d.changes() {
-			if d.Until > w.passed {
-				change.Until = api.Given(d.Until.String())
-			}
-			changes, sources = append(changes, change), append(sources, d)
+// pending returns what there is to send of some differences. Once an expiry has passed, nothing is left to add, and shortening is removing.
+func (w *writer) pending(all Differences) (batch Differences) {
+	for _, d := range all {
+		switch hasExpired := !d.Until.IsZero() && d.Until <= w.passed; {
+		case !w.allows(d):
+		case !hasExpired:
+			batch = append(batch, d)
+		case d.Restricts():
+			removal := *d
+			removal.Until = 0
+			batch = append(batch, &removal)
 		}
 	}
-	return changes, sources
+	return batch
 }

@@ -8,52 +8,62 @@ import (
 	"path"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
 var modelResources = []string{"/ws", "/ws/1", "/ws/1/a", "/ws/2", "/ws/2/a", "/ws/3/a", "/common"}
 
+func link(child, parent string) planner.Record {
+	return planner.Record{Kind: planner.Link, Resource: child, Name: parent}
+}
+
+func role(name string) planner.Record { return planner.Record{Kind: planner.Role, Name: name} }
+
 // drawSide returns data for one user, anna, with the roles r0 to r2.
-func drawSide(random *rand.Rand) side {
-	s, roles := newSide(), random.Perm(3)
-	some := func(values ...string) set {
+func drawSide(random *rand.Rand) planner.State {
+	s, roles := planner.NewState(), random.Perm(3)
+	some := func(values ...string) planner.Set {
 		return slices.DeleteFunc(values, func(string) bool { return random.IntN(2) == 0 })
 	}
 	var defined []string
 	for _, n := range roles[:1+random.IntN(3)] {
 		name := fmt.Sprint("r", n, "@/ws")
-		s.roles[name] = &Definition{Permissions: some("p", "q"), Includes: setOf(some(slices.Clone(defined)...)), Conditions: some("x", "y")}
+		s.Put(role(name), &planner.Definition{Permissions: some("p", "q"), Includes: planner.SetOf(some(slices.Clone(defined)...)), Conditions: some("x", "y")})
 		defined = append(defined, name)
 	}
-	maybe := func(oneIn int, r Record) {
+	maybe := func(oneIn int, r planner.Record) {
 		if random.IntN(oneIn) == 0 {
-			s.records[r] = never
+			s.Put(r, nil)
 		}
 	}
-	maybe(6, Record{Kind: Stopped, Principal: "anna"})
-	maybe(2, Record{Kind: Membership, Group: "group:all", Principal: "anna"})
+	maybe(6, planner.Record{Kind: planner.Stopped, Principal: "anna"})
+	maybe(2, planner.Record{Kind: planner.Membership, Name: "group:all", Principal: "anna"})
+	var graph planner.Graph
 	for _, uri := range modelResources {
-		maybe(4, Record{Kind: Closed, Resource: uri})
-		maybe(3, Record{Kind: Grant, Resource: uri, Role: defined[random.IntN(len(defined))], Principal: []string{"anna", "group:all"}[random.IntN(2)]})
-		maybe(4, link(uri, modelResources[random.IntN(len(modelResources))]))
-		if h := hierarchyOf(s.records); slices.ContainsFunc(h[uri], func(parent string) bool { return reaches(h, parent)[uri] }) {
-			delete(s.records, link(uri, h[uri][0]))
+		maybe(4, planner.Record{Kind: planner.Closed, Resource: uri})
+		who := []string{"anna", "group:all"}[random.IntN(2)]
+		maybe(3, planner.Record{Kind: planner.Grant, IsRole: true, Resource: uri, Name: defined[random.IntN(len(defined))], Principal: who})
+		if parent := modelResources[random.IntN(len(modelResources))]; random.IntN(4) == 0 {
+			if _, err := graph.Add(uri, parent); err == nil {
+				s.Put(link(uri, parent), nil)
+			}
 		}
 	}
 	return s
 }
 
-func reaches(h hierarchy, uri string) map[string]bool {
-	seen := map[string]bool{}
-	h.topDown(uri, seen, func(string) {})
-	return seen
-}
-
 // allowed returns each resource, permission and set of met conditions with which anna has access.
-func allowed(s side) map[[3]string]bool {
-	all, h := map[[3]string]bool{}, hierarchyOf(s.records)
-	var give func(uri, role string, met set)
-	give = func(uri, role string, met set) {
-		if r := s.roles[role]; r != nil && len(r.Conditions.minus(met)) == 0 {
+func allowed(s planner.State) map[[3]string]bool {
+	all, h := map[[3]string]bool{}, map[string][]string{}
+	for r := range s.Records {
+		if r.Kind == planner.Link {
+			h[r.Resource] = append(h[r.Resource], r.Name)
+		}
+	}
+	var give func(uri, role string, met planner.Set)
+	give = func(uri, role string, met planner.Set) {
+		if r := s.Role(role); r != nil && len(r.Conditions.Minus(met)) == 0 {
 			for _, permission := range r.Permissions {
 				all[[3]string{uri, permission, fmt.Sprint(met)}] = true
 			}
@@ -64,21 +74,21 @@ func allowed(s side) map[[3]string]bool {
 	}
 	var inherit func(uri, from string)
 	inherit = func(uri, from string) {
-		for r := range s.records {
-			if r.Kind == Grant && r.Resource == from && (r.Principal == "anna" || s.records[Record{Kind: Membership, Group: r.Principal, Principal: "anna"}] > 0) {
-				for _, met := range []set{{}, {"x"}, {"y"}, {"x", "y"}} {
-					give(uri, r.Role, met)
+		for r := range s.Records {
+			if r.Kind == planner.Grant && r.Resource == from && (r.Principal == "anna" || s.Has(planner.Record{Kind: planner.Membership, Name: r.Principal, Principal: "anna"})) {
+				for _, met := range []planner.Set{{}, {"x"}, {"y"}, {"x", "y"}} {
+					give(uri, r.Name, met)
 				}
 			}
 		}
-		if s.records[Record{Kind: Closed, Resource: from}] == 0 && from != "/" {
+		if !s.Has(planner.Record{Kind: planner.Closed, Resource: from}) && from != "/" {
 			for _, parent := range append(h[from], path.Dir(from)) {
 				inherit(uri, parent)
 			}
 		}
 	}
 	for _, uri := range modelResources {
-		if s.records[Record{Kind: Stopped, Principal: "anna"}] == 0 {
+		if !s.Has(planner.Record{Kind: planner.Stopped, Principal: "anna"}) {
 			inherit(uri, uri)
 		}
 	}
@@ -95,23 +105,17 @@ func TestPlanAllowsNothingExtra(t *testing.T) {
 		if seed%2 == 1 {
 			f.add("/ws/1/a", errors.New("invalid"))
 		}
-		for _, s := range slices.Concat(newPlan(state, after, 0, f).order()) {
-			for _, d := range s {
-				if d.Kind == Role && d.Action == Remove {
-					delete(state.roles, d.Role)
-				} else if d.Kind == Role {
-					state.roles[d.Role] = d.Definition
-				} else if state.records[d.Record] = d.Until; d.Until == 0 {
-					delete(state.records, d.Record)
-				}
+		for _, d := range slices.Concat(newPlan(state, after, "/", f).order()) {
+			if state.Records[d.Record] = d.Value; d.Until == 0 {
+				delete(state.Records, d.Record)
 			}
 			for access := range allowed(state) {
 				if !either[access] {
-					t.Fatalf("seed %d: after %s %s, anna has %v, which neither side allows", seed, s[0].Action, s[0], access)
+					t.Fatalf("seed %d: after %s %s, anna has %v, which neither side allows", seed, d.Action, Describe(d), access)
 				}
 			}
 		}
-		if seed%2 == 0 && len(newPlan(state, after, 0, f).Differences) > 0 {
+		if seed%2 == 0 && len(newPlan(state, after, "/", f).Differences) > 0 {
 			t.Fatalf("seed %d: differences remain", seed)
 		}
 	}
@@ -129,9 +133,11 @@ func TestTenantOf(t *testing.T) {
 }
 
 func TestPlanWarnsOfNewPatterns(t *testing.T) {
-	stored := side{roles: map[string]*Definition{"old": {Conditions: set{"a = *"}}}}
-	desired := side{roles: map[string]*Definition{"old": {Conditions: set{"a = *", "b = 1..5"}}, "new": {Conditions: set{"c = x", "ip = 10.0.0.0/8"}}}}
-	if got := newPlan(stored, desired, 0, newFailures("")).Warnings; len(got) != 2 {
+	stored, desired := planner.NewState(), planner.NewState()
+	stored.Put(role("old"), &planner.Definition{Conditions: planner.Set{"a = *"}})
+	desired.Put(role("old"), &planner.Definition{Conditions: planner.Set{"a = *", "b = 1..5"}})
+	desired.Put(role("new"), &planner.Definition{Conditions: planner.Set{"c = x", "ip = 10.0.0.0/8"}})
+	if got := newPlan(stored, desired, "/", newFailures("")).Warnings; len(got) != 2 {
 		t.Errorf("got %q, want warnings about b and ip", got)
 	}
 }

@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -22,19 +24,19 @@ import (
 const maxRecords = 2_000_000
 
 // required lists the columns of each query. It needs at least one of each set.
-var required = map[Kind][][]string{
-	Grant:       {{"principal", "everyone"}, {"resource"}, {"role", "permission"}},
-	Membership:  {{"group"}, {"principal"}},
-	Link:        {{"resource"}, {"parent"}},
-	Group:       {{"group"}},
-	Role:        {{"role"}, {"permissions", "includes"}},
-	Closed:      {{"resource"}},
-	Stopped:     {{"principal"}},
-	DisplayName: {{"resource"}, {"display_name"}},
+var required = map[planner.Kind][][]string{
+	planner.Grant:       {{"principal", "everyone"}, {"resource"}, {"role", "permission"}},
+	planner.Membership:  {{"group"}, {"principal"}},
+	planner.Link:        {{"resource"}, {"parent"}},
+	planner.Group:       {{"group"}},
+	planner.Role:        {{"role"}, {"permissions", "includes"}},
+	planner.Closed:      {{"resource"}},
+	planner.Stopped:     {{"principal"}},
+	planner.DisplayName: {{"resource"}, {"display_name"}},
 }
 
 var (
-	optional = map[Kind][]string{Grant: {"until"}, Membership: {"until"}, Role: {"conditions", "description"}}
+	optional = map[planner.Kind][]string{planner.Grant: {"until"}, planner.Membership: {"until"}, planner.Role: {"conditions", "description"}}
 	// A list is an array or a single value. Neither a list nor a label needs a value.
 	lists, labels = []string{"permissions", "includes", "conditions"}, []string{"display_name", "description"}
 )
@@ -52,8 +54,9 @@ type Rows struct {
 // Desired is the database's side.
 type Desired struct {
 	*Comparison
-	side
-	now      Expiry // by the database's clock
+	planner.State
+	roles    map[string]*planner.Definition // by name, until they are complete
+	now      planner.Expiry                 // by the database's clock
 	rows     Rows
 	failures *failures
 
@@ -68,13 +71,13 @@ func (d *Desired) read(ctx context.Context, snapshot pgx.Tx) error {
 	if err := snapshot.QueryRow(ctx, prepare).Scan(&now, nil, nil); err != nil {
 		return fmt.Errorf("database: %w", err)
 	}
-	d.now = expiryAt(now)
+	d.now = planner.ExpiryAt(now)
 	for _, kind := range Kinds {
 		if d.Queries[kind] == "" {
 			continue
 		}
 		if err := d.query(ctx, snapshot.Conn(), kind); err != nil {
-			return fmt.Errorf("--%s: %w", kind.Flag(), explainQuery(err, d.Queries[kind]))
+			return fmt.Errorf("--%s: %w", Flag(kind), explainQuery(err, d.Queries[kind]))
 		}
 	}
 	return nil
@@ -92,7 +95,7 @@ func explainQuery(err error, query string) error {
 	}
 }
 
-func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
+func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind planner.Kind) error {
 	ctx, cancel := context.WithCancel(ctx)
 	// A parameter with a declared type may go unused. Results are text, so that integers, UUIDs and enums need no cast.
 	result := conn.PgConn().ExecParams(ctx, d.Queries[kind], [][]byte{[]byte(d.On)}, []uint32{pgtype.TextOID}, nil, nil)
@@ -109,7 +112,7 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 	if err := checkColumns(kind, columns, conn.TypeMap()); err != nil {
 		return err
 	}
-	if kind == Role {
+	if kind == planner.Role {
 		d.roleColumns = map[string]bool{}
 		for _, c := range columns {
 			d.roleColumns[c.Name] = true
@@ -121,15 +124,15 @@ func (d *Desired) query(ctx context.Context, conn *pgx.Conn, kind Kind) error {
 			d.add(row)
 		case d.isOutside(row.path):
 			d.rows.Read, d.rows.Outside = d.rows.Read+1, d.rows.Outside+1
-		case kind == DisplayName:
+		case kind == planner.DisplayName:
 			d.rows.Ignored++
 		default:
-			d.failures.add(row.path, fmt.Errorf("--%s, row %d: %w", kind.Flag(), number, err))
-			if kind == Closed {
+			d.failures.add(row.path, fmt.Errorf("--%s, row %d: %w", Flag(kind), number, err))
+			if kind == planner.Closed {
 				d.failures.restrictions[d.Tenants.of(row.path)]++
 			}
 		}
-		if len(d.records)+len(d.roles)+len(d.names) > maxRecords {
+		if len(d.Records)+len(d.roles)+len(d.Names) > maxRecords {
 			return fmt.Errorf("the queries return more than %d records: reconcile one tenant at a time with --on", maxRecords)
 		}
 	}
@@ -146,27 +149,24 @@ func (d *Desired) isOutside(path string) bool {
 func (d *Desired) add(r row) {
 	d.rows.Read++
 	switch {
-	case !api.IsBelow(r.place(), d.On):
+	case !api.IsBelow(placeOf(r.Record), d.On):
 		d.rows.Outside++
 	case r.until <= d.now:
 		d.rows.Expired++
-	case r.Kind == DisplayName: // the greatest of duplicates, so that every run picks the same
-		d.names[r.Resource] = max(d.names[r.Resource], fsm.CleanDisplayName(r.label, fsm.MaxLevel))
-	case r.Kind == Role:
-		role := d.roles[r.Role]
-		if role == nil {
-			role = &Definition{}
-		}
-		d.roles[r.Role] = &Definition{
-			setOf(role.Permissions, r.lists["permissions"]), setOf(role.Includes, r.lists["includes"]), setOf(role.Conditions, r.lists["conditions"]),
-			max(role.Description, fsm.CleanDescription(r.label)),
+	case r.Kind == planner.DisplayName: // the greatest of duplicates, so that every run picks the same
+		d.Names[r.Resource] = planner.Label{Text: max(d.Names[r.Resource].Text, fsm.CleanDisplayName(r.label, fsm.MaxLevel))}
+	case r.Kind == planner.Role:
+		role := cmp.Or(d.roles[r.Name], &planner.Definition{})
+		d.roles[r.Name] = &planner.Definition{
+			Permissions: planner.SetOf(role.Permissions, r.lists["permissions"]), Includes: planner.SetOf(role.Includes, r.lists["includes"]),
+			Conditions: planner.SetOf(role.Conditions, r.lists["conditions"]), Description: max(role.Description, fsm.CleanDescription(r.label)),
 		}
 	default:
-		d.records.add(r.Record, r.until)
+		d.Add(r.Record, planner.Value{Until: r.until})
 	}
 }
 
-func checkColumns(kind Kind, columns []pgconn.FieldDescription, types *pgtype.Map) error {
+func checkColumns(kind planner.Kind, columns []pgconn.FieldDescription, types *pgtype.Map) error {
 	known, seen := append(slices.Concat(required[kind]...), optional[kind]...), map[string]bool{}
 	for _, c := range columns {
 		switch t, isBuiltIn := types.TypeForOID(c.DataTypeOID); {

@@ -3,10 +3,12 @@ package reconcile
 
 import (
 	"context"
+	"maps"
 
 	"github.com/jackc/pgx/v5"
 
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
 // A Comparison says what to compare.
@@ -16,23 +18,23 @@ type Comparison struct {
 	// On is a canonical resource.
 	On      string
 	Tenants Tenants
-	Queries map[Kind]string
+	Queries map[planner.Kind]string
 }
 
 // Read runs the queries in a snapshot. It does not call remit.
 func (c *Comparison) Read(ctx context.Context, snapshot pgx.Tx) (*Desired, error) {
-	d := &Desired{Comparison: c, side: newSide(), failures: newFailures(c.Tenants)}
+	d := &Desired{Comparison: c, State: planner.NewState(), roles: map[string]*planner.Definition{}, failures: newFailures(c.Tenants)}
 	return d, d.read(ctx, snapshot)
 }
 
 // Plan validates the results of the queries, and compares them with what remit stores. It does not use the database.
 func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
-	for r := range d.records {
+	for r := range d.Records {
 		if isCovered, err := d.covers(ctx, r); err != nil {
 			return nil, err
 		} else if !isCovered {
 			d.rows.Outside++
-			delete(d.records, r)
+			delete(d.Records, r)
 		}
 	}
 	if err := d.validate(ctx); err != nil {
@@ -43,16 +45,18 @@ func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
 		return nil, err
 	}
 	d.completeRoles(stored)
-	p := newPlan(stored.side, d.side, d.now, d.failures)
+	// remit is about to remove what has expired.
+	maps.DeleteFunc(stored.Records, func(r planner.Record, v planner.Value) bool { return v.Until <= d.now && !d.Has(r) })
+	p := newPlan(stored.State, d.State, d.On, d.failures)
 	p.Rows, p.NotCompared = d.rows, stored.notCompared()
 	return p, nil
 }
 
 // covers reports whether a record is the application's, and on or below the resource. Both sides use it.
-func (c *Comparison) covers(ctx context.Context, r Record) (bool, error) {
-	if !api.IsBelow(r.place(), c.On) {
+func (c *Comparison) covers(ctx context.Context, r planner.Record) (bool, error) {
+	if !api.IsBelow(placeOf(r), c.On) {
 		return false, nil
 	}
-	provider, err := c.Remit.ProviderOf(ctx, r.Group)
+	provider, err := c.Remit.ProviderOf(ctx, columnsOf(r).Group)
 	return provider == "", err
 }

@@ -1,48 +1,34 @@
 package reconcile
 
 import (
+	"bytes"
 	"cmp"
+	"strconv"
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
-// A Kind is a type of record.
-type Kind string
+// Kinds lists the kinds of records that can have a query.
+var Kinds = []planner.Kind{planner.Grant, planner.Group, planner.Membership, planner.Link, planner.Role, planner.Closed, planner.Stopped, planner.DisplayName}
 
-// Closed and Stopped are named after what they restrict, so that a difference reads "close resource" or "stop principal".
-const (
-	Grant       Kind = "grant"
-	Membership  Kind = "membership"
-	Link        Kind = "link"
-	Group       Kind = "group"
-	Role        Kind = "role"
-	Closed      Kind = "resource"
-	Stopped     Kind = "principal"
-	DisplayName Kind = "display_name"
-)
-
-// Kinds lists all kinds. Each can have a query.
-var Kinds = []Kind{Grant, Group, Membership, Link, Role, Closed, Stopped, DisplayName}
-
-// Flag is the name of the flag that has the query.
-func (k Kind) Flag() string {
-	return cmp.Or(map[Kind]string{Closed: "closed", Stopped: "stops", DisplayName: "display-names"}[k], string(k)+"s")
+// Flag is the name of the flag that has a kind's query.
+func Flag(k planner.Kind) string {
+	return cmp.Or(map[planner.Kind]string{planner.Closed: "closed", planner.Stopped: "stops", planner.DisplayName: "display-names"}[k], k.String()+"s")
 }
 
 // Plural names the records of a kind.
-func (k Kind) Plural() string {
-	return cmp.Or(map[Kind]string{Role: "scoped roles", Closed: "closed resources", Stopped: "stops"}[k], k.Noun()+"s")
+func Plural(k planner.Kind) string {
+	return cmp.Or(map[planner.Kind]string{planner.Role: "scoped roles", planner.Closed: "closed resources", planner.Stopped: "stops"}[k], k.Noun()+"s")
 }
 
-// Noun follows an action.
-func (k Kind) Noun() string { return strings.ReplaceAll(string(k), "_", " ") }
+// placeOf returns the resource that a record belongs to.
+func placeOf(r planner.Record) string { return cmp.Or(r.Resource, api.ScopeInName(r.Name), "/") }
 
-// A Record identifies one thing that remit stores. A grant has one role or permission.
-type Record struct {
-	Kind       Kind   `json:"kind"`
+// columns are the fields of a record, under the names that queries and the JSON output use.
+type columns struct {
 	Group      string `json:"group,omitempty"`
 	Principal  string `json:"principal,omitempty"`
 	Everyone   bool   `json:"everyone,omitempty"`
@@ -52,44 +38,65 @@ type Record struct {
 	Parent     string `json:"parent,omitempty"`
 }
 
-func (r Record) String() string {
-	switch r.Kind {
-	case Membership:
-		return cli.Name(r.Principal) + " in " + cli.Name(r.Group)
-	case Link:
-		return cli.Name(r.Resource) + " to " + cli.Name(r.Parent)
-	case Grant:
-		granted := "role " + cli.Name(r.Role)
-		if r.Role == "" {
-			granted = "permission " + cli.Name(r.Permission)
-		}
-		return granted + " to " + cli.Principal(&changesv1.Row{PrincipalId: r.Principal, Everyone: r.Everyone}, cli.Name) + " on " + cli.Name(r.Resource)
+func columnsOf(r planner.Record) columns {
+	c := columns{Principal: cli.Holder(r.Principal).GetPrincipalId(), Everyone: cli.Holder(r.Principal).GetEveryone(), Resource: r.Resource}
+	switch {
+	case r.Kind == planner.Role || r.IsRole:
+		c.Role = r.Name
+	case r.Kind == planner.Grant:
+		c.Permission = r.Name
+	case r.Kind == planner.Link:
+		c.Parent = r.Name
 	default:
-		return cli.Name(cmp.Or(r.Group, r.Role, r.Resource, r.Principal))
+		c.Group = r.Name
+	}
+	return c
+}
+
+// Differences are the records on which the database and remit disagree.
+type Differences []*planner.Difference
+
+// MarshalJSON returns a list, even if it is empty.
+func (all Differences) MarshalJSON() ([]byte, error) {
+	type difference struct {
+		Action planner.Action `json:"action"`
+		Kind   string         `json:"kind"`
+		columns
+		Until            string              `json:"until,omitempty"`
+		Stored           string              `json:"stored_until,omitempty"`
+		Definition       *planner.Definition `json:"definition,omitempty"`
+		StoredDefinition *planner.Definition `json:"stored_definition,omitempty"`
+		DisplayName      string              `json:"display_name,omitempty"`
+	}
+	list := make([]difference, len(all))
+	for i, d := range all {
+		list[i] = difference{d.Action, d.Kind.String(), columnsOf(d.Record), d.Until.String(), d.Stored.String(), d.Definition, d.StoredDefinition, d.DisplayName}
+	}
+	var text bytes.Buffer
+	err := cli.WriteIndented(&text, list)
+	return text.Bytes(), err
+}
+
+// Describe names the record of a difference, and its new content.
+func Describe(d *planner.Difference) string {
+	switch {
+	case d.DisplayName != "":
+		return describe(d.Record) + ": " + strconv.Quote(d.DisplayName)
+	case d.Definition != nil:
+		return strings.TrimSuffix(describe(d.Record)+": "+strings.Join(d.Definition.ChangesFrom(d.StoredDefinition), ", "), ": ")
+	}
+	return describe(d.Record)
+}
+
+func describe(r planner.Record) string {
+	switch r.Kind {
+	case planner.Membership:
+		return cli.Name(r.Principal) + " in " + cli.Name(r.Name)
+	case planner.Link:
+		return cli.Name(r.Resource) + " to " + cli.Name(r.Name)
+	case planner.Grant:
+		return r.Granted() + " to " + cli.Holder(r.Principal).String() + " on " + cli.Name(r.Resource)
+	default:
+		return cli.Name(cmp.Or(r.Name, r.Resource, r.Principal))
 	}
 }
-
-// place is the resource that a record belongs to.
-func (r Record) place() string {
-	return cmp.Or(r.Resource, api.ScopeInName(r.Group), api.ScopeInName(r.Role), "/")
-}
-
-func (r Record) compare(other Record) int {
-	return cmp.Or(cmp.Compare(r.Kind, other.Kind), cmp.Compare(r.Group, other.Group), cmp.Compare(r.Principal, other.Principal),
-		cmp.Compare(r.Resource, other.Resource), cmp.Compare(r.Role, other.Role), cmp.Compare(r.Permission, other.Permission), cmp.Compare(r.Parent, other.Parent))
-}
-
-// records exist until an expiry.
-type records map[Record]Expiry
-
-// add keeps the later expiry of duplicates, as remit does.
-func (all records) add(r Record, until Expiry) { all[r] = max(all[r], until) }
-
-// A side is the data of the database or of remit.
-type side struct {
-	records records // all kinds but the next two
-	roles   map[string]*Definition
-	names   map[string]string // display names, by resource
-}
-
-func newSide() side { return side{records{}, map[string]*Definition{}, map[string]string{}} }

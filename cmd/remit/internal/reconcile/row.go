@@ -12,14 +12,15 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 )
 
 // A row is one result of a query.
 type row struct {
-	Record
-	until Expiry
+	planner.Record
+	until planner.Expiry
 	label string
 	lists map[string][]string // by column
 	// path is the resource or scope as it is written, which also tells the tenant of an invalid row.
@@ -31,7 +32,7 @@ func isArray(c pgconn.FieldDescription, types *pgtype.Map) bool {
 	return isBuiltIn && strings.HasPrefix(t.Name, "_")
 }
 
-func parseRow(kind Kind, columns []pgconn.FieldDescription, values [][]byte, types *pgtype.Map) (r row, err error) {
+func parseRow(kind planner.Kind, columns []pgconn.FieldDescription, values [][]byte, types *pgtype.Map) (r row, err error) {
 	texts := map[string]string{}
 	r.lists = map[string][]string{}
 	for i, c := range columns {
@@ -55,12 +56,12 @@ func parseRow(kind Kind, columns []pgconn.FieldDescription, values [][]byte, typ
 			texts[c.Name] = text
 		}
 	}
-	r.Record = Record{
-		Kind: kind, Group: texts["group"], Principal: texts["principal"], Everyone: texts["everyone"] != "",
-		Resource: texts["resource"], Role: texts["role"], Permission: texts["permission"], Parent: texts["parent"],
+	r.Record = planner.Record{
+		Kind: kind, IsRole: kind == planner.Grant && texts["role"] != "", Principal: texts["principal"], Resource: texts["resource"],
+		Name: cmp.Or(texts["group"], texts["role"], texts["permission"], texts["parent"]),
 	}
 	if r.path = r.Resource; r.path == "" {
-		_, r.path, _ = strings.Cut(cmp.Or(r.Group, r.Role), "@/")
+		_, r.path, _ = strings.Cut(cmp.Or(texts["group"], texts["role"]), "@/")
 	}
 	if err = cmp.Or(err, checkValues(kind, texts)); err != nil {
 		return r, err
@@ -71,7 +72,7 @@ func parseRow(kind Kind, columns []pgconn.FieldDescription, values [][]byte, typ
 	return r, err
 }
 
-func checkValues(kind Kind, texts map[string]string) error {
+func checkValues(kind planner.Kind, texts map[string]string) error {
 	for _, names := range required[kind] {
 		switch {
 		case slices.Contains(lists, names[0]) || slices.Contains(labels, names[0]):
@@ -85,34 +86,35 @@ func checkValues(kind Kind, texts map[string]string) error {
 }
 
 // canonicalize also validates what needs no other record.
-func (r *Record) canonicalize() (err error) {
+func (r *row) canonicalize() (err error) {
 	switch r.Kind {
-	case Grant:
-		if r.Resource, err = index.ParsePattern(r.Resource); err != nil || r.Everyone {
+	case planner.Grant:
+		if r.Resource, err = index.ParsePattern(r.Resource); err != nil || r.Principal == "" {
+			r.Principal = fsm.Everyone // checkValues has made sure that the row says so
 			return err
 		}
 		return cmp.Or(checkPrincipal(r.Principal), catalogue.CheckPrincipalOn(r.Principal, r.Resource))
-	case Membership:
-		return cmp.Or(checkGroup(r.Group), checkPrincipal(r.Principal), catalogue.CheckMember(r.Principal, r.Group))
-	case Group:
-		return checkGroup(r.Group)
-	case Role:
-		if err := fsm.ValidateRoleName(r.Role, fsm.MaxLevel); err != nil {
+	case planner.Membership:
+		return cmp.Or(checkGroup(r.Name), checkPrincipal(r.Principal), catalogue.CheckMember(r.Principal, r.Name))
+	case planner.Group:
+		return checkGroup(r.Name)
+	case planner.Role:
+		if err := fsm.ValidateRoleName(r.Name, fsm.MaxLevel); err != nil {
 			return errors.New(err.Message)
 		}
-		if api.ScopeInName(r.Role) == "" {
-			return fmt.Errorf("invalid scoped role %q: expected a name such as reviewer@/ws/1; define other roles in a policy file", r.Role)
+		if api.ScopeInName(r.Name) == "" {
+			return fmt.Errorf("invalid scoped role %q: expected a name such as reviewer@/ws/1; define other roles in a policy file", r.Name)
 		}
 		return nil
-	case Stopped:
+	case planner.Stopped:
 		if fsm.IsGroup(r.Principal) {
 			return fmt.Errorf("%.256q cannot be stopped: stop its members", r.Principal)
 		}
 		return checkPrincipal(r.Principal)
-	case Link:
+	case planner.Link:
 		const root = "the root resource / cannot be part of a link"
-		return cmp.Or(parseBelowRoot(&r.Resource, root), parseBelowRoot(&r.Parent, root))
-	case Closed:
+		return cmp.Or(parseBelowRoot(&r.Resource, root), parseBelowRoot(&r.Name, root))
+	case planner.Closed:
 		return parseBelowRoot(&r.Resource, "the root resource / cannot be closed")
 	default:
 		r.Resource, err = index.ParseURI(r.Resource)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/api"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
@@ -18,14 +19,14 @@ import (
 // stored is remit's side. It has only the kinds with a query.
 type stored struct {
 	*Comparison
-	side
+	planner.State
 	ignored map[string]bool // what else remit stores there
 }
 
 func (s *stored) notCompared() []string { return slices.Sorted(maps.Keys(s.ignored)) }
 
 func (d *Desired) stored(ctx context.Context) (*stored, error) {
-	s := &stored{d.Comparison, newSide(), map[string]bool{}}
+	s := &stored{d.Comparison, planner.NewState(), map[string]bool{}}
 	// The rows that follow the definitions would include the members of every group with a grant, so they come from a second export.
 	for _, withDefinitions := range []bool{true, false} {
 		if err := s.export(ctx, withDefinitions); err != nil {
@@ -35,7 +36,7 @@ func (d *Desired) stored(ctx context.Context) (*stored, error) {
 	if d.On != "/" {
 		return s, nil
 	}
-	return s, s.readStops(ctx, d.records)
+	return s, s.readStops(ctx, d.State)
 }
 
 func (s *stored) export(ctx context.Context, withDefinitions bool) error {
@@ -60,10 +61,10 @@ func (s *stored) export(ctx context.Context, withDefinitions bool) error {
 }
 
 // compares reports whether a record that remit stores is part of the comparison.
-func (s *stored) compares(ctx context.Context, r Record) (bool, error) {
+func (s *stored) compares(ctx context.Context, r planner.Record) (bool, error) {
 	isCovered, err := s.covers(ctx, r)
 	if isCovered && s.Queries[r.Kind] == "" {
-		s.ignored[r.Kind.Plural()] = true
+		s.ignored[Plural(r.Kind)] = true
 		return false, err
 	}
 	return isCovered, err
@@ -71,91 +72,71 @@ func (s *stored) compares(ctx context.Context, r Record) (bool, error) {
 
 func (s *stored) addPage(ctx context.Context, page *changesv1.ExportResponse) error {
 	found := s.exported(page)
-	for r, until := range found.records {
+	for r, v := range found.Records {
 		switch ok, err := s.compares(ctx, r); {
 		case err != nil:
 			return err
-		case !ok:
-		case r.Kind == Role:
-			s.roles[r.Role] = found.roles[r.Role]
-		case r.Kind == DisplayName:
-			s.names[r.Resource] = found.names[r.Resource]
-		default:
-			s.records.add(r, until)
+		case ok && r.Kind == planner.DisplayName:
+			s.Names[r.Resource] = found.Names[r.Resource]
+		case ok:
+			s.Add(r, v)
 		}
 	}
 	return nil
 }
 
-// exported returns the content of a page. Its records also list the roles and display names.
-func (s *stored) exported(page *changesv1.ExportResponse) side {
-	found, definitions := newSide(), page.GetDefinitions()
-	add := func(r Record) { found.records.add(r, never) }
+// exported returns the content of a page. Its records also list the display names.
+func (s *stored) exported(page *changesv1.ExportResponse) planner.State {
+	found, definitions := planner.NewState(), page.GetDefinitions()
 	for _, role := range definitions.GetScopedRoles() {
-		add(Record{Kind: Role, Role: role.Role.Name})
-		found.roles[role.Role.Name] = &Definition{
-			setOf(role.Role.Permissions), setOf(role.Role.IncludedRoles.GetRoles()), setOf(role.Conditions), role.Role.Description,
-		}
+		found.Put(planner.Record{Kind: planner.Role, Name: role.Role.Name}, &planner.Definition{
+			Permissions: planner.SetOf(role.Role.Permissions), Includes: planner.SetOf(role.Role.IncludedRoles.GetRoles()),
+			Conditions: planner.SetOf(role.Conditions), Description: role.Role.Description,
+		})
 	}
 	for _, group := range definitions.GetScopedGroups() {
-		add(Record{Kind: Group, Group: group.Group.Name})
+		found.Put(planner.Record{Kind: planner.Group, Name: group.Group.Name}, nil)
 	}
 	for _, group := range definitions.GetGroups() {
 		if s.On == "/" { // whatever its name looks like, it has no scope
-			add(Record{Kind: Group, Group: group.Name})
+			found.Put(planner.Record{Kind: planner.Group, Name: group.Name}, nil)
 		}
 	}
 	for _, uri := range definitions.GetClosedResources() {
-		add(Record{Kind: Closed, Resource: uri})
+		found.Put(planner.Record{Kind: planner.Closed, Resource: uri}, nil)
 	}
 	for _, link := range definitions.GetLinks() {
-		add(Record{Kind: Link, Resource: link.ResourceUri, Parent: link.ParentUri})
+		found.Put(planner.Record{Kind: planner.Link, Resource: link.ResourceUri, Name: link.ParentUri}, nil)
 	}
 	for _, named := range definitions.GetDisplayNames() {
-		add(Record{Kind: DisplayName, Resource: named.ResourceUri})
-		found.names[named.ResourceUri] = named.DisplayName
+		found.Put(planner.Record{Kind: planner.DisplayName, Resource: named.ResourceUri}, nil)
+		found.Names[named.ResourceUri] = planner.Label{Text: named.DisplayName}
 	}
 	for _, row := range page.GetRows() {
-		found.records.addExported(row)
+		found.AddRow(row)
 	}
 	return found
 }
 
-func (all records) addExported(row *changesv1.Row) {
-	until := never
-	if row.Until != nil {
-		until = expiryAt(row.Until.AsTime())
-	}
-	if row.Group != "" {
-		all.add(Record{Kind: Membership, Group: row.Group, Principal: row.PrincipalId}, until)
-	}
-	for _, name := range row.Roles {
-		all.add(Record{Kind: Grant, Principal: row.PrincipalId, Everyone: row.Everyone, Resource: row.ResourceUri, Role: name}, until)
-	}
-	for _, name := range row.Permissions {
-		all.add(Record{Kind: Grant, Principal: row.PrincipalId, Everyone: row.Everyone, Resource: row.ResourceUri, Permission: name}, until)
-	}
-}
-
 // readStops hides the stops that must not be lifted: operators stop API keys and an identity provider's users in an emergency, without
 // telling the application. A provider's deactivation is a separate record, which neither this list nor a start affects.
-func (s *stored) readStops(ctx context.Context, desired records) error {
+func (s *stored) readStops(ctx context.Context, desired planner.State) error {
 	list, err := api.Collect(ctx, api.All(), accessv1.NewAccessServiceClient(s.Remit.Node()).ListStoppedPrincipals,
 		&accessv1.ListStoppedPrincipalsRequest{ProjectName: s.Remit.Project, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT})
 	if err != nil {
 		return err
 	}
 	for _, principal := range list.PrincipalIds {
-		r := Record{Kind: Stopped, Principal: principal}
+		r := planner.Record{Kind: planner.Stopped, Principal: principal}
 		switch provider, err := s.Remit.ProviderOf(ctx, principal); {
 		case err != nil:
 			return err
-		case s.Queries[Stopped] == "":
-			s.ignored[Stopped.Plural()] = true
-		case desired[r] == 0 && (provider != "" || fsm.IsKeyPrincipal(principal)):
+		case s.Queries[planner.Stopped] == "":
+			s.ignored[Plural(planner.Stopped)] = true
+		case !desired.Has(r) && (provider != "" || fsm.IsKeyPrincipal(principal)):
 			s.ignored["stops of API keys and identity providers' users"] = true
 		default:
-			s.records.add(r, never)
+			s.Put(r, nil)
 		}
 	}
 	return nil

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/index"
 )
 
@@ -110,7 +111,7 @@ func newFailures(tenants Tenants) *failures {
 	return &failures{tenants, map[string]*Skipped{}, map[string]int{}, graph{}, graph{}, map[string]string{}, map[string]int{}}
 }
 
-func (f *failures) tenantOf(d *Difference) string { return f.tenants.of(d.place()) }
+func (f *failures) tenantOf(d *planner.Difference) string { return f.tenants.of(placeOf(d.Record)) }
 
 // add fails the tenant of a path, unless the error is nil.
 func (f *failures) add(path string, err error) {
@@ -144,17 +145,18 @@ func (f *failures) fatal(on string) error {
 }
 
 // connect notes which tenants inherit from each other.
-func (f *failures) connect(h hierarchy) {
-	for child, parents := range h {
-		heir := f.tenants.of(child)
-		if f.tenants.areBelow(child) {
+func (f *failures) connect(side planner.State) {
+	for r := range side.Records {
+		if r.Kind != planner.Link {
+			continue
+		}
+		heir := f.tenants.of(r.Resource)
+		if f.tenants.areBelow(r.Resource) {
 			heir = everyTenant
 		}
-		for _, parent := range parents {
-			if source := f.tenants.of(parent); source != heir {
-				f.sources.add(heir, source)
-				f.heirs.add(source, heir)
-			}
+		if source := f.tenants.of(r.Name); source != heir {
+			f.sources.add(heir, source)
+			f.heirs.add(source, heir)
 		}
 	}
 }
@@ -174,13 +176,13 @@ func (f *failures) holder(tenant string) string {
 }
 
 // allows reports whether a difference may be applied.
-func (f *failures) allows(d *Difference) bool {
+func (f *failures) allows(d *planner.Difference) bool {
 	tenant := f.tenantOf(d)
-	return f.failed[tenant] == nil && (f.holder(tenant) == "" || !d.addsAccess())
+	return f.failed[tenant] == nil && (f.holder(tenant) == "" || !addsAccess(d))
 }
 
 // drop notes a difference that is not applied.
-func (f *failures) drop(d *Difference) {
+func (f *failures) drop(d *planner.Difference) {
 	if tenant := f.tenantOf(d); f.failed[tenant] == nil {
 		f.withheld[tenant]++
 	}

@@ -9,45 +9,45 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
-	"github.com/remit-io/remit/cmd/remit/internal/linkgraph"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/fsm"
 )
 
 // validate finds what remit would reject, perhaps only after earlier batches. It also replaces IDs with names, and adds the missing groups.
 func (d *Desired) validate(ctx context.Context) error {
-	all := slices.SortedFunc(maps.Keys(d.records), Record.compare)
+	all := slices.SortedFunc(maps.Keys(d.Records), planner.Record.Compare)
 	names, err := d.resolve(ctx, all)
 	if err != nil {
 		return err
 	}
 	d.otherRoles = names.Roles.Known
 	d.validateRoles(names)
-	var links linkgraph.Graph
+	var links planner.Graph
 	groupsOf := map[string][]string{}
 	for _, r := range all {
 		switch r.Kind {
-		case Link:
-			_, err := links.Add(r.Resource, r.Parent)
+		case planner.Link:
+			_, err := links.Add(r.Resource, r.Name)
 			d.failures.add(r.Resource, err)
-		case Membership:
-			groupsOf[r.Principal] = append(groupsOf[r.Principal], r.Group)
-		case Grant:
+		case planner.Membership:
+			groupsOf[r.Principal] = append(groupsOf[r.Principal], r.Name)
+		case planner.Grant:
 			named := r
-			if r.Role != "" {
-				named.Role = names.role(r, r.Role)
+			if r.IsRole {
+				named.Name = names.role(r, r.Name)
 			} else {
-				named.Permission = names.permission(r, r.Permission)
+				named.Name = names.permission(r, r.Name)
 			}
 			if named != r {
-				d.records.add(named, d.records[r])
-				delete(d.records, r)
+				d.Add(named, d.Records[r])
+				delete(d.Records, r)
 			}
-			if d.roles[named.Role] != nil || names.Roles.Known[named.Role].GetScope() != "" {
-				d.failures.add(r.Resource, catalogue.CheckRoleOn(named.Role, r.Resource))
+			if r.IsRole && (d.roles[named.Name] != nil || names.Roles.Known[named.Name].GetScope() != "") {
+				d.failures.add(r.Resource, catalogue.CheckRoleOn(named.Name, r.Resource))
 			}
 		}
 	}
-	if d.Queries[Membership] != "" || d.Queries[Group] != "" {
+	if d.Queries[planner.Membership] != "" || d.Queries[planner.Group] != "" {
 		d.checkNesting(groupsOf)
 		if err := d.addGroups(ctx, names.Catalogue, all, groupsOf); err != nil {
 			return err
@@ -57,11 +57,11 @@ func (d *Desired) validate(ctx context.Context) error {
 }
 
 // distinct returns the sorted values of some fields.
-func distinct(all []Record, fields ...func(Record) string) []string {
+func distinct(all []planner.Record, fields ...func(columns) string) []string {
 	values := map[string]bool{}
 	for _, r := range all {
 		for _, field := range fields {
-			values[field(r)] = true
+			values[field(columnsOf(r))] = true
 		}
 	}
 	delete(values, "")
@@ -76,16 +76,16 @@ type resolver struct {
 	reported           map[[2]string]bool // by tenant and error
 }
 
-func (d *Desired) resolve(ctx context.Context, all []Record) (n *resolver, err error) {
+func (d *Desired) resolve(ctx context.Context, all []planner.Record) (n *resolver, err error) {
 	n = &resolver{Catalogue: catalogue.New(ctx, d.Remit.Node(), d.Remit.Project), desired: d, reported: map[[2]string]bool{}}
-	roles, permissions := distinct(all, func(r Record) string { return r.Role }), distinct(all, func(r Record) string { return r.Permission })
+	roles, permissions := distinct(all, func(c columns) string { return c.Role }), distinct(all, func(c columns) string { return c.Permission })
 	for _, role := range d.roles {
 		roles, permissions = append(roles, role.Includes...), append(permissions, role.Permissions...)
 	}
-	if n.roles, err = findAll(n.Roles, slices.DeleteFunc(setOf(roles), func(name string) bool { return d.roles[name] != nil })); err != nil {
+	if n.roles, err = findAll(n.Roles, slices.DeleteFunc(planner.SetOf(roles), func(name string) bool { return d.roles[name] != nil })); err != nil {
 		return nil, err
 	}
-	n.permissions, err = findAll(n.Permissions, setOf(permissions))
+	n.permissions, err = findAll(n.Permissions, planner.SetOf(permissions))
 	return n, err
 }
 
@@ -98,11 +98,11 @@ func findAll[T catalogue.Record](names *catalogue.Names[T], texts []string) (fou
 }
 
 // role returns the name of a role that a record refers to.
-func (n *resolver) role(of Record, text string) string {
+func (n *resolver) role(of planner.Record, text string) string {
 	d, name := n.desired, cmp.Or(n.roles[text], text)
 	switch scope := api.ScopeInName(name); {
 	case d.roles[name] != nil:
-	case d.Queries[Role] != "" && scope != "" && api.IsBelow(scope, d.On):
+	case d.Queries[planner.Role] != "" && scope != "" && api.IsBelow(scope, d.On):
 		n.fail(of, fmt.Errorf("role %.256q is used, but --roles does not return it", name))
 	case n.roles[text] == "":
 		n.fail(of, fmt.Errorf("role %.256q does not exist: create it first", text))
@@ -110,7 +110,7 @@ func (n *resolver) role(of Record, text string) string {
 	return name
 }
 
-func (n *resolver) permission(of Record, text string) string {
+func (n *resolver) permission(of planner.Record, text string) string {
 	if n.permissions[text] == "" {
 		n.fail(of, fmt.Errorf("permission %.256q does not exist: create it first", text))
 	}
@@ -118,16 +118,16 @@ func (n *resolver) permission(of Record, text string) string {
 }
 
 // fail reports an error once for each tenant.
-func (n *resolver) fail(of Record, err error) {
-	if key := [2]string{n.desired.Tenants.of(of.place()), err.Error()}; !n.reported[key] {
+func (n *resolver) fail(of planner.Record, err error) {
+	if key := [2]string{n.desired.Tenants.of(placeOf(of)), err.Error()}; !n.reported[key] {
 		n.reported[key] = true
-		n.desired.failures.add(of.place(), err)
+		n.desired.failures.add(placeOf(of), err)
 	}
 }
 
 // addGroups adds every group that a query names. That includes those with only grants, so that the application can add their first member.
-func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []Record, groupsOf map[string][]string) error {
-	groups := distinct(all, func(r Record) string { return r.Group }, func(r Record) string { return r.Principal })
+func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []planner.Record, groupsOf map[string][]string) error {
+	groups := distinct(all, func(c columns) string { return c.Group }, func(c columns) string { return c.Principal })
 	groups = slices.DeleteFunc(groups, func(name string) bool { return !fsm.IsGroup(name) })
 	if err := names.Groups.FindAll(groups); err != nil {
 		return err
@@ -137,7 +137,7 @@ func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 		if err != nil {
 			return err
 		}
-		r := Record{Kind: Group, Group: name}
+		r := planner.Record{Kind: planner.Group, Name: name}
 		isCovered, err := d.covers(ctx, r)
 		if err != nil {
 			return err
@@ -153,9 +153,9 @@ func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all
 		case group == nil && !isCovered:
 			failParents(fmt.Errorf("%q does not exist, and is not scoped on or below %s: create it first", name, d.On))
 		case group != nil && isCovered && d.On != "/" && group.GetScope() != api.ScopeInName(name):
-			d.failures.add(r.place(), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
-		case isCovered && (group == nil || d.Queries[Group] != ""):
-			d.records.add(r, never)
+			d.failures.add(placeOf(r), fmt.Errorf("%q has no scope, because the project does not use scopes: reconcile it with --on /", name))
+		case isCovered && (group == nil || d.Queries[planner.Group] != ""):
+			d.Put(r, nil)
 		}
 	}
 	return nil

@@ -1,4 +1,4 @@
-package reconcile
+package planner
 
 import (
 	"fmt"
@@ -8,20 +8,24 @@ import (
 	"testing"
 )
 
-func link(child, parent string) Record { return Record{Kind: Link, Resource: child, Parent: parent} }
+type records = map[Record]Value
+
+var never = Value{Until: Never}
+
+func link(child, parent string) Record { return Record{Kind: Link, Resource: child, Name: parent} }
 
 func grant(role, resource string) Record {
-	return Record{Kind: Grant, Principal: "anna", Role: role, Resource: resource}
+	return Record{Kind: Grant, Principal: "anna", IsRole: true, Name: role, Resource: resource}
 }
 
-// reach returns each resource's inherited roles as grants, and its ancestors as links.
-func reach(stored records) records {
+// inherited returns each resource's inherited roles as grants, and its ancestors as links.
+func inherited(stored records) records {
 	all := maps.Clone(stored)
 	for size := 0; size != len(all); {
 		size = len(all)
 		for l := range stored {
 			for r := range all {
-				if l.Kind == Link && r.Resource == l.Parent {
+				if l.Kind == Link && r.Resource == l.Name {
 					r.Resource = l.Resource
 					all[r] = never
 				}
@@ -35,13 +39,15 @@ func reach(stored records) records {
 func afterEachStep(t *testing.T, before, after records, visit func(reached records)) {
 	t.Helper()
 	state := maps.Clone(before)
-	for _, s := range slices.Concat(newPlan(side{records: before}, side{records: after}, 0, newFailures("")).order()) {
-		for _, d := range s {
-			if state[d.Record] = d.Until; d.Action == Remove {
-				delete(state, d.Record)
-			}
+	c := Comparison{State{Records: before}, State{Records: after}, func(Record) bool { return true }}
+	all := c.Order(c.Differences()).All()
+	for i, d := range all {
+		if state[d.Record] = d.Value; d.Action == Remove {
+			delete(state, d.Record)
 		}
-		visit(reach(state))
+		if i == len(all)-1 || !all[i+1].Joined {
+			visit(inherited(state))
+		}
 	}
 	if !maps.Equal(state, after) {
 		t.Fatalf("the steps lead to %v, want %v", state, after)
@@ -65,11 +71,11 @@ func TestOrderAllowsNothingExtra(t *testing.T) {
 			return all
 		}
 		before, after := draw(), draw()
-		either := reach(before)
-		maps.Copy(either, reach(after))
+		either := inherited(before)
+		maps.Copy(either, inherited(after))
 		afterEachStep(t, before, after, func(reached records) {
 			for r := range reached {
-				if either[r] == 0 {
+				if either[r].Until == 0 {
 					t.Fatalf("seed %d: neither side has %s", seed, r)
 				}
 			}
@@ -92,7 +98,7 @@ func TestOrderKeepsAccess(t *testing.T) {
 		"another role":             {with(grant("viewer", "/a")), with(grant("editor", "/a"))},
 	} {
 		afterEachStep(t, test.before, test.after, func(reached records) {
-			if reached[grant("viewer", "/a")] == 0 && reached[grant("editor", "/a")] == 0 {
+			if reached[grant("viewer", "/a")].Until == 0 && reached[grant("editor", "/a")].Until == 0 {
 				t.Errorf("%s interrupts access", name)
 			}
 		})

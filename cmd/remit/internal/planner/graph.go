@@ -1,5 +1,4 @@
-// Package linkgraph finds the links that a node would reject, so that an import can report all of them before it changes anything.
-package linkgraph
+package planner
 
 import (
 	"fmt"
@@ -9,7 +8,8 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-// A Graph has links between canonical URIs. The zero value is empty.
+// A Graph finds the desired links that a node would reject, so that a command can report all of them before it changes anything. Its URIs
+// are canonical. The zero value is empty.
 type Graph struct {
 	resources map[string]*resource
 	walks     int

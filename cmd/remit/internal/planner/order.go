@@ -1,0 +1,114 @@
+package planner
+
+import (
+	"slices"
+)
+
+// An Order has the differences of a plan in stages. Until the last old grant, membership and link is gone, roles, closed resources and stops
+// allow only what both sides do.
+type Order struct {
+	// Restrictions take access away. They begin with the desired permissions, which any role or grant can name.
+	Restrictions []*Difference
+	// NewRoles are not granted yet.
+	NewRoles []*Difference
+	// Replacements move resources to other parents, or change what a principal has on a resource. They interrupt nobody's access if they are in
+	// one transaction.
+	Replacements []*Difference
+	// Additions only give access. A caller can insert others that it has not compared.
+	Additions []*Difference
+	// Labels are display names and descriptions.
+	Labels []*Difference
+}
+
+// All returns the stages as one sequence.
+func (o Order) All() []*Difference {
+	return slices.Concat(o.Restrictions, o.NewRoles, o.Replacements, o.Additions, o.Labels)
+}
+
+// Order sorts differences so that a run can be interrupted after any of them. Where it is free to, it keeps their order.
+func (c *Comparison) Order(differences []*Difference) (o Order) {
+	var permissions, restrictions, deletions, conditions, removals, groupDeletions, additions, joins, liftings, widenings []*Difference
+	included, deleted := c.Stored.included(), map[Record]bool{}
+	for _, d := range c.SplitRoles(differences) {
+		stage := &additions
+		switch {
+		case d.Action == Remove && (d.Kind == Role || d.Kind == Permission):
+			stage, deleted[Record{IsRole: d.Kind == Role, Name: d.Name}] = &deletions, true
+		case d.Kind == Permission:
+			stage = &permissions
+		case d.Kind == DisplayName || d.Action == Update:
+			stage = &o.Labels
+		case d.Action == Narrow && len(d.StoredDefinition.Conditions) == 0 && len(d.Definition.Conditions) > 0 && included.Has(d.Name):
+			stage = &conditions // below level 20, a role can get conditions only once no other includes it
+		case d.Action == Stop || d.Action == Close || d.Action == Narrow:
+			stage = &restrictions
+		case d.Action == Start || d.Action == Open:
+			stage = &liftings
+		case d.Action == Widen:
+			stage = &widenings
+		case d.Kind == Role:
+			stage = &o.NewRoles
+		case d.Kind == Group && d.Action == Remove:
+			stage = &groupDeletions
+		case d.Restricts():
+			stage = &removals
+		case d.Kind == Membership: // after the new groups
+			stage = &joins
+		}
+		*stage = append(*stage, d)
+	}
+	for _, d := range removals {
+		d.isImplied = d.Kind == Grant && deleted[Record{IsRole: d.IsRole, Name: d.Name}]
+	}
+	conditions = includedFirst(conditions, c.Stored.Role)
+	slices.Reverse(conditions)
+	removals, o.Replacements, additions = c.replacements(removals, additions)
+	o.Restrictions = slices.Concat(permissions, restrictions, deletions, conditions, removals, groupDeletions)
+	o.NewRoles = includedFirst(o.NewRoles, c.Desired.Role)
+	o.Additions = slices.Concat(additions, joins, liftings, includedFirst(widenings, c.Desired.Role))
+	return o
+}
+
+// Cut returns how many items to put into a transaction that has room for the first n of total: as many as it can without separating one
+// that is joined from its predecessor. Joined items that no transaction has room for are separated anyway.
+func Cut(n, total int, isJoined func(i int) bool) int {
+	for i := n; i > 0; i-- {
+		if i == total || !isJoined(i) {
+			return i
+		}
+	}
+	return n
+}
+
+// atomicRank has the position of each kind in a single transaction: of its additions and updates, and of what takes access away.
+var atomicRank = map[Kind][2]int{
+	Permission: {0, 12}, Role: {1, 10}, Group: {2, 11}, Membership: {3, 2}, Closed: {9, 4}, Stopped: {9, 4},
+	Grant: {5, 5}, Link: {7, 6}, DisplayName: {8, 8},
+}
+
+// Atomic sorts differences for a single transaction, in which a role needs no intermediate definition. What others refer to comes first,
+// and deletions come last. Where it is free to, it keeps their order.
+func (c *Comparison) Atomic(differences []*Difference) []*Difference {
+	var stages [13][]*Difference
+	for _, d := range differences {
+		rank := atomicRank[d.Kind][0]
+		if d.Restricts() {
+			rank = atomicRank[d.Kind][1]
+		}
+		stages[rank] = append(stages[rank], d)
+	}
+	roles := &stages[atomicRank[Role][0]]
+	*roles = includedFirst(*roles, c.Desired.Role)
+	// Below level 20, a role can get conditions only once no other includes it.
+	var conditions []*Difference
+	kept := Roles(c.FinalRole).IncludedFirst(c.Desired.included())
+	dropped := c.Stored.included().Minus(SetOf(kept))
+	for i, d := range *roles {
+		if dropped.Has(d.Name) && d.Action == Update {
+			content := *d.Definition
+			content.Conditions = d.StoredDefinition.Conditions
+			(*roles)[i], conditions = d.between(Update, d.StoredDefinition, &content), append(conditions, d.between(Update, &content, d.Definition))
+		}
+	}
+	return append(slices.Concat(stages[:]...), conditions...)
+}
