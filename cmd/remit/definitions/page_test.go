@@ -32,7 +32,7 @@ func TestPage(t *testing.T) {
 	arguments := func(command string) (args []string) {
 		for _, arg := range argument.FindAllString(command, -1) {
 			switch arg = strings.Trim(arg, `"`); arg {
-			case "rights.yaml":
+			case "policy.yaml":
 				arg = path
 			case "plan.json", "tenant.yaml":
 				arg = s.dir + "/" + arg

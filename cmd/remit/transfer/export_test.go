@@ -35,7 +35,7 @@ anna document.read /a
 =cmd|' /C calc'!A0 editor /a,"b" until 2027-01-06 00:00:00.5
 'quoted' editor /c
 +49 30 1 group:engineering`
-	if got := *inRequest(end.AsTime()); got != "2027-01-06T00:00:00.5Z" {
+	if got := changesFor([]entry{{principal: "anna", role: "editor", resource: "/a", until: end.AsTime()}})[0].GetUntil(); got != "2027-01-06T00:00:00.5Z" {
 		t.Errorf("it would end at %s", got)
 	}
 	for _, format := range []string{asCSV, asJSONLines} {

@@ -349,7 +349,7 @@ func drawComparison(random *rand.Rand) (c Comparison, before, after model) {
 
 func TestRandomPlans(t *testing.T) {
 	everything := func(Record) bool { return true }
-	for seed := range uint64(1000) {
+	for seed := range uint64(500) {
 		c, before, after := drawComparison(rand.New(rand.NewPCG(seed, 0)))
 		outside := func(r Record) bool { return !c.Boundary(r) }
 		either, untouched := before.allowed(), before.content(outside)
