@@ -36,8 +36,8 @@ func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below str
 	return all, err
 }
 
-// replace compares the grants on and below a resource with the entries, and asks before it revokes any. The row of a difference is the
-// position of its entry, from 1. It also returns the entries that are not compared, and only added.
+// replace compares the grants on and below a resource with the entries, and asks before it revokes any. It also returns the entries that
+// are not compared, and only added. Entry i has the row 2i for its role, and 2i+1 for its permission.
 func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients, entries []entry) (all []*planner.Difference, others []entry, err error) {
 	below := string(o.below)
 	isReplaced := func(r planner.Record) bool { return r.Kind == planner.Grant && api.IsBelow(r.Resource, below) }
@@ -53,7 +53,7 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 			continue
 		}
 		for r := range planner.Grants(e.principal, e.resource, list(e.permission), list(e.role)) {
-			desired.Add(r, planner.Value{Until: planner.ExpiryAt(e.until), Row: i + 1})
+			desired.Add(r, planner.Value{Until: planner.ExpiryAt(e.until), Row: 2*i + one(!r.IsRole)})
 		}
 	}
 	all = (&planner.Comparison{Stored: stored, Desired: desired, Boundary: isReplaced}).Differences()
@@ -97,8 +97,7 @@ func (s *source) inOrder(grants []*planner.Difference, others []entry) []entry {
 	o, entries := s.links.Order(all), make([]entry, 0, len(all)+len(others))
 	add := func(differences []*planner.Difference) {
 		for i, d := range differences {
-			// One entry can grant both a role and a permission.
-			if i == 0 || d.Restricts() || differences[i-1].Restricts() || differences[i-1].List() != d.List() || differences[i-1].Row != d.Row {
+			if i == 0 || !areOneGrant(differences[i-1], d) {
 				entries = append(entries, s.entryOf(d))
 			}
 		}
@@ -110,6 +109,11 @@ func (s *source) inOrder(grants []*planner.Difference, others []entry) []entry {
 	return entries
 }
 
+// areOneGrant reports whether two differences grant the role and the permission of one entry.
+func areOneGrant(a, b *planner.Difference) bool {
+	return a.Kind == planner.Grant && a.List() == b.List() && a.Row/2 == b.Row/2 && !a.Restricts() && !b.Restricts()
+}
+
 func (s *source) entryOf(d *planner.Difference) entry {
 	e := entry{principal: d.Principal, resource: d.Resource, revoked: d.Restricts() || d.Action == planner.Remove}
 	switch {
@@ -118,7 +122,7 @@ func (s *source) entryOf(d *planner.Difference) entry {
 	case d.Kind == planner.DisplayName:
 		e.line, e.name = s.links.lineOf(d), s.links.nameOf(d)
 	case !e.revoked:
-		e = s.entries[d.Row-1]
+		e = s.entries[d.Row/2]
 	case d.IsRole:
 		e.role = d.Name
 	default:

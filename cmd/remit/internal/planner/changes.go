@@ -139,8 +139,12 @@ func (d *Difference) roleChanges() (all []*changesv1.Change) {
 		all = append(all, put)
 	}
 	if !slices.Equal(role.Conditions, was.Conditions) {
+		conditions := role.WrittenConditions
+		if !slices.Equal(SetOf(conditions), role.Conditions) { // as in an intermediate definition
+			conditions = role.Conditions
+		}
 		all = append(all, &changesv1.Change{Change: &changesv1.Change_SetRoleConditions{SetRoleConditions: &accessv1.SetRoleConditionsRequest{
-			Role: d.Name, Conditions: role.Conditions, Always: len(role.Conditions) == 0,
+			Role: d.Name, Conditions: conditions, Always: len(conditions) == 0,
 		}}})
 	}
 	if d.Action == Widen { // so that the new content is never subject to the old conditions alone
