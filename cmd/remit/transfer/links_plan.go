@@ -12,6 +12,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
 )
 
 // A linkPlan compares the links and display names of a file with the stored ones. The zero value changes nothing.
@@ -21,11 +22,16 @@ type linkPlan struct {
 	stored             storedLinks
 	graph              planner.Graph
 	resources          map[string]listing // of the file
-	rowLines           []int              // of the file's links and names, by row
+	links              []listedLink       // of the file, in its order
 	wantsAny           bool               // whether the file has anything in the replaced subtree
 
 	planner.Comparison
 	differences, linked []*planner.Difference
+}
+
+type listedLink struct {
+	fsm.Link
+	line int
 }
 
 // A listing sums up the rows about one resource.
@@ -36,7 +42,7 @@ type listing struct {
 
 func newLinkPlan(below string, hasLinks, hasNames bool) linkPlan {
 	return linkPlan{
-		below: below, hasLinks: hasLinks, hasNames: hasNames, resources: map[string]listing{}, rowLines: []int{0},
+		below: below, hasLinks: hasLinks, hasNames: hasNames, resources: map[string]listing{},
 		Comparison: planner.Comparison{Desired: planner.NewState()},
 	}
 }
@@ -68,21 +74,21 @@ func (p *linkPlan) add(row linkRow) error {
 	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0, listed.removesName || row.removesName}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
 	for _, uri := range added {
-		p.Desired.Add(planner.Record{Kind: planner.Link, Resource: row.resource, Name: uri}, planner.Value{Until: planner.Never, Row: p.newRow(row.line)})
+		p.links = append(p.links, listedLink{fsm.Link{Child: row.resource, Parent: uri}, row.line})
 	}
 	if earlier == "" && row.name != "" {
-		p.Desired.Names[row.resource] = planner.Label{Text: row.name, Row: p.newRow(row.line)}
+		p.Desired.Names[row.resource] = planner.Label{Text: row.name, Row: row.line}
 	}
 	return nil
 }
 
-func (p *linkPlan) newRow(line int) int {
-	p.rowLines = append(p.rowLines, line)
-	return len(p.rowLines) - 1
-}
-
 // lineOf returns the line that a link or display name comes from, or 0 for one that is removed.
-func (p *linkPlan) lineOf(d *planner.Difference) int { return p.rowLines[d.Row] }
+func (p *linkPlan) lineOf(d *planner.Difference) int {
+	if d.Kind == planner.Link && d.Action == planner.Add {
+		return p.links[d.Row].line
+	}
+	return d.Row
+}
 
 // nameOf returns the display name that is set or removed.
 func (p *linkPlan) nameOf(d *planner.Difference) string {
@@ -91,8 +97,12 @@ func (p *linkPlan) nameOf(d *planner.Difference) string {
 
 // compare finds the differences once all rows are added.
 func (p *linkPlan) compare() {
-	p.graph = planner.Graph{} // which frees its memory for the stored side
-	p.Stored = planner.State{Records: map[planner.Record]planner.Value{}, Names: p.stored.names}
+	p.graph = planner.Graph{} // the two sides take its place in memory
+	p.Desired.Records = make(map[planner.Record]planner.Value, len(p.links))
+	for i, l := range p.links {
+		p.Desired.Records[planner.Record{Kind: planner.Link, Resource: l.Child, Name: l.Parent}] = planner.Value{Until: planner.Never, Row: i}
+	}
+	p.Stored = planner.State{Records: make(map[planner.Record]planner.Value, len(p.stored.parents)), Names: p.stored.names}
 	p.Boundary = func(r planner.Record) bool {
 		if r.Kind == planner.Link {
 			return p.hasLinks && p.replaces(r.Resource) || p.Desired.Has(r)

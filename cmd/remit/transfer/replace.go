@@ -46,7 +46,7 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 		return nil, nil, api.ExplainLook(err, "--replace-below compares the file with all grants on the resource; unless the node runs an older version, "+
 			"that requires only principal.list and principal.assignment.get on the resource")
 	}
-	desired := planner.NewState()
+	desired := planner.State{Records: make(map[planner.Record]planner.Value, len(entries))}
 	for i, e := range entries {
 		if !isReplaced(e.record()) {
 			others = append(others, e)

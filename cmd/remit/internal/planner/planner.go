@@ -50,7 +50,7 @@ const (
 	Update  Action = "update"
 )
 
-// Actions lists all actions. Those up to Shorten take access away.
+// Actions lists all actions, first those that take access away.
 var Actions = []Action{Stop, Close, Narrow, Remove, Shorten, Extend, Add, Widen, Open, Start, Update}
 
 // A Difference is a record on which the two sides disagree.
@@ -69,7 +69,7 @@ type Difference struct {
 
 // Restricts reports whether it takes access away.
 func (d *Difference) Restricts() bool {
-	return d.Kind != DisplayName && slices.Index(Actions, d.Action) <= slices.Index(Actions, Shorten)
+	return d.Kind != DisplayName && (d.Action == Remove || d.Action == Shorten || d.Action == Narrow || d.Action == Close || d.Action == Stop)
 }
 
 var adding, removing = map[Kind]Action{Closed: Close, Stopped: Stop}, map[Kind]Action{Closed: Open, Stopped: Start}
@@ -102,13 +102,27 @@ func (c *Comparison) Differences() (all []*Difference) {
 			add(cmp.Or(removing[r.Kind], Remove), r, was, Value{})
 		}
 	}
-	all = append(all, c.nameDifferences()...)
-	slices.SortFunc(all, func(a, b *Difference) int {
-		if a.Row != b.Row {
-			return a.Row - b.Row
+	return sortByRow(append(all, c.nameDifferences()...))
+}
+
+func sortByRow(all []*Difference) []*Difference {
+	type key struct {
+		row int // a copy, which saves most cache misses among millions
+		*Difference
+	}
+	keys := make([]key, len(all))
+	for i, d := range all {
+		keys[i] = key{d.Row, d}
+	}
+	slices.SortFunc(keys, func(a, b key) int {
+		if a.row != b.row {
+			return a.row - b.row
 		}
 		return a.Compare(b.Record)
 	})
+	for i, k := range keys {
+		all[i] = k.Difference
+	}
 	return all
 }
 
