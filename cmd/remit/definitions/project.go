@@ -102,14 +102,6 @@ func (l looker) look(f *file, prune bool) error {
 	return nil
 }
 
-// freshness is that of an answer: the first one has all changes that were confirmed before.
-func (l looker) freshness() permissionsv1.Consistency {
-	if l.token == "" {
-		return permissionsv1.Consistency_FULLY_CONSISTENT
-	}
-	return permissionsv1.Consistency_AT_LEAST_AS_FRESH
-}
-
 // lookAtMembers reads the members of the groups that list theirs.
 func (l looker) lookAtMembers(f *file) error {
 	var groups []string
@@ -141,7 +133,7 @@ func (l looker) lookAtGroup(group string, into planner.State) error {
 
 func (l looker) pageOfMembers(group string, page *paginationv1.PaginationRequest, into planner.State) (*paginationv1.PaginationResponse, error) {
 	answer, err := l.access.ListGroupMembers(l.ctx, &accessv1.ListGroupMembersRequest{
-		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.freshness(), Token: l.token,
+		ProjectName: l.name, Name: group, Pagination: page, Consistency: l.names.Freshness(), Token: l.names.Token(),
 	})
 	for _, m := range answer.GetMembers() {
 		into.Add(membership(group, m.GetPrincipalId()), planner.Value{Until: planner.ExpiryOf(m.GetUntil())})
@@ -228,7 +220,7 @@ func eachSpan(spans []span, read func(s span, pages int) (isComplete bool, err e
 
 // export reads up to so many pages of an export, until take says that it has all that it needs. A page can come twice.
 func (l looker) export(request *changesv1.ExportRequest, pages int, take func(*changesv1.ExportResponse) (isDone bool, err error)) (isComplete bool, err error) {
-	request.ProjectName, request.Consistency, request.Token = l.name, organisationv1.Consistency(l.freshness()), l.token
+	request.ProjectName, request.Consistency, request.Token = l.name, organisationv1.Consistency(l.names.Freshness()), l.names.Token()
 	err = api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		page.Limit, request.Pagination = proto.Int32(exportPage), page
 		answer, err := l.changes.Export(l.ctx, request)
@@ -296,7 +288,8 @@ func (l looker) eachAssignment(principal, below string, each func(planner.Record
 	who := cli.Holder(principal)
 	return api.EachPage(func(page *paginationv1.PaginationRequest) (*paginationv1.PaginationResponse, error) {
 		answer, err := l.permissions.GetAllAssignmentsForPrincipal(l.ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page, Consistency: l.freshness(), Token: l.token,
+			ProjectName: l.name, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below, Pagination: page,
+			Consistency: l.names.Freshness(), Token: l.names.Token(),
 		})
 		for _, a := range answer.GetAssignments() {
 			add := func(name string, isRole bool, until *timestamppb.Timestamp) {

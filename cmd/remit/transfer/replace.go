@@ -20,8 +20,8 @@ import (
 
 // readGrants reads all stored grants on a resource and below it, as of one revision: also those that allow nothing now.
 func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below string) (planner.State, error) {
-	all := planner.NewState()
-	_, err := (&api.Paging{Limit: math.MaxInt32}).EachKept(func() { clear(all.Records) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
+	all, paging := planner.NewState(), api.Paging{Limit: math.MaxInt32}
+	_, err := paging.EachKept(func() { clear(all.Records) }, func(page *paginationv1.PaginationRequest) (int, *paginationv1.PaginationResponse, error) {
 		page.Limit = new(int32(exportPage))
 		answer, err := client.changes.Export(cmd.Context(), &changesv1.ExportRequest{
 			ProjectName: c.Project, ResourceUri: below, GrantsOnly: true, Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,

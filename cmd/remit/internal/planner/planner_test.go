@@ -123,7 +123,8 @@ func TestChanges(t *testing.T) {
 	changes, sources := Changes(c.Order(c.Differences()).All(), Limits{Grant: 2})
 	var got []string
 	for i, change := range changes {
-		got = append(got, fmt.Sprint(sources[i].Action, change.GetGrant().GetRoles(), change.GetRevoke().GetRoles(), change.GetAddMembers().GetMembers(), change.GetUntil()))
+		granted, revoked := change.GetGrant().GetRoles(), change.GetRevoke().GetRoles()
+		got = append(got, fmt.Sprint(sources[i].Action, granted, revoked, change.GetAddMembers().GetMembers(), change.GetUntil()))
 	}
 	want := []string{
 		"remove[] [] []", "remove[] [z] []", "add[a c] [] []", "add[b] [] []1970-01-01T00:00:01Z", "add[d] [] []", "add[] [] [anna]", "add[] [] [ben]",

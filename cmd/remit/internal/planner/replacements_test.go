@@ -76,7 +76,7 @@ func TestOrderAllowsNothingExtra(t *testing.T) {
 		afterEachStep(t, before, after, func(reached records) {
 			for r := range reached {
 				if either[r].Until == 0 {
-					t.Fatalf("seed %d: neither side has %s", seed, r)
+					t.Fatalf("seed %d: neither side has %v", seed, r)
 				}
 			}
 		})

@@ -75,7 +75,8 @@ func allowed(s planner.State) map[[3]string]bool {
 	var inherit func(uri, from string)
 	inherit = func(uri, from string) {
 		for r := range s.Records {
-			if r.Kind == planner.Grant && r.Resource == from && (r.Principal == "anna" || s.Has(planner.Record{Kind: planner.Membership, Name: r.Principal, Principal: "anna"})) {
+			isHers := r.Principal == "anna" || s.Has(planner.Record{Kind: planner.Membership, Name: r.Principal, Principal: "anna"})
+			if r.Kind == planner.Grant && r.Resource == from && isHers {
 				for _, met := range []planner.Set{{}, {"x"}, {"y"}, {"x", "y"}} {
 					give(uri, r.Name, met)
 				}

@@ -60,62 +60,57 @@ func (s *stored) export(ctx context.Context, withDefinitions bool) error {
 	return err
 }
 
-// compares reports whether a record that remit stores is part of the comparison.
-func (s *stored) compares(ctx context.Context, r planner.Record) (bool, error) {
-	isCovered, err := s.covers(ctx, r)
-	if isCovered && s.Queries[r.Kind] == "" {
-		s.ignored[Plural(r.Kind)] = true
-		return false, err
+// addPage adds the records of a page that are part of the comparison.
+func (s *stored) addPage(ctx context.Context, page *changesv1.ExportResponse) (err error) {
+	compares := func(r planner.Record) (isCovered bool) {
+		if err == nil {
+			isCovered, err = s.covers(ctx, r)
+		}
+		if isCovered && s.Queries[r.Kind] == "" {
+			s.ignored[Plural(r.Kind)] = true
+			return false
+		}
+		return isCovered
 	}
-	return isCovered, err
-}
-
-func (s *stored) addPage(ctx context.Context, page *changesv1.ExportResponse) error {
-	found := s.exported(page)
-	for r, v := range found.Records {
-		switch ok, err := s.compares(ctx, r); {
-		case err != nil:
-			return err
-		case ok && r.Kind == planner.DisplayName:
-			s.Names[r.Resource] = found.Names[r.Resource]
-		case ok:
-			s.Add(r, v)
+	put := func(r planner.Record, d *planner.Definition) {
+		if compares(r) {
+			s.Put(r, d)
 		}
 	}
-	return nil
-}
-
-// exported returns the content of a page. Its records also list the display names.
-func (s *stored) exported(page *changesv1.ExportResponse) planner.State {
-	found, definitions := planner.NewState(), page.GetDefinitions()
+	definitions := page.GetDefinitions()
 	for _, role := range definitions.GetScopedRoles() {
-		found.Put(planner.Record{Kind: planner.Role, Name: role.Role.Name}, &planner.Definition{
+		put(planner.Record{Kind: planner.Role, Name: role.Role.Name}, &planner.Definition{
 			Permissions: planner.SetOf(role.Role.Permissions), Includes: planner.SetOf(role.Role.IncludedRoles.GetRoles()),
 			Conditions: planner.SetOf(role.Conditions), Description: role.Role.Description,
 		})
 	}
 	for _, group := range definitions.GetScopedGroups() {
-		found.Put(planner.Record{Kind: planner.Group, Name: group.Group.Name}, nil)
+		put(planner.Record{Kind: planner.Group, Name: group.Group.Name}, nil)
 	}
 	for _, group := range definitions.GetGroups() {
 		if s.On == "/" { // whatever its name looks like, it has no scope
-			found.Put(planner.Record{Kind: planner.Group, Name: group.Name}, nil)
+			put(planner.Record{Kind: planner.Group, Name: group.Name}, nil)
 		}
 	}
 	for _, uri := range definitions.GetClosedResources() {
-		found.Put(planner.Record{Kind: planner.Closed, Resource: uri}, nil)
+		put(planner.Record{Kind: planner.Closed, Resource: uri}, nil)
 	}
 	for _, link := range definitions.GetLinks() {
-		found.Put(planner.Record{Kind: planner.Link, Resource: link.ResourceUri, Name: link.ParentUri}, nil)
+		put(planner.Record{Kind: planner.Link, Resource: link.ResourceUri, Name: link.ParentUri}, nil)
 	}
 	for _, named := range definitions.GetDisplayNames() {
-		found.Put(planner.Record{Kind: planner.DisplayName, Resource: named.ResourceUri}, nil)
-		found.Names[named.ResourceUri] = planner.Label{Text: named.DisplayName}
+		if compares(planner.Record{Kind: planner.DisplayName, Resource: named.ResourceUri}) {
+			s.Names[named.ResourceUri] = planner.Label{Text: named.DisplayName}
+		}
 	}
 	for _, row := range page.GetRows() {
-		found.AddRow(row)
+		for r := range planner.RecordsOf(row) {
+			if compares(r) {
+				s.Add(r, planner.Value{Until: planner.ExpiryOf(row.Until)})
+			}
+		}
 	}
-	return found
+	return err
 }
 
 // readStops hides the stops that must not be lifted: operators stop API keys and an identity provider's users in an emergency, without
