@@ -107,9 +107,9 @@ func (p *Plan) Verify(size Size, dryRun DryRun) error {
 		rest = rest[n:]
 	}
 	newest := uint64(0)
-	for _, u := range slices.Backward(p.units) {
+	for i, u := range slices.Backward(p.units) {
 		for _, e := range u.allEntries() {
-			e.units, newest = e.units+1, max(newest, e.Revision)
+			e.end, newest = max(e.end, i+1), max(newest, e.Revision)
 		}
 		u.newest = newest
 	}
@@ -177,12 +177,8 @@ func (p *Plan) Part(r *Request, size Size, dryRun DryRun) (*Part, error) {
 		return nil, err
 	}
 	units, err := p.try(part.units, dryRun, p.keepImpossible)
-	inPart := map[*entry]int{}
-	for _, e := range slices.Concat(mapped(part.units, (*unit).allEntries)...) {
-		inPart[e]++
-	}
 	for _, e := range slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(mapped(units, (*unit).allEntries)...)), newestFirst)) {
-		if inPart[e] < e.units || e.isPartial && !e.hasMoves() { // whether a move is undone says where its records are
+		if e.end > p.done+len(part.units) || e.isPartial && !e.hasMoves() { // whether a move is undone says where its records are
 			part.Undo.Partial = append(part.Undo.Partial, e.Revision)
 		}
 		if part.Undo.Revisions = append(part.Undo.Revisions, e.Revision); e.isEvent {
@@ -213,9 +209,6 @@ var forgotten = &trail{}
 
 // Written notes that a part is in the log at a revision.
 func (p *Plan) Written(part *Part, revision uint64) {
-	for _, e := range slices.Concat(mapped(part.units, (*unit).allEntries)...) {
-		e.units--
-	}
 	for _, u := range part.units { // so a large plan shrinks as the state grows
 		if t, place := p.find(u.Record); t != nil {
 			p.trails[place] = forgotten

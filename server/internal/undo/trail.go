@@ -27,10 +27,6 @@ func (t *trail) path() string {
 	return t.On
 }
 
-func (t *trail) isRestriction() bool {
-	return t.Type == fsm.TypeResource || t.Type == fsm.TypePrincipal
-}
-
 func (t *trail) isDefinition() bool {
 	return t.Type == fsm.TypeRole || t.Type == fsm.TypePermission || t.Type == fsm.TypeGroup
 }

@@ -73,7 +73,7 @@ type entry struct {
 	moves            []Move // that a selected entry made
 	isTaken          bool   // it has a change that is in effect
 	isPartial        bool   // some of it stays
-	units            int    // that revert it, and are not written yet
+	end              int    // how many units are written once the last that reverts it is
 }
 
 func (e *entry) isUndo() bool { return len(e.Undoes) > 0 }

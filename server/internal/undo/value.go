@@ -149,7 +149,7 @@ func (p *Plan) overdueOrStored(t *trail) (v value) {
 		v = present(project.GrantItem(t.Record))
 	case t.Type == fsm.TypeMembership:
 		v = present(project.IsMember(t.Who, t.On), project.MembershipEnd(t.Who, t.On))
-	case t.isRestriction():
+	case t.Type == fsm.TypeResource || t.Type == fsm.TypePrincipal:
 		v = present(t.On != "" && project.IsClosed(t.On) || t.Who != "" && project.HasStop(t.Who), 0)
 	case t.Type == fsm.TypeDisplayName && project.DisplayName(t.On) != "":
 		v = defined(definition{name: project.DisplayName(t.On)})
