@@ -84,6 +84,10 @@ func (s *story) make(words []string) *changesv1.Change {
 		request = &permissionsv1.CreatePermissionRequest{Name: a}
 	case "create-role":
 		request = &permissionsv1.CreateRoleRequest{Name: a, Permissions: []string{b}}
+	case "include":
+		request = &permissionsv1.CreateRoleRequest{Name: a, IncludedRoles: &permissionsv1.IncludedRoles{Roles: []string{b}}}
+	case "rename-role":
+		request = &permissionsv1.UpdateRoleRequest{Id: a, Name: b, Permissions: []string{"read"}}
 	case "delete-role":
 		request = &permissionsv1.DeleteRoleRequest{Id: a}
 	case "grant-role":
