@@ -204,7 +204,8 @@ func TestUndoSaysWhatIsLeft(t *testing.T) {
 		}
 	}
 	clitest.Stage(t, grant)
-	clitest.Says(t, cli.ExitOK, append(undo, "--key", secret), "there may be more: remit history --by bot --since ")
+	clitest.Says(t, cli.ExitOK, append(undo, "--key", secret),
+		"key second, created by bot, still works: ", "there may be more: remit history --by bot --since ")
 }
 
 // The conflicts of all parts are known before the first is written. What the history has lost fails the command, skipped or not.

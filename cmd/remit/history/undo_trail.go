@@ -1,6 +1,7 @@
 package history
 
 import (
+	"context"
 	"fmt"
 	"slices"
 
@@ -27,8 +28,8 @@ type trail struct {
 type tracedKey struct {
 	id, name, project string
 	revision          uint64 // that created it
-	works             bool
-	active            bool // whether it changed something
+	works             bool   // a created key is assumed to, unless its list shows otherwise
+	active            bool   // whether it changed something
 }
 
 // mostTraced is how many created keys and other projects people hear of.
@@ -51,21 +52,22 @@ func trailOf(c *api.Connection, cmd *cobra.Command, request *changesv1.UndoReque
 		}
 		return response.GetPagination(), err
 	})
-	t.cut = len(t.created) > mostTraced || len(t.projects) > mostTraced
+	t.cut = err != nil || len(t.created) > mostTraced || len(t.projects) > mostTraced
 	t.created, t.projects = t.created[:min(len(t.created), mostTraced)], t.projects[:min(len(t.projects), mostTraced)]
-	for i := range t.created {
-		if err == nil {
-			var did *historyv1.ListEventsResponse
-			did, err = client.ListEvents(ctx, &historyv1.ListEventsRequest{
-				Key: t.created[i].id, Since: request.Since, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, MaxChanges: 1,
-			})
-			t.created[i].active = len(did.GetEvents()) > 0
+	ctx, cancel = api.Aside(cmd.Context()) // the events may have taken all the time
+	defer cancel()
+	for i, key := range t.created {
+		did, err := client.ListEvents(ctx, &historyv1.ListEventsRequest{
+			Key: key.id, Since: request.Since, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)}, MaxChanges: 1,
+		})
+		t.created[i].active, t.cut = len(did.GetEvents()) > 0, t.cut || err != nil
+		t.lookUp(ctx, c, &t.created[i], key.project)
+	}
+	for _, project := range []string{c.Project, api.AdminProject} {
+		if t.key.id != "" && t.key.project == "" {
+			t.lookUp(ctx, c, &t.key, project)
 		}
 	}
-	if t.key.id != "" && err == nil {
-		err = t.lookAtKeys(c, cmd)
-	}
-	t.cut = t.cut || err != nil
 	return t
 }
 
@@ -75,7 +77,7 @@ func (t *trail) add(e *historyv1.Event, project string) {
 		other := change.GetProjectName()
 		switch {
 		case change.GetType() == historyv1.RecordType_API_KEY && change.GetAction() == historyv1.Action_CREATED:
-			t.created = append(t.created, tracedKey{id: change.GetId(), name: change.GetRecord().GetName(), project: other, revision: e.GetRevision()})
+			t.created = append(t.created, tracedKey{id: change.GetId(), name: change.GetRecord().GetName(), project: other, revision: e.GetRevision(), works: true})
 		case other == api.AdminProject && change.GetType() == historyv1.RecordType_GRANT:
 			t.managed = append(t.managed, change.GetPrincipalId())
 		case other != "" && other != project && change.GetType() != historyv1.RecordType_PROJECT && !slices.Contains(t.projects, other):
@@ -84,30 +86,17 @@ func (t *trail) add(e *historyv1.Event, project string) {
 	}
 }
 
-// lookAtKeys finds out which of the keys still work.
-func (t *trail) lookAtKeys(c *api.Connection, cmd *cobra.Command) error {
-	ctx, cancel := api.Aside(cmd.Context())
-	defer cancel()
-	look := func(key *tracedKey, project string) error {
-		answer, err := organisationv1.NewOrganisationServiceClient(c.Node()).ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{
-			ProjectName: project, Search: &key.name, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
-		})
-		for _, found := range answer.GetApiKeys() {
-			if found.GetId() == key.id {
-				key.project, key.works = project, !found.GetInvalidated()
-			}
-		}
-		return err
-	}
-	for i := range t.created {
-		if err := look(&t.created[i], t.created[i].project); err != nil {
-			return err
+// lookUp finds out whether a key is one of a project, and still works.
+func (t *trail) lookUp(ctx context.Context, c *api.Connection, key *tracedKey, project string) {
+	listed, err := organisationv1.NewOrganisationServiceClient(c.Node()).ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{
+		ProjectName: project, Search: &key.name, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
+	})
+	t.cut, key.works = t.cut || err != nil, key.works && err != nil
+	for _, found := range listed.GetApiKeys() {
+		if found.GetId() == key.id {
+			key.project, key.works = project, !found.GetInvalidated()
 		}
 	}
-	if err := look(&t.key, c.Project); err != nil || t.key.project != "" {
-		return err
-	}
-	return look(&t.key, api.AdminProject)
 }
 
 // invalidation is the command that invalidates a key.
@@ -119,16 +108,6 @@ func (k *tracedKey) invalidation(c *api.Connection) string {
 		return c.Command("key invalidate", []string{k.id})
 	}
 	return cli.Command("key invalidate", []string{k.id}, "--project", k.project)
-}
-
-// say says on stderr which keys an undo invalidates, or has invalidated, and what is left to do.
-func (t *trail) say(c *api.Connection, cmd *cobra.Command, request *changesv1.UndoRequest, conflicts []*changesv1.Conflict, dryRun bool) {
-	if t.key.id == "" {
-		return
-	}
-	for _, line := range append(t.invalidated(c, conflicts, dryRun), t.left(c, request)...) {
-		cmd.PrintErrln(line)
-	}
 }
 
 // invalidated says what becomes of the keys that were created.
@@ -151,30 +130,34 @@ func (t *trail) invalidated(c *api.Connection, conflicts []*changesv1.Conflict, 
 	return lines
 }
 
-// left says what an undo leaves to do, and how.
-func (t *trail) left(c *api.Connection, request *changesv1.UndoRequest) (lines []string) {
+// say says on stderr which keys an undo invalidates, or has invalidated, and what is left to do.
+func (t *trail) say(c *api.Connection, cmd *cobra.Command, request *changesv1.UndoRequest, conflicts []*changesv1.Conflict, dryRun bool) {
+	if t.key.id == "" {
+		return
+	}
+	for _, line := range t.invalidated(c, conflicts, dryRun) {
+		cmd.PrintErrln(line)
+	}
 	name, since := cli.Name(t.key.name), cli.Instant(request.Since)
 	if t.key.works {
-		lines = append(lines, fmt.Sprintf("key %s still works: %s", name, t.key.invalidation(c)))
+		cmd.PrintErrf("key %s still works: %s\n", name, t.key.invalidation(c))
 	}
+	undoIn := cli.Command("undo", nil, "--by", request.Key, "--since", since, "--project")
 	ofOthers := func(principal string) bool {
 		return !slices.ContainsFunc(t.created, func(key tracedKey) bool { return principal == "key:"+key.id })
 	}
 	if c.Project != api.AdminProject && slices.ContainsFunc(t.managed, ofOthers) {
-		lines = append(lines, fmt.Sprintf("key %s also changed admin permissions: %s", name,
-			cli.Command("undo", nil, "--by", request.Key, "--since", since, "--project", api.AdminProject)))
+		cmd.PrintErrf("key %s also changed admin permissions: %s %s\n", name, undoIn, api.AdminProject)
 	}
 	for _, project := range t.projects {
-		lines = append(lines, fmt.Sprintf("key %s also changed project %s: %s", name, cli.Name(project),
-			cli.Command("undo", nil, "--by", request.Key, "--since", since, "--project", project)))
+		cmd.PrintErrf("key %s also changed project %s: %s %s\n", name, cli.Name(project), undoIn, cli.ShellWord(project))
 	}
 	for _, key := range t.created {
 		if key.active {
-			lines = append(lines, fmt.Sprintf("key %s also made changes: %s", cli.Name(key.name), c.Command("undo", nil, "--by", key.id, "--since", since)))
+			cmd.PrintErrf("key %s also made changes: %s\n", cli.Name(key.name), c.Command("undo", nil, "--by", key.id, "--since", since))
 		}
 	}
 	if t.cut {
-		lines = append(lines, "there may be more: "+cli.Command("history", nil, "--by", request.Key, "--since", since))
+		cmd.PrintErrln("there may be more: " + cli.Command("history", nil, "--by", request.Key, "--since", since))
 	}
-	return lines
 }
