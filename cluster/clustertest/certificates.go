@@ -2,6 +2,7 @@ package clustertest
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -9,7 +10,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"math/big"
 	"net"
 	"net/url"
 	"os"
@@ -30,7 +30,6 @@ type Authority struct {
 func NewAuthority(t testing.TB) *Authority {
 	t.Helper()
 	a := &Authority{certificate: &x509.Certificate{
-		SerialNumber:          big.NewInt(1),
 		Subject:               pkix.Name{CommonName: "test authority"},
 		NotBefore:             time.Now().Add(-time.Hour),
 		NotAfter:              time.Now().Add(time.Hour),
@@ -47,21 +46,11 @@ func NewAuthority(t testing.TB) *Authority {
 func (a *Authority) sign(t testing.TB, template *x509.Certificate) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	signer := a.key
-	if signer == nil {
-		signer = key
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), signer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
+	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, key.Public(), cmp.Or(a.key, key))
+	must(t, err)
 	leaf, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}
 }
 
@@ -69,18 +58,13 @@ func (a *Authority) sign(t testing.TB, template *x509.Certificate) tls.Certifica
 // not nil, it changes the certificate before it is signed.
 func (a *Authority) Issue(t testing.TB, change func(*x509.Certificate), uris ...*url.URL) tls.Certificate {
 	t.Helper()
-	serial, err := rand.Int(rand.Reader, big.NewInt(1<<62))
-	if err != nil {
-		t.Fatal(err)
-	}
 	template := &x509.Certificate{
-		SerialNumber: serial,
-		Subject:      pkix.Name{CommonName: "test"},
-		NotBefore:    time.Now().Add(-time.Hour),
-		NotAfter:     time.Now().Add(time.Hour),
-		ExtKeyUsage:  []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-		IPAddresses:  []net.IP{net.IPv4(127, 0, 0, 1)},
-		URIs:         uris,
+		Subject:     pkix.Name{CommonName: "test"},
+		NotBefore:   time.Now().Add(-time.Hour),
+		NotAfter:    time.Now().Add(time.Hour),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		URIs:        uris,
 	}
 	if change != nil {
 		change(template)
@@ -109,9 +93,7 @@ func (a *Authority) Node(t testing.TB, id uuid.UUID) (certFile, keyFile, caFile 
 func WriteCertificate(t testing.TB, certFile, keyFile string, certificate tls.Certificate) {
 	t.Helper()
 	key, err := x509.MarshalPKCS8PrivateKey(certificate.PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	WritePEM(t, keyFile, pem.Block{Type: "PRIVATE KEY", Bytes: key})
 	WritePEM(t, certFile, pem.Block{Type: "CERTIFICATE", Bytes: certificate.Certificate[0]})
 }
@@ -131,14 +113,8 @@ func WritePEM(t testing.TB, path string, blocks ...pem.Block) {
 	t.Helper()
 	var b bytes.Buffer
 	for _, block := range blocks {
-		if err := pem.Encode(&b, &block); err != nil {
-			t.Fatal(err)
-		}
+		must(t, pem.Encode(&b, &block))
 	}
-	if err := os.WriteFile(path+".tmp", b.Bytes(), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(path+".tmp", path); err != nil {
-		t.Fatal(err)
-	}
+	must(t, os.WriteFile(path+".tmp", b.Bytes(), 0o600))
+	must(t, os.Rename(path+".tmp", path))
 }

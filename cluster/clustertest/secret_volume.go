@@ -35,23 +35,15 @@ func (v *SecretVolume) Replace(files map[string][]byte) {
 		v.t.Fatal(err)
 	}
 	next, err := os.MkdirTemp(v.dir, "..2026_12_01_10_00_00.")
-	if err != nil {
-		v.t.Fatal(err)
-	}
+	must(v.t, err)
 	for name, content := range files {
-		if err := os.WriteFile(filepath.Join(next, name), content, 0o600); err != nil {
-			v.t.Fatal(err)
-		}
+		must(v.t, os.WriteFile(filepath.Join(next, name), content, 0o600))
 		if err := os.Symlink(filepath.Join("..data", name), v.File(name)); err != nil && !errors.Is(err, fs.ErrExist) {
 			v.t.Fatal(err)
 		}
 	}
-	if err := errors.Join(os.Symlink(filepath.Base(next), data+"_tmp"), os.Rename(data+"_tmp", data)); err != nil {
-		v.t.Fatal(err)
-	}
+	must(v.t, errors.Join(os.Symlink(filepath.Base(next), data+"_tmp"), os.Rename(data+"_tmp", data)))
 	if before != "" {
-		if err := os.RemoveAll(v.File(before)); err != nil {
-			v.t.Fatal(err)
-		}
+		must(v.t, os.RemoveAll(v.File(before)))
 	}
 }
