@@ -131,9 +131,6 @@ func (n *Node) Propose(ctx context.Context, command []byte) (revision uint64, er
 
 // Propose replicates a member's own command, on the leader.
 func (s nodeService) Propose(ctx context.Context, request *nodev1.ProposeRequest) (*nodev1.ProposeResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	caller, err := callerOf(ctx)
 	if err != nil {
 		return nil, err

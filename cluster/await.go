@@ -53,12 +53,6 @@ func (n *Node) await(ctx context.Context, revision uint64) (time.Time, error) {
 
 // Await answers when the node has a revision.
 func (s nodeService) Await(ctx context.Context, request *nodev1.AwaitRequest) (*nodev1.AwaitResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	now, err := s.node.await(ctx, request.GetRevision())
-	if err != nil {
-		return nil, err
-	}
-	return &nodev1.AwaitResponse{ClockNs: now.UnixNano()}, nil
+	return &nodev1.AwaitResponse{ClockNs: now.UnixNano()}, err
 }

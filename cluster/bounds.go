@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -135,7 +134,7 @@ func (b *boundsRegister) update(ctx context.Context, change func(boundsByNode)) 
 	if err != nil {
 		return err
 	}
-	members, voters := memberIDs(raft.Configuration{Servers: servers}), voterIDs(servers)
+	members, voters := memberIDs(servers), voterIDs(servers)
 	old := b.committed.Load().GetBounds()
 	if b.committed.Load().GetTerm() != term {
 		if old, err = b.load(ctx, term, voters); err != nil {
@@ -267,13 +266,8 @@ func (b *boundsRegister) store(ctx context.Context, record *nodev1.BoundsRecord,
 				responses <- err
 			}
 			// The others get it eventually, so that the next leader finds a majority with a record.
-			for pause := followPause; err != nil; pause = min(2*pause, boundsInterval) {
-				select {
-				case <-sending.Done():
-					return
-				case <-time.After(pause):
-					err = b.storeOn(sending, id, record)
-				}
+			for pause := followPause; err != nil && sleep(sending, pause); pause = min(2*pause, boundsInterval) {
+				err = b.storeOn(sending, id, record)
 			}
 		}()
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"sync"
@@ -106,8 +107,7 @@ func (c *callerCheck) note(answer *nodev1.StatusResponse) {
 
 // allBut returns the ids without this node and without another one, each id once.
 func (c *callerCheck) allBut(ids []uuid.UUID, but uuid.UUID) []uuid.UUID {
-	ids = slices.Clone(ids)
-	slices.SortFunc(ids, func(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) })
+	ids = slices.SortedFunc(slices.Values(ids), compareIDs)
 	return slices.DeleteFunc(slices.Compact(ids), func(id uuid.UUID) bool { return id == c.id || id == but })
 }
 
@@ -138,15 +138,17 @@ func (n *Node) RequireMember(ctx context.Context) error {
 	return n.callers.requireMember(ctx, caller)
 }
 
-// membersOnly refuses calls to the node service from nodes that are no members. It judges
-// each call, so a removal also counts for connections that are open. A removed node may still
-// ask for its own removal, until it hears that this is done.
+// membersOnly rejects calls to the node service unless this node is running and the caller is a member. It checks each call, so a removal
+// also applies to open connections. A removed node may still ask for its own removal, until it learns that this is done.
 func (n *Node) membersOnly() []grpc.ServerOption {
 	judge := func(ctx context.Context) error {
-		if err := (nodeService{node: n}).running(); err != nil {
+		if err := n.running(); err != nil {
 			return err
 		}
-		return n.RequireMember(ctx)
+		if err := n.RequireMember(ctx); err != nil {
+			return err
+		}
+		return n.running() // the node may have stopped while it asked other members
 	}
 	return []grpc.ServerOption{
 		grpc.UnaryInterceptor(func(ctx context.Context, req any, info *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (any, error) {
@@ -167,15 +169,9 @@ func (n *Node) membersOnly() []grpc.ServerOption {
 	}
 }
 
-// A membersStream is where Raft gets incoming connections.
-type membersStream struct {
-	raftStream
-	node *Node
-}
-
-// Accept returns the next connection.
-func (s membersStream) Accept() (net.Conn, error) {
-	conn, err := s.raftStream.Accept()
+// Accept returns Raft's next incoming connection.
+func (s raftStream) Accept() (net.Conn, error) {
+	conn, err := s.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
@@ -195,9 +191,7 @@ func (c memberConn) Read(b []byte) (int, error) {
 	if err != nil {
 		return size, err
 	}
-	select {
-	case <-c.node.started:
-	case <-c.node.ctx.Done():
+	if !c.node.awaitStart() {
 		return 0, io.EOF
 	}
 	caller, _ := wire.Caller(c.RemoteAddr())
@@ -240,12 +234,7 @@ func (n *Node) cannotCall() error {
 	if err := n.Err(); err != nil {
 		return because(errNotLeader, err)
 	}
-	select {
-	case <-n.left:
-		return errRemoved
-	default:
-	}
-	if n.removed.Load() {
+	if isClosed(n.left) || n.removed.Load() {
 		return errRemoved
 	}
 	return nil
@@ -294,10 +283,6 @@ func (c *callerCheck) askMembership(members []uuid.UUID) (removed, known bool) {
 	if newest := newestOf(answers); newest.GetLeaderId() != "" {
 		return !slices.Contains(newest.GetMemberIds(), c.ID()), true
 	}
-	for _, answer := range answers {
-		if answer == nil {
-			return true, true
-		}
-	}
-	return false, false
+	rejected := slices.Contains(slices.Collect(maps.Values(answers)), nil)
+	return rejected, rejected
 }

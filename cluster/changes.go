@@ -130,13 +130,8 @@ func (c *memberChanges) followers(ctx context.Context, voters []uuid.UUID, need 
 				following++
 			}
 		}
-		if following >= need || len(answers) < need || time.Now().After(deadline) {
+		if following >= need || len(answers) < need || time.Now().After(deadline) || !sleep(ctx, followPause) {
 			return following, answers
-		}
-		select {
-		case <-ctx.Done():
-			return following, answers
-		case <-time.After(followPause):
 		}
 	}
 }

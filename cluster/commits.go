@@ -53,14 +53,12 @@ func (c *commitNews) run() {
 			return
 		}
 		committed := c.raft.CommitIndex()
-		select {
-		case <-time.After(newsDelay):
-		case <-c.ctx.Done():
+		if !sleep(c.ctx, newsDelay) {
 			return
 		}
-		servers, err := c.configuration()
+		servers, _ := c.configuration()
 		for _, server := range servers {
-			if err == nil && server.ID != c.serverID() {
+			if server.ID != c.serverID() {
 				c.mustHear(server.ID, committed)
 			}
 		}

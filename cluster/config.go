@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,27 +162,17 @@ func (c *Config) complete() error {
 	case c.RaftMultiplier < 0 || c.RaftMultiplier > MaxRaftMultiplier:
 		return fmt.Errorf("cluster: invalid Raft multiplier %d: expected 1 to %d", c.RaftMultiplier, MaxRaftMultiplier)
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
+	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.setStorageDefaults()
 	return c.checkAddresses()
 }
 
 // setStorageDefaults fills in what says nothing of storage.
 func (c *Config) setStorageDefaults() {
-	if c.SnapshotThreshold == 0 {
-		c.SnapshotThreshold = defaultSnapshotThreshold
-	}
-	if c.SnapshotInterval == 0 {
-		c.SnapshotInterval = defaultSnapshotInterval
-	}
-	if c.SnapshotBytes == 0 {
-		c.SnapshotBytes = defaultSnapshotBytes
-	}
-	if c.TrailingLogs == 0 {
-		c.TrailingLogs = defaultTrailingLogs
-	}
+	c.SnapshotThreshold = cmp.Or(c.SnapshotThreshold, defaultSnapshotThreshold)
+	c.SnapshotInterval = cmp.Or(c.SnapshotInterval, defaultSnapshotInterval)
+	c.SnapshotBytes = cmp.Or(c.SnapshotBytes, defaultSnapshotBytes)
+	c.TrailingLogs = cmp.Or(c.TrailingLogs, defaultTrailingLogs)
 }
 
 // checkAddresses refuses what other nodes could not use.

@@ -49,9 +49,8 @@ func createIn(ctx context.Context, folder *disk.Folder, cfg CreateConfig) (err e
 		return err
 	}
 	defer snapshot.Release()
-	n := &Node{raftNode: &raftNode{}, cfg: Config{DataDir: cfg.DataDir}, folder: folder, failed: make(chan struct{})}
-	n.cfg.setStorageDefaults()
-	n.ctx, n.cancel = context.WithCancelCause(ctx)
+	n := newOfflineNode(ctx, cfg.DataDir)
+	n.folder = folder
 	defer func() {
 		if n.cancel(errClosed); n.storage != nil {
 			err = errors.Join(err, n.storage.Close())
@@ -60,23 +59,16 @@ func createIn(ctx context.Context, folder *disk.Folder, cfg CreateConfig) (err e
 	if n.id, err = folder.NodeID(cfg.NodeID, ""); err != nil {
 		return err
 	}
-	n.log = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler)).With("node_id", n.id.String())
-	n.raftLog = newRaftLogger(n.log)
+	n.logTo(cfg.Logger)
 	if err := n.openStorage(options{}); err != nil {
 		return err
 	}
-	alone, err := newAgreement(cfg.ClusterID, n.id)
-	if err != nil {
-		return err
-	}
 	return n.storage.Read(func() error {
-		if err := cmp.Or(n.belong(alone.Cluster, alone.Epoch), n.storage.SetTerm(firstTerm)); err != nil {
+		if err := cmp.Or(n.belong(cfg.ClusterID, uuid.New()), n.storage.SetTerm(firstTerm)); err != nil {
 			return err
 		}
-		address := raft.ServerAddress(n.serverID()) // addresses are no part of the configuration
-		_, transport := raft.NewInmemTransport(address)
-		voters := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: n.serverID(), Address: address}}}
-		sink, err := n.storage.Snapshots.Create(raft.SnapshotVersionMax, index, firstTerm, voters, 1, transport)
+		_, transport := raft.NewInmemTransport(raft.ServerAddress(n.serverID()))
+		sink, err := n.storage.Snapshots.Create(raft.SnapshotVersionMax, index, firstTerm, newConfiguration(n.id), 1, transport)
 		if err != nil {
 			return fmt.Errorf("create the first snapshot: %w", err)
 		}

@@ -1,8 +1,10 @@
 package cluster
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/google/uuid"
 	"github.com/hashicorp/raft"
@@ -64,9 +66,6 @@ func (n *Node) Coordinator() (string, error) {
 	if len(voters) == 0 {
 		return "", errors.New("the node does not know the voters yet")
 	}
-	first := voters[0].ID
-	for _, voter := range voters {
-		first = min(first, voter.ID)
-	}
-	return string(first), nil
+	first := slices.MinFunc(voters, func(a, b raft.Server) int { return cmp.Compare(a.ID, b.ID) })
+	return string(first.ID), nil
 }

@@ -203,11 +203,8 @@ func TestFlippedBitsOfFiles_Long(t *testing.T) {
 	t.Parallel()
 	bound := t.TempDir()
 	n := openTest(t, testConfig(bound, &listFSM{}), options{})
-	b, err := newAgreement(uuid.New(), n.id, uuid.New())
-	if err == nil {
-		err = n.agree(b)
-	}
-	if err != nil {
+	b := &agreement{Cluster: uuid.New(), Epoch: uuid.New(), Nodes: []uuid.UUID{n.id, uuid.New()}}
+	if err := n.agree(b); err != nil {
 		t.Fatal(err)
 	}
 	closeTest(t, n)

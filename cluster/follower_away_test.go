@@ -172,7 +172,7 @@ func startWithReplica(t *testing.T) (c *testCluster, leader, replica *testMember
 
 // Raft calls nodes by id, and never by address.
 func TestRaftCallsNodesByID(t *testing.T) {
-	if _, err := (raftStream{ctx: t.Context()}).Dial("127.0.0.1:7602", time.Second); err == nil || !strings.Contains(err.Error(), "not a UUID") {
+	if _, err := (raftStream{}).Dial("127.0.0.1:7602", time.Second); err == nil || !strings.Contains(err.Error(), "not a UUID") {
 		t.Errorf("an address was called: %v", err)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/google/uuid"
-	"github.com/hashicorp/raft"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -174,12 +173,8 @@ func (f *formation) look() formView {
 	if want == nil || want.Expect == 0 {
 		return wait("it is waiting to join a cluster: run remit join, or start it with --bootstrap-expect")
 	}
-	if f.gossip != nil {
-		select {
-		case <-f.gossip.Searched():
-		default:
-			return wait(looksForNodes)
-		}
+	if f.gossip != nil && !isClosed(f.gossip.Searched()) {
+		return wait(looksForNodes)
 	}
 	list, names := []uuid.UUID{f.id}, []string{gossip.Address{ID: f.id, Name: f.cfg.NodeName}.String()}
 	for _, s := range seen {
@@ -202,7 +197,7 @@ func (f *formation) look() formView {
 			list, names = append(list, s.ID), append(names, s.String())
 		}
 	}
-	slices.SortFunc(list, func(a, b uuid.UUID) int { return bytes.Compare(a[:], b[:]) })
+	slices.SortFunc(list, compareIDs)
 	slices.Sort(names)
 	if joins && b == nil {
 		if why := f.whyAside(list, seen, want.Expect); why != "" {
@@ -251,7 +246,7 @@ func (f *formation) whyAside(list []uuid.UUID, seen []gossip.Node, expect int) s
 		return fmt.Sprintf("%d other nodes are starting the cluster, and this node will join it afterwards", expect)
 	}
 	for _, s := range seen {
-		if s.Coordinator != uuid.Nil && bytes.Compare(f.id[:], s.Coordinator[:]) < 0 {
+		if s.Coordinator != uuid.Nil && compareIDs(f.id, s.Coordinator) < 0 {
 			return fmt.Sprintf("node %s is starting a cluster with other nodes, and this node will join it afterwards; "+
 				"if this persists, delete this node's data directory, which holds no data yet, and restart it", s.Coordinator)
 		}
@@ -310,14 +305,7 @@ func (f *formation) begin(list []uuid.UUID) (*agreement, error) {
 	case b != nil && slices.Equal(b.Nodes, list):
 		return b, nil
 	}
-	cluster, err := uuid.NewRandom()
-	if err != nil {
-		return nil, fmt.Errorf("generate a cluster ID: %w", err)
-	}
-	next, err := newAgreement(cluster, list...)
-	if err != nil {
-		return nil, err
-	}
+	next := &agreement{Cluster: uuid.New(), Epoch: uuid.New(), Nodes: list}
 	if b != nil {
 		next.Cluster, next.Epoch = b.Cluster, b.Epoch
 	}
@@ -415,7 +403,7 @@ func agreementOf(request *nodev1.ConfirmBootstrapRequest) (*agreement, error) {
 	b := &agreement{Cluster: cluster, Epoch: epoch}
 	for i, text := range request.GetNodeIds() {
 		id, err := uuid.Parse(text)
-		if err != nil || i > 0 && bytes.Compare(b.Nodes[i-1][:], id[:]) >= 0 {
+		if err != nil || i > 0 && compareIDs(b.Nodes[i-1], id) >= 0 {
 			return nil, errors.New("the node IDs are not UUIDs in ascending order")
 		}
 		b.Nodes = append(b.Nodes, id)
@@ -454,10 +442,8 @@ func (n *Node) exclusion() string {
 	if n.removed.Load() {
 		return removedAdvice
 	}
-	select {
-	case <-n.left:
+	if isClosed(n.left) {
 		return "this node has left its cluster and is shutting down"
-	default:
 	}
 	for _, s := range n.gossip.Nodes() {
 		if own := n.cluster.Load(); own != nil && s.Cluster == *own && s.HasState && s.Epoch != n.logEpoch() {
@@ -469,15 +455,7 @@ func (n *Node) exclusion() string {
 
 // startLog gives Raft its first entry, which says who votes. The lock is held.
 func (f *formation) startLog(ctx context.Context, b *agreement) error {
-	var voters raft.Configuration
-	for _, id := range b.Nodes {
-		voters.Servers = append(voters.Servers, raft.Server{
-			Suffrage: raft.Voter,
-			ID:       raft.ServerID(id.String()),
-			Address:  raft.ServerAddress(id.String()), // addresses are no part of the configuration
-		})
-	}
-	if err := f.await(ctx, func() error { return f.raft.BootstrapCluster(voters).Error() }); err != nil {
+	if err := f.await(ctx, func() error { return f.raft.BootstrapCluster(newConfiguration(b.Nodes...)).Error() }); err != nil {
 		return err
 	}
 	f.log.Info("cluster bootstrapped", "cluster_id", b.Cluster.String(), "voters", len(b.Nodes))

@@ -257,7 +257,7 @@ func TestConfirm(t *testing.T) {
 		t.Fatal("a refusal bound the node")
 	}
 
-	b, _ := newAgreement(uuid.New(), low, n.id)
+	b := &agreement{Cluster: uuid.New(), Epoch: uuid.New(), Nodes: []uuid.UUID{low, n.id}}
 	if err := n.agree(b); err != nil {
 		t.Fatal(err)
 	}

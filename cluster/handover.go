@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/google/uuid"
@@ -119,9 +120,7 @@ func (c *memberChanges) tryHandover(ctx context.Context, to uuid.UUID) error {
 		if err == nil && is.GetLastIndex() == c.raft.LastIndex() {
 			break
 		}
-		select {
-		case <-time.After(catchUpPause):
-		case <-catchingUp.Done():
+		if !sleep(catchingUp, catchUpPause) {
 			return context.Cause(catchingUp)
 		}
 	}
@@ -160,12 +159,7 @@ func (c *memberChanges) requireSuccessor(ctx context.Context) error {
 
 // successor chooses the voter to lead next.
 func (c *memberChanges) successor(ctx context.Context, servers []raft.Server, target uuid.UUID) (uuid.UUID, error) {
-	var others []uuid.UUID
-	for _, id := range voterIDs(servers) {
-		if id != c.id && (target == uuid.Nil || id == target) {
-			others = append(others, id)
-		}
-	}
+	others := slices.DeleteFunc(voterIDs(servers), func(id uuid.UUID) bool { return id == c.id || target != uuid.Nil && id != target })
 	if len(others) == 0 {
 		if target != uuid.Nil {
 			return uuid.Nil, notAVoter.With(target)

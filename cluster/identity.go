@@ -65,15 +65,6 @@ func (b *agreement) sum() uint32 {
 	return sum
 }
 
-// newAgreement begins a cluster of these nodes.
-func newAgreement(cluster uuid.UUID, nodes ...uuid.UUID) (*agreement, error) {
-	epoch, err := uuid.NewRandom()
-	if err != nil {
-		return nil, fmt.Errorf("generate the log's epoch: %w", err)
-	}
-	return &agreement{Cluster: cluster, Epoch: epoch, Nodes: nodes}, nil
-}
-
 // agree makes an agreement durable. The lock is held.
 func (i *identity) agree(b *agreement) error {
 	b.Sum = b.sum()

@@ -136,6 +136,9 @@ func (j *joiner) findCluster(ctx context.Context, address string) ([]gossip.Node
 	}
 }
 
+// A logID identifies a Raft log. Nodes from before a recovery have another epoch.
+type logID struct{ cluster, epoch uuid.UUID }
+
 func (j *joiner) clusterAt(ctx context.Context, address string) ([]gossip.Node, error) {
 	if err := j.gossip.Call(ctx, address); err != nil {
 		if other, ok := errors.AsType[*gossip.OtherClusterError](err); ok {
@@ -147,8 +150,6 @@ func (j *joiner) clusterAt(ctx context.Context, address string) ([]gossip.Node, 
 	if err != nil {
 		return nil, err
 	}
-	// A log is named by cluster and epoch: nodes from before a recovery have another.
-	type logID struct{ cluster, epoch uuid.UUID }
 	logs := map[logID][]gossip.Node{}
 	var there logID // that of the node at the very address
 	for _, s := range j.gossip.Nodes() {
@@ -292,7 +293,7 @@ func (j *joiner) membersOf(cluster uuid.UUID) []gossip.Node {
 func final(err error) bool {
 	switch status.Code(err) {
 	case codes.PermissionDenied, codes.Unauthenticated, codes.InvalidArgument, codes.FailedPrecondition, codes.AlreadyExists:
-		return err != nil
+		return true
 	}
 	return false
 }

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,10 +65,8 @@ func (n *Node) requireNotRemoved(ctx context.Context) error {
 		case known:
 			return nil
 		}
-		select {
-		case <-ctx.Done():
+		if !sleep(ctx, minJoinPause) {
 			return ctx.Err()
-		case <-time.After(minJoinPause):
 		}
 	}
 }
@@ -215,7 +214,6 @@ func (j *joiner) atSeed(ctx context.Context, seed string) ([]gossip.Node, error)
 func (j *joiner) judge(found []atSeed) (view *seedView, seed string) {
 	view = &seedView{}
 	var unheardOf []string // by DNS
-	type logID struct{ cluster, epoch uuid.UUID }
 	logs := map[logID]bool{}
 	for i, at := range found {
 		name := j.cfg.Seeds[i]
@@ -235,9 +233,7 @@ func (j *joiner) judge(found []atSeed) (view *seedView, seed string) {
 				view.joins = fmt.Sprintf("the nodes at %s belong to cluster %s, but this node belongs to cluster %s (--cluster-id)", name, cluster, own)
 				continue
 			}
-			if seed == "" {
-				seed = name
-			}
+			seed = cmp.Or(seed, name)
 			logs[logID{cluster, at.members[0].Epoch}] = true
 			view.joins = "it is joining cluster " + cluster.String()
 		}

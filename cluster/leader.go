@@ -84,13 +84,9 @@ func (r *raftNode) sayLeader(said raft.ServerID) raft.ServerID {
 	case leader == r.serverID():
 		r.log.Info("this node is now the leader", "term", r.raft.CurrentTerm())
 	default:
-		name := ""
-		if id, err := uuid.Parse(string(leader)); err == nil {
-			if one, ok := r.addresses.Get(id); ok {
-				name = one.Name
-			}
-		}
-		r.log.Info("another node is now the leader", "leader", name, "leader_id", string(leader), "term", r.raft.CurrentTerm())
+		id, _ := uuid.Parse(string(leader))
+		known, _ := r.addresses.Get(id)
+		r.log.Info("another node is now the leader", "leader", known.Name, "leader_id", string(leader), "term", r.raft.CurrentTerm())
 	}
 	if leader != "" {
 		r.leaderChanges.Add(1)
@@ -218,11 +214,9 @@ func (n *Node) Leader(ctx context.Context) (conn grpc.ClientConnInterface, self 
 // awaitChange waits until it makes sense to look again who leads. It returns false if the
 // context has ended.
 func (r *raftNode) awaitChange(ctx context.Context, changed <-chan struct{}) bool {
-	retry := time.NewTimer(leaderRetry)
-	defer retry.Stop()
 	select {
 	case <-changed:
-	case <-retry.C:
+	case <-time.After(leaderRetry):
 	case <-ctx.Done():
 		return false
 	case <-r.ctx.Done():

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/google/uuid"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
@@ -58,12 +57,4 @@ func (r *readIndex) leases(ctx context.Context) (leases []*nodev1.Lease, err err
 // can only say that of themselves.
 func (n *Node) ReleaseLease(ctx context.Context, id string) error {
 	return withReason(n.changes.askForRemoval(ctx, &nodev1.RemoveRequest{Id: id, ShutDown: true}))
-}
-
-// releaseLease does that on the leader.
-func (c *memberChanges) releaseLease(ctx context.Context, id uuid.UUID, isMember bool) error {
-	if isMember {
-		return fmt.Errorf("node %s is still a member", id)
-	}
-	return c.bounds.release(ctx, id)
 }

@@ -29,11 +29,8 @@ func (n *Node) Left() <-chan struct{} { return n.left }
 //
 // The reason of its error is NodeUnreachable if the node does not answer, and QUORUM_AT_RISK
 // if the cluster would lose its quorum and force is not set.
-func (n *Node) Leave(ctx context.Context, id string, force bool, step func(string)) error {
-	return withReason(n.leaveOrAsk(ctx, id, force, step))
-}
-
-func (n *Node) leaveOrAsk(ctx context.Context, id string, force bool, step func(string)) error {
+func (n *Node) Leave(ctx context.Context, id string, force bool, step func(string)) (err error) {
+	defer func() { err = withReason(err) }()
 	if id == "" || id == n.ID() {
 		return n.leave(ctx, force, step)
 	}
@@ -132,9 +129,6 @@ func (n *Node) leave(ctx context.Context, force bool, step func(string)) (err er
 
 // Leave makes the node leave.
 func (s nodeService) Leave(request *nodev1.LeaveRequest, stream grpc.ServerStreamingServer[nodev1.LeaveResponse]) error {
-	if err := s.running(); err != nil {
-		return err
-	}
 	if !s.node.HasState() { // it lost its data: the node that was a member is away for good
 		return reason.NodeRemoved.With("it no longer belongs to a cluster")
 	}

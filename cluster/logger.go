@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
@@ -31,7 +32,7 @@ func (s slogSink) Accept(name string, level hclog.Level, msg string, args ...any
 	to := slog.LevelDebug
 	switch {
 	case level >= hclog.Error && harmless(msg, args):
-	case level >= hclog.Error && !ofAnotherNode(msg):
+	case level >= hclog.Error && !slices.Contains(peerErrors, msg):
 		to = slog.LevelError
 	case level >= hclog.Warn && !expected(msg, args):
 		to = slog.LevelWarn
@@ -67,14 +68,8 @@ func subject(args []any) string {
 	return ""
 }
 
-// ofAnotherNode reports the errors of Raft that come of another node, such as one that is restarted.
-func ofAnotherNode(msg string) bool {
-	switch msg {
-	case "failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries", "failed to make requestVote RPC":
-		return true
-	}
-	return false
-}
+// peerErrors are the errors of Raft that another node causes, for example by restarting.
+var peerErrors = []string{"failed to heartbeat to", "failed to appendEntries to", "failed to pipeline appendEntries", "failed to make requestVote RPC"}
 
 // harmless reports an error that nobody has to look at: it comes of the node's own end, or of a new
 // leader, which each handover of leadership makes.

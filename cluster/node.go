@@ -73,7 +73,6 @@ type Node struct {
 	refusals limit.Rate  // of lines about connections of nodes that are no members
 
 	cancel  context.CancelCauseFunc // ends ctx
-	started chan struct{}           // closed when the fields above are set
 	left    chan struct{}           // closed when the node has left its cluster
 	failed  chan struct{}           // closed after the first failed write
 	stopped chan struct{}           // closed when Raft has ended
@@ -108,9 +107,9 @@ func open(cfg Config, opts options) (_ *Node, err error) {
 		return nil, err
 	}
 	n := &Node{
-		raftNode: &raftNode{multiplier: cfg.RaftMultiplier, snapshotting: semaphore.NewWeighted(1)}, cfg: cfg,
+		raftNode: &raftNode{multiplier: cfg.RaftMultiplier, started: make(chan struct{}), snapshotting: semaphore.NewWeighted(1)}, cfg: cfg,
 		applying: semaphore.NewWeighted(maxApplyingBytes), refusals: limit.Rate{Every: time.Second, Burst: 10},
-		started: make(chan struct{}), left: make(chan struct{}), failed: make(chan struct{}), stopped: make(chan struct{}),
+		left: make(chan struct{}), failed: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
 	for _, step := range []func(options) error{n.openFolder, n.connect, n.startRaft, n.start} {

@@ -35,7 +35,7 @@ func (n *Node) serveNodes() {
 	}()
 }
 
-// nodeService answers other nodes.
+// nodeService serves other nodes. Its calls have passed membersOnly.
 type nodeService struct {
 	nodev1.UnimplementedNodeServiceServer
 	node *Node
@@ -43,13 +43,11 @@ type nodeService struct {
 
 // running returns UNAVAILABLE while the node starts, and after it has ended. A node
 // that has not read all that is on its disk must not speak for it.
-func (s nodeService) running() error {
-	select {
-	case <-s.node.started:
-	default:
+func (n *Node) running() error {
+	if !isClosed(n.started) {
 		return reason.NotApplied.With("the node is still starting")
 	}
-	if err := s.node.Err(); err != nil {
+	if err := n.Err(); err != nil {
 		return because(errNotApplied, err)
 	}
 	return nil
@@ -68,7 +66,7 @@ func callerOf(ctx context.Context) (uuid.UUID, error) {
 // Term answers the newest term that the node has stored. Raft stores a term before it
 // answers with it, or votes in it.
 func (s nodeService) Term(_ context.Context, request *nodev1.TermRequest) (*nodev1.TermResponse, error) {
-	if err := s.running(); err != nil {
+	if err := s.node.running(); err != nil {
 		return nil, err
 	}
 	term := max(s.node.raft.CurrentTerm(), s.node.storage.Log.Term())
@@ -83,9 +81,6 @@ func (s nodeService) Term(_ context.Context, request *nodev1.TermRequest) (*node
 // ReadIndex answers the leader's read index. It joins the rounds of the leader's own reads. The caller
 // waits until it has applied as much, so it hears of all commits at once.
 func (s nodeService) ReadIndex(ctx context.Context, request *nodev1.ReadIndexRequest) (*nodev1.ReadIndexResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	caller, err := callerOf(ctx)
 	if err != nil {
 		return nil, err
@@ -105,9 +100,6 @@ func (s nodeService) ReadIndex(ctx context.Context, request *nodev1.ReadIndexReq
 
 // Status answers what the node knows of itself.
 func (s nodeService) Status(_ context.Context, request *nodev1.StatusRequest) (*nodev1.StatusResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	works := request.GetProbeDisk() && s.node.stalls.probe()
 	is := s.node.status()
 	is.DiskWorks, is.StalenessBound = works, s.node.reads.bounds.own.Load()
@@ -116,27 +108,15 @@ func (s nodeService) Status(_ context.Context, request *nodev1.StatusRequest) (*
 
 // Digest answers the digest of the state at a checkpoint.
 func (s nodeService) Digest(ctx context.Context, request *nodev1.DigestRequest) (*nodev1.DigestResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	digest, err := s.node.digest(ctx, request.GetRevision())
-	if err != nil {
-		return nil, err
-	}
-	return &nodev1.DigestResponse{Digest: digest}, nil
+	return &nodev1.DigestResponse{Digest: digest}, err
 }
 
 // ConfirmBootstrap answers a node that would bootstrap a cluster with this one.
 func (s nodeService) ConfirmBootstrap(ctx context.Context, request *nodev1.ConfirmBootstrapRequest) (*nodev1.ConfirmBootstrapResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	caller, err := callerOf(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := s.node.formation.promise(caller, request); err != nil {
-		return nil, err
-	}
-	return &nodev1.ConfirmBootstrapResponse{}, nil
+	return &nodev1.ConfirmBootstrapResponse{}, s.node.formation.promise(caller, request)
 }

@@ -102,11 +102,10 @@ func unreachable(err error) error {
 // withReason gives an error that has no reason the one by which callers can decide. Such an
 // error comes from Raft, or from the end of a context.
 func withReason(err error) error {
-	_, isStatus := status.FromError(err)
-	if isStatus || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return reason.Ensure(err)
 	}
-	return reason.Ensure(status.Error(codes.Unavailable, err.Error()))
+	return answerable(err)
 }
 
 // answerable gives an error the reason that another node decides by. To the release before,

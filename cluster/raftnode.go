@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -25,7 +27,8 @@ type raftNode struct {
 	mismatch  *mismatch.Detector
 	addresses *gossip.AddressBook
 
-	multiplier int // of timeouts: see Config.RaftMultiplier
+	multiplier int           // of timeouts: see Config.RaftMultiplier
+	started    chan struct{} // closed when all parts of the Node are set
 
 	leaders       leaderWatch
 	leaderChanges atomic.Uint64 // times that the node found a leader
@@ -39,6 +42,16 @@ type raftNode struct {
 
 // Err says why the node ended; nil while it runs.
 func (r *raftNode) Err() error { return context.Cause(r.ctx) }
+
+// awaitStart waits until the node has started. It returns false if the node stops first.
+func (r *raftNode) awaitStart() bool {
+	select {
+	case <-r.started:
+		return true
+	case <-r.ctx.Done():
+		return false
+	}
+}
 
 func (r *raftNode) serverID() raft.ServerID { return raft.ServerID(r.id.String()) }
 
@@ -55,17 +68,8 @@ func (r *raftNode) scaled(timeout time.Duration) time.Duration {
 
 // voters are the voters of the latest configuration.
 func (r *raftNode) voters() ([]raft.Server, error) {
-	future := r.raft.GetConfiguration()
-	if err := future.Error(); err != nil {
-		return nil, fmt.Errorf("read the configuration: %w", err)
-	}
-	var voters []raft.Server
-	for _, server := range future.Configuration().Servers {
-		if server.Suffrage == raft.Voter {
-			voters = append(voters, server)
-		}
-	}
-	return voters, nil
+	servers, err := r.configuration()
+	return votersOf(servers), err
 }
 
 // IsSoleVoter reports whether the node is the whole of its cluster.
@@ -104,10 +108,7 @@ func (r *raftNode) await(ctx context.Context, f func() error) error {
 		return err
 	default:
 	}
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return r.Err()
+	return cmp.Or(ctx.Err(), r.Err())
 }
 
 // configuration is the latest configuration, committed or not.
@@ -121,16 +122,13 @@ func (r *raftNode) configuration() ([]raft.Server, error) {
 
 // members are the ids in the node's latest configuration; none before it has one.
 func (r *raftNode) members() []uuid.UUID {
-	future := r.raft.GetConfiguration()
-	if future.Error() != nil {
-		return nil
-	}
-	return memberIDs(future.Configuration())
+	servers, _ := r.configuration()
+	return memberIDs(servers)
 }
 
-func memberIDs(c raft.Configuration) []uuid.UUID {
-	ids := make([]uuid.UUID, 0, len(c.Servers))
-	for _, server := range c.Servers {
+func memberIDs(servers []raft.Server) []uuid.UUID {
+	ids := make([]uuid.UUID, 0, len(servers))
+	for _, server := range servers {
 		if id, err := uuid.Parse(string(server.ID)); err == nil {
 			ids = append(ids, id)
 		}
@@ -148,14 +146,20 @@ func find(servers []raft.Server, id uuid.UUID) (raft.Server, bool) {
 	return raft.Server{}, false
 }
 
-func voterIDs(servers []raft.Server) []uuid.UUID {
-	var ids []uuid.UUID
-	for _, server := range servers {
-		if id, err := uuid.Parse(string(server.ID)); err == nil && server.Suffrage == raft.Voter {
-			ids = append(ids, id)
-		}
+func votersOf(servers []raft.Server) []raft.Server {
+	return slices.DeleteFunc(slices.Clone(servers), func(s raft.Server) bool { return s.Suffrage != raft.Voter })
+}
+
+func voterIDs(servers []raft.Server) []uuid.UUID { return memberIDs(votersOf(servers)) }
+
+func compareIDs(a, b uuid.UUID) int { return slices.Compare(a[:], b[:]) }
+
+// newConfiguration makes these nodes the voters. Within Raft, a node's address is its ID.
+func newConfiguration(voters ...uuid.UUID) (c raft.Configuration) {
+	for _, id := range voters {
+		c.Servers = append(c.Servers, raft.Server{Suffrage: raft.Voter, ID: raft.ServerID(id.String()), Address: raft.ServerAddress(id.String())})
 	}
-	return ids
+	return c
 }
 
 // HasState reports whether the node has Raft state: it was bootstrapped, or a
@@ -166,3 +170,22 @@ func (r *raftNode) HasState() bool {
 
 // ID is the node's identity: a UUID drawn when its data folder was first opened.
 func (r *raftNode) ID() string { return r.id.String() }
+
+// sleep waits for a duration. It returns false if the context is done first.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}
+
+func isClosed(c <-chan struct{}) bool {
+	select {
+	case <-c:
+		return true
+	default:
+		return false
+	}
+}

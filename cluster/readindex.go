@@ -39,10 +39,6 @@ type readRound struct {
 	err      error
 }
 
-func newReadRounds(ctx context.Context, round func(context.Context) (uint64, error)) *readRounds {
-	return &readRounds{ctx: ctx, round: round}
-}
-
 // readIndex finds out which revision a read has to wait for.
 type readIndex struct {
 	*peers
@@ -62,7 +58,7 @@ func newReadIndex(n *Node, confirmer voterConfirmer) *readIndex {
 		confirmer = termConfirmer{n.peers}
 	}
 	r := &readIndex{peers: n.peers, store: n.storage.Log, fsm: n.cfg.FSM, confirmer: confirmer, cannotAsk: n.cannotCall}
-	r.leader, r.others = newReadRounds(n.ctx, r.leaderRound), newReadRounds(n.ctx, r.askedRound)
+	r.leader, r.others = &readRounds{ctx: n.ctx, round: r.leaderRound}, &readRounds{ctx: n.ctx, round: r.askedRound}
 	r.bounds = newBoundsRegister(n)
 	n.changes.bounds = r.bounds
 	go r.bounds.run()
@@ -197,14 +193,12 @@ func (r *readIndex) askedRound(ctx context.Context) (uint64, error) {
 // stopped without a word answers nothing.
 func (r *readIndex) askLeader(ctx context.Context, leader uuid.UUID, changed <-chan struct{}) (uint64, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	answered := make(chan struct{})
-	defer close(answered)
 	defer cancel(nil)
 	go func() {
 		select {
 		case <-changed:
 			cancel(errors.New("another leader is being elected"))
-		case <-answered:
+		case <-ctx.Done():
 		}
 	}()
 	request := &nodev1.ReadIndexRequest{CommitIndex: r.raft.CommitIndex(), StalenessBound: r.bounds.own.Load()}

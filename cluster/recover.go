@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,20 +49,17 @@ type Survivor struct {
 // Inspect returns what the data folder of a node that does not run would bring into a
 // recovery. It opens the folder as a node does, and changes nothing of what it holds.
 func Inspect(dataDir string) (s Survivor, err error) {
-	n, closeNode, err := openSurvivor(RecoverConfig{DataDir: dataDir})
-	defer func() { err = closeNode(err) }()
-	if err != nil {
-		return Survivor{}, err
-	}
-	s.NodeID, s.SnapshotIndex = n.id, n.storage.Snapshots.Newest().Index
-	if id := n.cluster.Load(); id != nil {
-		s.ClusterID = *id
-	}
-	s.WrongState, _ = n.Difference()
-	if s.LastIndex, s.LastTerm, err = n.storage.LastEntry(); err != nil {
-		return Survivor{}, err
-	}
-	return s, nil
+	err = withSurvivor(RecoverConfig{DataDir: dataDir}, func(n *Node) error {
+		index, term, err := n.storage.LastEntry()
+		if err != nil {
+			return err
+		}
+		s = Survivor{NodeID: n.id, LastTerm: term, LastIndex: index, SnapshotIndex: n.storage.Snapshots.Newest().Index}
+		s.ClusterID, _ = n.ClusterID()
+		s.WrongState, _ = n.Difference()
+		return nil
+	})
+	return s, err
 }
 
 // Recover makes a cluster that has lost its majority for good one of this node alone,
@@ -78,54 +76,56 @@ func Recover(cfg RecoverConfig) error {
 	return recoverFolder(cfg, func(recoverStep) error { return nil })
 }
 
-// openSurvivor opens a node that takes part in nothing. closeNode is to be called in any
-// case, with the error so far, and returns how it all ended.
-func openSurvivor(cfg RecoverConfig) (n *Node, closeNode func(error) error, err error) {
-	if cfg.Logger == nil {
-		cfg.Logger = slog.New(slog.DiscardHandler)
+func recoverFolder(cfg RecoverConfig, step func(recoverStep) error) error {
+	if cfg.FSM == nil {
+		return errors.New("recover: a state machine is required")
 	}
-	n = &Node{raftNode: &raftNode{}, cfg: Config{DataDir: cfg.DataDir}, failed: make(chan struct{})}
+	return withSurvivor(cfg, func(n *Node) error { return n.recoverAlone(cfg.FSM, step) })
+}
+
+// newOfflineNode returns a node for working on a data directory, without Raft or connections.
+func newOfflineNode(ctx context.Context, dataDir string) *Node {
+	n := &Node{raftNode: &raftNode{}, cfg: Config{DataDir: dataDir}, failed: make(chan struct{})}
 	n.cfg.setStorageDefaults()
-	n.ctx, n.cancel = context.WithCancelCause(context.Background())
-	closeNode = func(err error) error {
+	n.ctx, n.cancel = context.WithCancelCause(ctx)
+	return n
+}
+
+// logTo sets the loggers of an offline node, once its ID is known. A nil logger discards the lines.
+func (n *Node) logTo(log *slog.Logger) {
+	n.log = cmp.Or(log, slog.New(slog.DiscardHandler)).With("node_id", n.id.String())
+	n.raftLog = newRaftLogger(n.log)
+}
+
+// withSurvivor opens a data directory as an offline node for the duration of use.
+func withSurvivor(cfg RecoverConfig, use func(*Node) error) (err error) {
+	n := newOfflineNode(context.Background(), cfg.DataDir)
+	defer func() {
 		n.cancel(errClosed)
 		if err = errors.Join(err, n.release()); err != nil {
 			err = fmt.Errorf("recover: %w", err)
 		}
+	}()
+	if err := n.openToRecover(cfg.Logger); err != nil {
 		return err
 	}
-	if cfg.DataDir == "" {
-		return n, closeNode, errors.New("a data directory is required")
-	}
-	return n, closeNode, n.openToRecover(cfg.Logger)
+	return use(n)
 }
 
-func recoverFolder(cfg RecoverConfig, step func(recoverStep) error) (err error) {
-	if cfg.FSM == nil {
-		return errors.New("recover: a state machine is required")
-	}
-	n, closeNode, err := openSurvivor(cfg)
-	defer func() { err = closeNode(err) }()
-	if err != nil {
-		return err
-	}
+func (n *Node) recoverAlone(fsm raft.FSM, step func(recoverStep) error) error {
 	if err := n.folder.WriteID(disk.RecoveringFile, n.id); err != nil {
 		return err
 	}
 	if err := step(stepMarked); err != nil {
 		return err
 	}
-	epoch, err := uuid.NewRandom()
-	if err != nil {
-		return fmt.Errorf("generate the log's epoch: %w", err)
-	}
-	if err := n.storage.SetEpoch(epoch); err != nil {
+	if err := n.storage.SetEpoch(uuid.New()); err != nil {
 		return err
 	}
 	if err := step(stepNewEpoch); err != nil {
 		return err
 	}
-	if err := n.storage.Read(func() error { return n.startHistory(cfg.FSM) }); err != nil {
+	if err := n.storage.Read(func() error { return n.startHistory(fsm) }); err != nil {
 		return err
 	}
 	if err := step(stepNewHistory); err != nil {
@@ -145,6 +145,9 @@ func recoverFolder(cfg RecoverConfig, step func(recoverStep) error) (err error) 
 // openToRecover opens what the folder holds and refuses a folder that holds nothing.
 func (n *Node) openToRecover(log *slog.Logger) (err error) {
 	path := n.cfg.DataDir
+	if path == "" {
+		return errors.New("a data directory is required")
+	}
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("data directory %s: %w", path, err)
 	}
@@ -154,8 +157,7 @@ func (n *Node) openToRecover(log *slog.Logger) (err error) {
 	if n.id, err = n.folder.ReadID(disk.NodeIDFile); err != nil {
 		return fmt.Errorf("data directory %s contains no node to recover from: %w", path, err)
 	}
-	n.log = log.With("node_id", n.id.String())
-	n.raftLog = newRaftLogger(n.log)
+	n.logTo(log)
 	if err := n.openMismatch(); err != nil { // which is logged
 		return err
 	}
@@ -189,10 +191,6 @@ func (n *Node) startHistory(fsm raft.FSM) error {
 			return err
 		}
 	}
-	config := n.raftConfig()
-	address := raft.ServerAddress(n.serverID()) // addresses are no part of the configuration
-	_, transport := raft.NewInmemTransport(address)
-	return raft.RecoverCluster(config, fsm, n.storage.Log, n.storage.Log, n.storage.Snapshots, transport, raft.Configuration{
-		Servers: []raft.Server{{Suffrage: raft.Voter, ID: n.serverID(), Address: address}},
-	})
+	_, transport := raft.NewInmemTransport(raft.ServerAddress(n.serverID()))
+	return raft.RecoverCluster(n.raftConfig(), fsm, n.storage.Log, n.storage.Log, n.storage.Snapshots, transport, newConfiguration(n.id))
 }

@@ -46,10 +46,7 @@ func (c *memberChanges) askForRemoval(ctx context.Context, request *nodev1.Remov
 		changed := c.leaders.changed()
 		err := c.tryRemoval(ctx, request)
 		again := reason.NotApplied.Is(err) || reason.OutcomeUnknown.Is(err)
-		if !again || request.GetId() != c.ID() {
-			return err
-		}
-		if !c.awaitChange(ctx, changed) || c.Err() != nil {
+		if !again || request.GetId() != c.ID() || !c.awaitChange(ctx, changed) || c.Err() != nil {
 			return err
 		}
 	}
@@ -100,8 +97,10 @@ func (c *memberChanges) remove(ctx context.Context, request *nodev1.RemoveReques
 	defer end()
 	server, isMember := find(servers, id)
 	switch {
+	case request.GetShutDown() && isMember:
+		return fmt.Errorf("node %s is still a member", id)
 	case request.GetShutDown():
-		return c.releaseLease(ctx, id, isMember)
+		return c.bounds.release(ctx, id)
 	case !isMember:
 		c.addresses.Remove(id)
 		return nil
@@ -185,7 +184,7 @@ func (c *memberChanges) mayLeave(ctx context.Context, force bool) error {
 
 // Remove removes the member that asks for it. Only operators remove other nodes, over the API.
 func (s nodeService) Remove(ctx context.Context, request *nodev1.RemoveRequest) (*nodev1.RemoveResponse, error) {
-	if err := s.running(); err != nil {
+	if err := s.node.running(); err != nil {
 		return nil, err
 	}
 	caller, err := callerOf(ctx)
@@ -253,7 +252,7 @@ func (c *memberChanges) replaceSameID(ctx context.Context, servers []raft.Server
 // with disks, and addresses are given to other machines. But machines whose nodes join by
 // themselves get new addresses, and nobody is there who could remove the old member.
 func (c *memberChanges) previousMember(servers []raft.Server, id uuid.UUID, is *nodev1.StatusResponse, byItself bool) (old uuid.UUID, found bool) {
-	for _, member := range memberIDs(raft.Configuration{Servers: servers}) {
+	for _, member := range memberIDs(servers) {
 		node, there := c.gossip.Find(member) // first, because a node that is gone moves from there to the address book
 		known, ok := c.addresses.Get(member)
 		if there && known.Name == "" { // it has joined without announcing its cluster yet

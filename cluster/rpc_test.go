@@ -108,7 +108,7 @@ func TestNodesAskForThemselves(t *testing.T) {
 // TestStartingNodeSaysNoTerm asks a node that has not read its disk yet.
 func TestStartingNodeSaysNoTerm(t *testing.T) {
 	t.Parallel()
-	starting := nodeService{node: &Node{raftNode: &raftNode{}, started: make(chan struct{})}}
+	starting := nodeService{node: &Node{raftNode: &raftNode{started: make(chan struct{})}}}
 	if answer, err := starting.Term(t.Context(), &nodev1.TermRequest{}); status.Code(err) != codes.Unavailable {
 		t.Errorf("a starting node answered %v, %v", answer, err)
 	}

@@ -86,12 +86,8 @@ func (n *Node) digest(ctx context.Context, revision uint64) ([]byte, error) {
 
 // Digest returns the digest of a member's state at a checkpoint, as soon as that
 // member has reached it.
-func (n *Node) Digest(ctx context.Context, id string, revision uint64) ([]byte, error) {
-	digest, err := n.digestOf(ctx, id, revision)
-	return digest, withReason(err)
-}
-
-func (n *Node) digestOf(ctx context.Context, id string, revision uint64) ([]byte, error) {
+func (n *Node) Digest(ctx context.Context, id string, revision uint64) (_ []byte, err error) {
+	defer func() { err = withReason(err) }()
 	target, err := uuid.Parse(id)
 	if err != nil {
 		return nil, invalidNodeID.With(id)
@@ -142,8 +138,5 @@ func (n *Node) Compare(ctx context.Context) { n.mismatch.CompareAll(ctx) }
 
 // Sums answers sums of the node's state.
 func (s nodeService) Sums(_ context.Context, request *nodev1.SumsRequest) (*nodev1.SumsResponse, error) {
-	if err := s.running(); err != nil {
-		return nil, err
-	}
 	return s.node.mismatch.Answer(request), nil
 }

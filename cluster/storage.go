@@ -90,10 +90,8 @@ func (s *snapshotter) dueBySize() bool {
 	return logged > ahead && logged-ahead >= max(s.cfg.SnapshotBytes, newest.Size)
 }
 
-const (
-	// diskInterval is how often the room on the disk is looked at.
-	diskInterval = time.Second
-)
+// diskInterval is how often free disk space is measured.
+const diskInterval = time.Second
 
 // spaceWatch keeps a node whose disk is low from leading, or else from taking writes.
 type spaceWatch struct {

@@ -44,8 +44,7 @@ type raftTransport struct {
 	*raftNode
 	storage  *disk.Storage
 	commits  *commitNews
-	started  <-chan struct{} // closed when the node has started
-	consumer chan raft.RPC   // what came in and is for Raft
+	consumer chan raft.RPC // what came in and is for Raft
 
 	heartbeats chan *raft.AppendEntriesRequest // acknowledged, but not yet seen by Raft
 
@@ -62,15 +61,15 @@ func newRaftTransport(n *Node) *raftTransport {
 	overNetwork := network{raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		ServerAddressProvider: addressByID{},
 		Logger:                n.raftLog.Named("transport"),
-		Stream:                membersStream{raftStream{n.listener.Accepting(wire.Raft), n.listener, n.ctx}, n},
+		Stream:                raftStream{n.listener.Accepting(wire.Raft), n},
 		MaxPool:               transportPool,
 		MaxRPCsInFlight:       transportRequestsInFlight,
 		Timeout:               transportTimeout,
 	})}
 	t := &raftTransport{
 		network: overNetwork, raftNode: n.raftNode, storage: n.storage,
-		commits: newCommitNews(n.raftNode, n.storage.Log, overNetwork),
-		started: n.started, consumer: make(chan raft.RPC), heartbeats: make(chan *raft.AppendEntriesRequest, 1),
+		commits:  newCommitNews(n.raftNode, n.storage.Log, overNetwork),
+		consumer: make(chan raft.RPC), heartbeats: make(chan *raft.AppendEntriesRequest, 1),
 	}
 	go t.receive()
 	go t.passHeartbeats()
@@ -209,10 +208,7 @@ func (t *raftTransport) InstallSnapshot(id raft.ServerID, target raft.ServerAddr
 func (t *raftTransport) await(id raft.ServerID, target raft.ServerAddress, heartbeat *raft.AppendEntriesRequest,
 	response *raft.AppendEntriesResponse, failed error) error {
 	for t.keepsTrying(id, heartbeat.Term) {
-		select {
-		case <-time.After(retryPause):
-		case <-t.ctx.Done():
-		}
+		sleep(t.ctx, retryPause)
 		err := t.network.AppendEntries(id, target, heartbeat, response)
 		if taken := response.Success || response.Term > heartbeat.Term; err == nil && taken {
 			t.log.Debug("a member is responding again", "member", id, "error", failed)
@@ -225,11 +221,7 @@ func (t *raftTransport) await(id raft.ServerID, target raft.ServerAddress, heart
 // keepsTrying reports whether the node waits for a follower that does not answer: as long as it
 // leads in the term, its state is right, and the follower is a member.
 func (t *raftTransport) keepsTrying(follower raft.ServerID, term uint64) bool {
-	select {
-	case <-t.started:
-	case <-t.ctx.Done():
-	}
-	if t.Err() != nil || t.mismatch.Wrong() {
+	if !t.awaitStart() || t.Err() != nil || t.mismatch.Wrong() {
 		return false
 	}
 	if now, leads := t.leaderTerm(); !leads || now != term {
@@ -242,22 +234,21 @@ func (t *raftTransport) keepsTrying(follower raft.ServerID, term uint64) bool {
 // raftStream is the Raft transport's way in and out (raft.StreamLayer).
 type raftStream struct {
 	net.Listener
-	wire *wire.Listener
-	ctx  context.Context // of the node
+	node *Node
 }
 
 // Dial opens a Raft connection to a node; Raft's address of a node is its id.
 func (s raftStream) Dial(node raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
-	dial := s.wire.Dial
 	id, forSnapshot := strings.CutSuffix(string(node), snapshotConn)
-	if forSnapshot {
-		dial = s.wire.DialSlow
-	}
 	target, err := uuid.Parse(id)
 	if err != nil {
 		return nil, fmt.Errorf("call node %q: its ID is not a UUID", node)
 	}
-	ctx, cancel := context.WithTimeout(s.ctx, timeout)
+	dial := s.node.listener.Dial
+	if forSnapshot {
+		dial = s.node.listener.DialSlow
+	}
+	ctx, cancel := context.WithTimeout(s.node.ctx, timeout)
 	defer cancel()
 	conn, err := dial(ctx, wire.Raft, target)
 	if err != nil {

@@ -55,9 +55,7 @@ func (t *raftTransport) pass(command any, data io.Reader) raft.RPCResponse {
 
 // install installs the leader's snapshot, and discards the log entries that it supersedes.
 func (t *raftTransport) install(request *raft.InstallSnapshotRequest, data io.Reader) raft.RPCResponse {
-	select {
-	case <-t.started:
-	case <-t.ctx.Done():
+	if !t.awaitStart() {
 		return raft.RPCResponse{Error: t.Err()}
 	}
 	if t.hasAllOf(request) {
@@ -106,12 +104,7 @@ func (t *raftTransport) afterSnapshot(request *raft.AppendEntriesRequest) *raft.
 	if index == 0 || request.PrevLogEntry > index {
 		return request
 	}
-	select {
-	case <-t.started:
-	case <-t.ctx.Done():
-		return request
-	}
-	if t.raft.AppliedIndex() < index { // the snapshot is stored even if restoring it failed
+	if !t.awaitStart() || t.raft.AppliedIndex() < index { // the snapshot is stored even if restoring it failed
 		return request
 	}
 	rest := *request

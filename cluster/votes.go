@@ -34,9 +34,7 @@ var errNonvoter = errors.New("this node is not a voter, so it cannot be the lead
 // requireVote returns an error unless the node's own log makes it a voter. Raft does not check that when it is told to campaign (v1.7.3),
 // and a TimeoutNow can arrive after the node's demotion.
 func (t *raftTransport) requireVote() error {
-	select {
-	case <-t.started:
-	case <-t.ctx.Done():
+	if !t.awaitStart() {
 		return t.Err()
 	}
 	voters, err := t.voters()

@@ -35,11 +35,10 @@ func guard(f func() error) (err error) {
 // damagedLog says what an error of opening the log means. Errors that are not the
 // operating system's are bbolt's about the content.
 func damagedLog(path string, err error) error {
-	var errno syscall.Errno
 	if errors.Is(err, bolterrors.ErrTimeout) {
 		return fmt.Errorf("the Raft log %s is locked by another process: stop that process, or choose another data directory", path)
 	}
-	if errors.As(err, &errno) {
+	if _, ok := errors.AsType[syscall.Errno](err); ok {
 		return fmt.Errorf("read the Raft log %s: %w", path, err)
 	}
 	return fmt.Errorf("the Raft log %s is corrupt (%w): %s", path, err, damageAdvice)
@@ -47,8 +46,7 @@ func damagedLog(path string, err error) error {
 
 // damagedSnapshot says what an error of reading the newest snapshot means.
 func damagedSnapshot(path string, err error) error {
-	var errno syscall.Errno
-	if errors.As(err, &errno) && errno != syscall.ENOENT && errno != syscall.EIO { // such as a file of another user
+	if errno, ok := errors.AsType[syscall.Errno](err); ok && errno != syscall.ENOENT && errno != syscall.EIO { // such as a file of another user
 		return fmt.Errorf("read the latest snapshot %s: %w", path, err)
 	}
 	return fmt.Errorf("the latest snapshot %s is corrupt (%w): %s", path, err, damageAdvice)

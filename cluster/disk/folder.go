@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -92,12 +93,8 @@ func lockFolder(path string, lock *os.File, how int) error {
 
 // holder names the process that wrote its id into the lock file, if it can be read.
 func holder(lock *os.File) string {
-	b, err := io.ReadAll(io.LimitReader(lock, 32))
-	if err != nil {
-		return ""
-	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(b)))
-	if err != nil {
+	var pid int
+	if _, err := fmt.Fscanf(io.LimitReader(lock, 32), "%d\n", &pid); err != nil {
 		return ""
 	}
 	return fmt.Sprintf(" (PID %d)", pid)
@@ -144,7 +141,17 @@ func (f *Folder) WriteIfOpen(name string, content []byte) error {
 }
 
 // ReadID reads a file that holds one id. Its error is os.ErrNotExist if there is none.
-func (f *Folder) ReadID(name string) (uuid.UUID, error) { return readID(f.File(name)) }
+func (f *Folder) ReadID(name string) (uuid.UUID, error) {
+	b, err := f.Read(name)
+	if err != nil {
+		return uuid.Nil, err
+	}
+	id, err := uuid.Parse(strings.TrimSpace(string(b)))
+	if err != nil || id == uuid.Nil {
+		return uuid.Nil, fmt.Errorf("%s is corrupt: it does not contain a UUID: %s", f.File(name), damageAdvice)
+	}
+	return id, nil
+}
 
 // WriteID writes a file that holds one id, durably.
 func (f *Folder) WriteID(name string, id uuid.UUID) error {
@@ -191,9 +198,7 @@ func (f *Folder) NodeID(certified uuid.UUID, certFile string) (uuid.UUID, error)
 			"restore that file from the backup that the directory came from", f.path, LogFile, NodeIDFile)
 	}
 	if id = certified; id == uuid.Nil {
-		if id, err = uuid.NewRandom(); err != nil {
-			return uuid.Nil, fmt.Errorf("generate a node ID: %w", err)
-		}
+		id = uuid.New()
 	}
 	return id, f.WriteID(NodeIDFile, id)
 }
@@ -214,32 +219,16 @@ func (f *Folder) requireLog() error {
 		state = "is empty"
 	}
 	witness := ClusterIDFile
-	if _, err := os.Stat(f.File(ClusterIDFile)); errors.Is(err, os.ErrNotExist) {
+	if belongs, err := f.Has(ClusterIDFile); err != nil {
+		return err
+	} else if !belongs {
 		taken, err := completeSnapshots(f.File(SnapshotFolder))
-		if err != nil {
+		if err != nil || len(taken) == 0 {
 			return err
 		}
-		if len(taken) == 0 {
-			return nil
-		}
 		witness = filepath.Join(SnapshotFolder, taken[0])
-	} else if err != nil {
-		return err
 	}
 	return fmt.Errorf("data directory %s has %s, but its Raft log %s %s: %s", f.path, witness, LogFile, state, damageAdvice)
-}
-
-// readID reads a file that holds one UUID.
-func readID(path string) (uuid.UUID, error) {
-	b, err := os.ReadFile(path)
-	if err != nil {
-		return uuid.Nil, err
-	}
-	id, err := uuid.Parse(strings.TrimSpace(string(b)))
-	if err != nil || id == uuid.Nil {
-		return uuid.Nil, fmt.Errorf("%s is corrupt: it does not contain a UUID: %s", path, damageAdvice)
-	}
-	return id, nil
 }
 
 // writeFile writes a file so that after a crash it is there whole or not at all.
@@ -253,10 +242,7 @@ func writeFile(path string, content []byte) error {
 	if err == nil {
 		err = f.Sync()
 	}
-	if cerr := f.Close(); err == nil {
-		err = cerr
-	}
-	if err == nil {
+	if err = cmp.Or(err, f.Close()); err == nil {
 		err = os.Rename(tmp, path)
 	}
 	if err == nil {
@@ -275,7 +261,7 @@ func ClusterOf(folder string) (uuid.UUID, error) {
 	if err := f.requireNotLeft(); err != nil {
 		return uuid.Nil, err
 	}
-	id, err := readID(f.File(ClusterIDFile))
+	id, err := f.ReadID(ClusterIDFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return uuid.Nil, fmt.Errorf("data directory %s contains no cluster member's data: check that its disk is mounted", folder)
 	}
@@ -329,9 +315,5 @@ func syncFolder(path string) error {
 	if err != nil {
 		return err
 	}
-	err = d.Sync()
-	if cerr := d.Close(); err == nil {
-		err = cerr
-	}
-	return err
+	return cmp.Or(d.Sync(), d.Close())
 }

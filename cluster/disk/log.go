@@ -2,6 +2,7 @@ package disk
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -99,11 +100,8 @@ func openLog(path string, cfg Config) (*Log, error) {
 		}
 		return nil, damagedLog(path, err)
 	}
-	if cfg.HungAfter == 0 {
-		cfg.HungAfter = defaultHungAfter
-	}
-	s := &Log{bolt: bolt, path: path, cfg: cfg, size: newLogSize(cfg.SnapshotBytes)}
-	s.retain = retainNothing
+	cfg.HungAfter = cmp.Or(cfg.HungAfter, defaultHungAfter)
+	s := &Log{bolt: bolt, path: path, cfg: cfg, size: newLogSize(cfg.SnapshotBytes), retain: retainNothing}
 	s.watchdog = newWatchdog(cfg.HungAfter, func() {
 		_ = s.fail(fmt.Errorf("a write to the Raft log %s has been blocked for %s: check the disk, then restart the node",
 			path, cfg.HungAfter))

@@ -62,17 +62,13 @@ func (s *Snapshots) checkMeta(id string, meta *raft.SnapshotMeta) error {
 	return nil
 }
 
-// checkOld reports damage of a snapshot that is not the newest. What is missing is none: the release before wrote no
-// checksum, and a crash may have left half of a snapshot that was being removed.
-func (s *Snapshots) checkOld(id string) error {
+// verifiedMeta is readMeta and checkMeta.
+func (s *Snapshots) verifiedMeta(id string) (*raft.SnapshotMeta, error) {
 	meta, err := s.readMeta(id)
-	if err == nil {
-		err = s.checkMeta(id, meta)
+	if err != nil {
+		return nil, err
 	}
-	if errors.Is(err, os.ErrNotExist) {
-		return nil
-	}
-	return err
+	return meta, s.checkMeta(id, meta)
 }
 
 // List returns the newest snapshot, or none. An older one is of no use where the newest is
@@ -84,10 +80,7 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 		return nil, err
 	}
 	id := ids[len(ids)-1]
-	meta, err := s.readMeta(id)
-	if err == nil {
-		err = s.checkMeta(id, meta)
-	}
+	meta, err := s.verifiedMeta(id)
 	if err != nil {
 		return nil, damagedSnapshot(filepath.Join(s.path, id), err)
 	}

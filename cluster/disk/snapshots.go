@@ -216,7 +216,8 @@ func (s *Snapshots) removeOld(next string) error {
 	}
 	ids = slices.DeleteFunc(ids, func(id string) bool { return id == next }) // it may be closed twice
 	for _, id := range ids[:max(0, len(ids)-retainedSnapshots+1)] {
-		if err := s.checkOld(id); err != nil {
+		// A missing file is not corruption: an earlier release wrote no checksum, and a crash may have interrupted a removal.
+		if _, err := s.verifiedMeta(id); err != nil && !errors.Is(err, os.ErrNotExist) {
 			s.log.Warn("removed a corrupt old snapshot: newer ones exist, so no data is lost; check the disk if this recurs",
 				"snapshot", filepath.Join(s.path, id), "error", err)
 		}

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"log/slog"
 	"sync/atomic"
 )
@@ -20,10 +21,7 @@ type Space struct {
 }
 
 func newSpace(path string, cfg Config) *Space {
-	s := &Space{path: path, log: cfg.Logger, minimum: cfg.MinFreeSpace, measure: cfg.Hooks.FreeSpace}
-	if s.minimum == 0 {
-		s.minimum = defaultMinFreeSpace
-	}
+	s := &Space{path: path, log: cfg.Logger, minimum: cmp.Or(cfg.MinFreeSpace, defaultMinFreeSpace), measure: cfg.Hooks.FreeSpace}
 	if s.measure == nil {
 		s.measure = freeSpace
 	}

@@ -187,8 +187,7 @@ func (s *Storage) Read(step func() error) error {
 	if failure := s.Log.failed(); failure != nil {
 		return failure
 	}
-	var panicked *panicError
-	if errors.As(err, &panicked) {
+	if _, panicked := errors.AsType[*panicError](err); panicked {
 		return s.Damaged(err)
 	}
 	return err

@@ -1,6 +1,7 @@
 package disk
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"math"
@@ -55,10 +56,7 @@ type transfer struct {
 }
 
 func newTransfers(log *slog.Logger, trailing uint64, patience time.Duration, last func() (uint64, error)) *Transfers {
-	if patience == 0 {
-		patience = transferTimeout
-	}
-	return &Transfers{log: log, trailing: trailing, timeout: patience, last: last, all: map[*transfer]struct{}{}}
+	return &Transfers{log: log, trailing: trailing, timeout: cmp.Or(patience, transferTimeout), last: last, all: map[*transfer]struct{}{}}
 }
 
 // begin begins a transfer of a snapshot that is yet to be opened.

@@ -1,9 +1,11 @@
 package gossip
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -26,12 +28,7 @@ type Address struct {
 }
 
 // String is the node's name, or its id if it has none.
-func (a Address) String() string {
-	if a.Name != "" {
-		return a.Name
-	}
-	return a.ID.String()
-}
+func (a Address) String() string { return cmp.Or(a.Name, a.ID.String()) }
 
 // An AddressBook has the last known addresses of the other nodes of a cluster, so that a node
 // that starts again knows whom to call. It is written soon after a change. It need not be
@@ -82,10 +79,7 @@ func (b *AddressBook) All() []Address {
 }
 
 func (b *AddressBook) sorted() []Address {
-	all := make([]Address, 0, len(b.known))
-	for _, a := range b.known {
-		all = append(all, a)
-	}
+	all := slices.AppendSeq([]Address{}, maps.Values(b.known))
 	slices.SortFunc(all, func(a, b Address) int { return slices.Compare(a.ID[:], b.ID[:]) })
 	return all
 }

@@ -3,6 +3,7 @@
 package limit
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -54,10 +55,7 @@ func (r *Rate) Log(to *slog.Logger, level slog.Level, name, message string, args
 func (r *Rate) allow(name string) (allowed bool, skipped int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	every, burst := r.Every, max(r.Burst, 1)
-	if every == 0 {
-		every = defaultInterval
-	}
+	every, burst := cmp.Or(r.Every, defaultInterval), max(r.Burst, 1)
 	e := r.events[name]
 	if e == nil {
 		if r.events == nil || len(r.events) >= maxEvents {

@@ -2,10 +2,12 @@ package wire
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 
 	"github.com/google/uuid"
@@ -61,35 +63,23 @@ const (
 	withoutTLS
 )
 
-func (v verdict) String() string {
-	switch v {
-	case accepted:
-		return "accepted"
-	case wrongVersion:
-		return "it uses a different version of the node protocol: run the same release on both nodes"
-	case wrongKind:
-		return "it does not support this kind of connection: run the same release on both nodes"
-	case noCluster:
-		return "it belongs to no cluster yet"
-	case wrongCluster:
-		return "it belongs to another cluster"
-	case wrongEpoch:
-		return "the cluster was recovered after quorum loss, and one of the two nodes predates the recovery: delete that node's data directory, and rejoin it"
-	case notTakenIn:
-		return "it has asked to join the cluster and is waiting for confirmation"
-	case wrongTarget:
-		return "it is not the expected node: another node has taken over the address"
-	case sameNode:
-		return "both nodes have the same ID: one data directory is a copy of the other"
-	case needsTLS:
-		return "it requires TLS: start both nodes with a node certificate (--tls-cert, --tls-key, --tls-ca)"
-	case withoutTLS:
-		return "it runs without TLS: start both nodes with a node certificate (--tls-cert, --tls-key, --tls-ca)"
-	case wrongCertificate:
-		return "the caller's certificate belongs to another node"
-	}
-	return fmt.Sprintf("verdict %d", byte(v))
+var verdictTexts = map[verdict]string{
+	accepted:     "accepted",
+	wrongVersion: "it uses a different version of the node protocol: run the same release on both nodes",
+	wrongKind:    "it does not support this kind of connection: run the same release on both nodes",
+	noCluster:    "it belongs to no cluster yet",
+	wrongCluster: "it belongs to another cluster",
+	wrongEpoch: "the cluster was recovered after quorum loss, and one of the two nodes predates the recovery: " +
+		"delete that node's data directory, and rejoin it",
+	notTakenIn:       "it has asked to join the cluster and is waiting for confirmation",
+	wrongTarget:      "it is not the expected node: another node has taken over the address",
+	sameNode:         "both nodes have the same ID: one data directory is a copy of the other",
+	needsTLS:         "it requires TLS: start both nodes with a node certificate (--tls-cert, --tls-key, --tls-ca)",
+	withoutTLS:       "it runs without TLS: start both nodes with a node certificate (--tls-cert, --tls-key, --tls-ca)",
+	wrongCertificate: "the caller's certificate belongs to another node",
 }
+
+func (v verdict) String() string { return cmp.Or(verdictTexts[v], fmt.Sprintf("verdict %d", byte(v))) }
 
 var (
 	// ErrRecovered is why nodes from before and after a recovery of the cluster do not speak
@@ -135,14 +125,8 @@ func brokenOff(err error) error {
 }
 
 func (h hello) write(w io.Writer) error {
-	b := make([]byte, 0, helloSize)
-	b = append(b, handshakeMagic...)
-	b = append(b, handshakeVersion, byte(h.kind))
-	b = append(b, h.cluster[:]...)
-	b = append(b, h.epoch[:]...)
-	b = append(b, h.caller[:]...)
-	b = append(b, h.target[:]...)
-	_, err := w.Write(b)
+	head := append([]byte(handshakeMagic), handshakeVersion, byte(h.kind))
+	_, err := w.Write(slices.Concat(head, h.cluster[:], h.epoch[:], h.caller[:], h.target[:]))
 	return err
 }
 
@@ -164,13 +148,8 @@ func readHello(r io.Reader) (hello, error) {
 	if _, err := io.ReadFull(r, b[helloHead:]); err != nil {
 		return hello{}, brokenOff(err)
 	}
-	h := hello{kind: Kind(b[helloHead-1])}
-	ids := b[helloHead:]
-	copy(h.cluster[:], ids)
-	copy(h.epoch[:], ids[16:])
-	copy(h.caller[:], ids[32:])
-	copy(h.target[:], ids[48:])
-	return h, nil
+	id := func(i int) uuid.UUID { return uuid.UUID(b[helloHead+16*i:]) }
+	return hello{kind: Kind(b[helloHead-1]), cluster: id(0), epoch: id(1), caller: id(2), target: id(3)}, nil
 }
 
 func writeReply(w io.Writer, v verdict) error {

@@ -148,10 +148,9 @@ func listen(tcp net.Listener, log *slog.Logger, node Config, quiet *limit.Rate) 
 		handshakes: limit.Connections{Most: min(maxHandshakes, limit.OpenFiles()/10), MostBytes: maxHandshakeBytes},
 	}
 	for _, kind := range []Kind{Raft, NodeService, API} {
-		l.kinds[kind] = &kindListener{Listener: l, kind: kind, conns: make(chan net.Conn), ended: make(chan struct{})}
+		l.kinds[kind] = &kindListener{Listener: l, conns: make(chan net.Conn), ended: make(chan struct{})}
 	}
-	l.wg.Add(1)
-	go l.acceptAll()
+	l.wg.Go(l.acceptAll)
 	return l
 }
 
@@ -169,7 +168,6 @@ func (l *Listener) track(conn net.Conn) (*nodeConn, error) {
 }
 
 func (l *Listener) acceptAll() {
-	defer l.wg.Done()
 	for {
 		l.handshakes.Wait()
 		conn, err := l.tcp.Accept()
@@ -190,9 +188,7 @@ func (l *Listener) acceptAll() {
 		}
 		tracked.unproven = true
 		l.handshakes.Add(tracked.Conn)
-		l.wg.Add(1)
-		go func() {
-			defer l.wg.Done()
+		l.wg.Go(func() {
 			conn, kind, err := l.admit(tracked)
 			tracked.unproven = false
 			if !l.handshakes.Remove(tracked.Conn) {
@@ -208,7 +204,7 @@ func (l *Listener) acceptAll() {
 				return
 			}
 			l.kinds[kind].hand(conn)
-		}()
+		})
 	}
 }
 
@@ -257,8 +253,7 @@ func (l *Listener) admit(conn net.Conn) (net.Conn, Kind, error) {
 		return nil, 0, errors.Join(err, writeReply(conn, wrongVersion))
 	case errors.Is(err, errSpeaksTLS):
 		return nil, 0, errors.Join(err, writeReply(conn, withoutTLS))
-	}
-	if err != nil {
+	case err != nil:
 		return nil, 0, err
 	}
 	v := l.judge(h)
@@ -351,7 +346,6 @@ func (l *Listener) Close() error {
 // A kindListener is the listener for connections of one kind.
 type kindListener struct {
 	*Listener
-	kind  Kind
 	conns chan net.Conn
 	ended chan struct{} // closed with this kind alone
 	once  sync.Once

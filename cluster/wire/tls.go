@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/url"
 	"os"
+	"slices"
 	"sync"
 	"time"
 
@@ -218,35 +219,23 @@ func (t *TLS) renew() (*certificates, error) {
 	return next, nil
 }
 
-func (t *TLS) log() *slog.Logger {
-	if t.Logger == nil {
-		return slog.New(slog.DiscardHandler)
-	}
-	return t.Logger
-}
+func (t *TLS) log() *slog.Logger { return cmp.Or(t.Logger, slog.New(slog.DiscardHandler)) }
 
 // look says what the files are without reading them; nil for one that is not there.
 func (t *TLS) look() (now [4]os.FileInfo) {
 	for i, file := range []string{t.CertFile, t.KeyFile, t.CAFile, t.CAKeyFile} {
-		if info, err := os.Stat(file); err == nil {
-			now[i] = info
-		}
+		now[i], _ = os.Stat(file)
 	}
 	return now
 }
 
 func unchanged(before, now [4]os.FileInfo) bool {
-	for i := range now {
-		switch a, b := before[i], now[i]; {
-		case a == nil || b == nil:
-			if a != b {
-				return false
-			}
-		case !os.SameFile(a, b) || a.Size() != b.Size() || !a.ModTime().Equal(b.ModTime()):
-			return false
+	return slices.EqualFunc(before[:], now[:], func(a, b os.FileInfo) bool {
+		if a == nil || b == nil {
+			return a == b
 		}
-	}
-	return true
+		return os.SameFile(a, b) && a.Size() == b.Size() && a.ModTime().Equal(b.ModTime())
+	})
 }
 
 // read reads the files and checks that other nodes, which trust the same
