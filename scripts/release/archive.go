@@ -7,8 +7,8 @@ import (
 	"compress/gzip"
 	"errors"
 	"io"
+	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -24,24 +24,12 @@ type entry struct {
 	owner   int    // user and group; 0 is root
 }
 
-func (e entry) isFolder() bool { return strings.HasSuffix(e.name, "/") }
-
-func (e entry) read() ([]byte, error) {
-	if e.path == "" {
-		return e.content, nil
-	}
-	return os.ReadFile(e.path)
-}
-
-// filesBelow returns the files of a folder, as entries below the folder name.
-func filesBelow(folder, name string) ([]entry, error) {
-	var entries []entry
-	err := filepath.WalkDir(folder, func(file string, d os.DirEntry, err error) error {
-		if err != nil || !d.Type().IsRegular() {
-			return err
+// filesBelow returns the files of a directory as entries.
+func filesBelow(dir string) (entries []entry, err error) {
+	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, d fs.DirEntry, err error) error {
+		if err == nil && d.Type().IsRegular() {
+			entries = append(entries, entry{name: name, path: filepath.Join(dir, name)})
 		}
-		inside, err := filepath.Rel(folder, file)
-		entries = append(entries, entry{name: path.Join(name, filepath.ToSlash(inside)), path: file})
 		return err
 	})
 	return entries, err
@@ -50,70 +38,52 @@ func filesBelow(folder, name string) ([]entry, error) {
 // writeTarGz writes an archive that depends on names, modes and contents alone.
 func writeTarGz(file string, at time.Time, entries []entry) error {
 	return create(file, func(w io.Writer) error {
-		zipped, err := gzip.NewWriterLevel(w, gzip.BestCompression)
-		if err != nil {
-			return err
-		}
+		zipped, _ := gzip.NewWriterLevel(w, gzip.BestCompression) // fails only for an invalid level
 		return errors.Join(writeTar(zipped, at, entries), zipped.Close())
 	})
 }
 
-// writeTar writes the entries in order of their names.
 func writeTar(w io.Writer, at time.Time, entries []entry) error {
 	archive := tar.NewWriter(w)
-	for _, e := range sorted(entries) {
-		content, err := e.read()
+	return fill(archive, entries, func(e entry) (io.Writer, error) {
+		return archive, archive.WriteHeader(&tar.Header{Name: e.name, Mode: e.mode, Uid: e.owner, Gid: e.owner, Size: int64(len(e.content)), ModTime: at})
+	})
+}
+
+// writeZip is writeTarGz for Windows.
+func writeZip(file string, at time.Time, entries []entry) error {
+	return create(file, func(w io.Writer) error {
+		archive := zip.NewWriter(w)
+		return fill(archive, entries, func(e entry) (io.Writer, error) {
+			header := &zip.FileHeader{Name: e.name, Method: zip.Deflate, Modified: at}
+			header.SetMode(os.FileMode(e.mode))
+			return archive.CreateHeader(header)
+		})
+	})
+}
+
+// fill writes entries in order of their names, and closes the archive. writeHeader gets each entry with its content and mode set, and
+// returns the writer for the content.
+func fill(archive io.Closer, entries []entry, writeHeader func(entry) (io.Writer, error)) (err error) {
+	for _, e := range slices.SortedFunc(slices.Values(entries), func(a, b entry) int { return cmp.Compare(a.name, b.name) }) {
+		if e.path != "" {
+			if e.content, err = os.ReadFile(e.path); err != nil {
+				return err
+			}
+		}
+		if strings.HasSuffix(e.name, "/") {
+			e.mode = cmp.Or(e.mode, 0o755)
+		}
+		e.mode = cmp.Or(e.mode, 0o644)
+		w, err := writeHeader(e)
 		if err != nil {
 			return err
 		}
-		header := &tar.Header{
-			Name: e.name, Mode: e.mode, Uid: e.owner, Gid: e.owner, Size: int64(len(content)), ModTime: at, Typeflag: tar.TypeReg,
-		}
-		if e.isFolder() {
-			header.Typeflag = tar.TypeDir
-		}
-		if err := archive.WriteHeader(header); err != nil {
-			return err
-		}
-		if _, err := archive.Write(content); err != nil {
+		if _, err := w.Write(e.content); err != nil {
 			return err
 		}
 	}
 	return archive.Close()
-}
-
-// writeZip does the same for Windows.
-func writeZip(file string, at time.Time, entries []entry) error {
-	return create(file, func(w io.Writer) error {
-		archive := zip.NewWriter(w)
-		for _, e := range sorted(entries) {
-			content, err := e.read()
-			if err != nil {
-				return err
-			}
-			header := &zip.FileHeader{Name: e.name, Method: zip.Deflate, Modified: at}
-			header.SetMode(os.FileMode(e.mode))
-			inside, err := archive.CreateHeader(header)
-			if err != nil {
-				return err
-			}
-			if _, err := inside.Write(content); err != nil {
-				return err
-			}
-		}
-		return archive.Close()
-	})
-}
-
-func sorted(entries []entry) []entry {
-	entries = slices.SortedFunc(slices.Values(entries), func(a, b entry) int { return cmp.Compare(a.name, b.name) })
-	for i, e := range entries {
-		if e.mode == 0 && e.isFolder() {
-			entries[i].mode = 0o755
-		}
-		entries[i].mode = cmp.Or(entries[i].mode, 0o644)
-	}
-	return entries
 }
 
 // create writes a file, which appears once it is complete.

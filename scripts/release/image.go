@@ -56,7 +56,7 @@ func makeImage(r *release) error {
 	if err != nil {
 		return err
 	}
-	entries, err := filesBelow(folder, "")
+	entries, err := filesBelow(folder)
 	if err != nil {
 		return err
 	}

@@ -44,9 +44,7 @@ func run(args []string) error {
 	binary := flags.String("binary", "", "pack this program, instead of building one (with one platform)")
 	only := flags.String("only", "", "make only these parts: "+script.Names(parts, partName))
 	dist := flags.String("dist", "", "folder for the files (default: dist in the repository)")
-	if err := flags.Parse(args); err != nil {
-		return err
-	}
+	_ = flags.Parse(args) // exits if it fails
 	if flags.NArg() > 0 {
 		return fmt.Errorf("unknown argument %q: release takes only flags", flags.Arg(0))
 	}

@@ -4,24 +4,15 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 )
 
 const sumsFile = "SHA256SUMS"
 
 // files are the names of what is in dist, in order. Other people's files may lie there too.
-func (r *release) files() ([]string, error) {
-	found, err := os.ReadDir(r.dist)
-	var names []string
-	for _, file := range found {
-		if name := file.Name(); strings.HasPrefix(name, "remit_") || strings.HasPrefix(name, "remit-") {
-			names = append(names, name)
-		}
-	}
-	return names, err
-}
+func (r *release) files() ([]string, error) { return fs.Glob(os.DirFS(r.dist), `remit[_\-]*`) }
 
 // removeOld removes the files of an earlier release.
 func (r *release) removeOld() error {
