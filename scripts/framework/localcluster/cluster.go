@@ -32,7 +32,8 @@ func open(dir string) (*cluster, error) {
 	if err != nil || port == 0 {
 		return nil, fmt.Errorf("invalid REMIT_CLUSTER_PORT %q: expected a port number", text)
 	}
-	return &cluster{dir, int(port), cmp.Or(directory(dir).read("key"), os.Getenv("REMIT_ROOT_KEY"), harness.NewKey())}, nil
+	dir, err = filepath.Abs(dir)
+	return &cluster{dir, int(port), cmp.Or(directory(dir).read("key"), os.Getenv("REMIT_ROOT_KEY"), harness.NewKey())}, err
 }
 
 // address returns one of the ten addresses of a node.
@@ -114,12 +115,6 @@ func (c *cluster) find(ctx context.Context, name string) (*node, error) {
 	return nil, fmt.Errorf("there is no node %s: the nodes are %s", name, strings.Trim(fmt.Sprint(c.numbers()), "[]"))
 }
 
-// create makes the directory of a node, with the flags for each of its starts.
-func (c *cluster) create(number int, flags string) error {
-	n := c.node(number)
-	return errors.Join(os.Mkdir(string(n.directory), 0o700), n.write("flags", flags))
-}
-
 // up forms a new cluster. If that fails, it leaves nothing behind.
 func (c *cluster) up(ctx context.Context, size string) (err error) {
 	count, _ := strconv.Atoi(size)
@@ -135,7 +130,7 @@ func (c *cluster) up(ctx context.Context, size string) (err error) {
 		_ = conn.Close()
 		return fmt.Errorf("port %d is in use, perhaps by another cluster: stop it, or choose other ports with REMIT_CLUSTER_PORT=%d", c.port, c.port+100)
 	}
-	if err := errors.Join(os.MkdirAll(filepath.Dir(filepath.Clean(c.dir)), 0o777), os.Mkdir(c.dir, 0o700)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Dir(c.dir), 0o777), os.Mkdir(c.dir, 0o700)); err != nil {
 		return err
 	}
 	defer func() {
@@ -144,8 +139,8 @@ func (c *cluster) up(ctx context.Context, size string) (err error) {
 		}
 	}()
 	err = errors.Join(directory(c.dir).write("port", strconv.Itoa(c.port)), directory(c.dir).write("key", c.key))
-	for i := range count {
-		err = errors.Join(err, c.create(i+1, fmt.Sprint("--bootstrap-expect=", count)))
+	for i := range count { // all before the first start, because the directories name the seeds
+		err = errors.Join(err, c.node(i+1).create(""))
 	}
 	if err != nil {
 		return err
@@ -153,10 +148,8 @@ func (c *cluster) up(ctx context.Context, size string) (err error) {
 	began := time.Now()
 	err = harness.Each(ctx, count, count, func(ctx context.Context, i int) error {
 		n := c.node(i + 1)
-		if err := n.launch(); err != nil {
-			return err
-		}
-		return n.await(ctx, n.AwaitReady)
+		n.Expect = count
+		return n.start(ctx, n.AwaitReady)
 	})
 	if err != nil {
 		return err
@@ -172,7 +165,7 @@ func (c *cluster) up(ctx context.Context, size string) (err error) {
 	return err
 }
 
-// restart starts nodes that are down. It launches each before it resolves the next name, so "dead dead" means two nodes.
+// restart starts nodes that are down. It starts each before it resolves the next name, so "dead dead" means two nodes.
 func (c *cluster) restart(ctx context.Context, names []string) error {
 	var nodes []*node
 	for i := range max(len(names), 1) {
@@ -181,7 +174,7 @@ func (c *cluster) restart(ctx context.Context, names []string) error {
 			return err
 		} else if n.alive() {
 			return fmt.Errorf("node %d is already running", n.number)
-		} else if err := n.launch(); err != nil {
+		} else if err := n.start(ctx, n.AwaitServing); err != nil {
 			return err
 		}
 		nodes = append(nodes, n)
@@ -207,48 +200,36 @@ func (c *cluster) awaitReturn(ctx context.Context, n *node) error {
 	return nil
 }
 
-// join creates a node, and makes it a member through another one.
-func (c *cluster) join(ctx context.Context, number int, flags string, seed *node) error {
-	if err := c.create(number, flags); err != nil {
+// join creates a node, and makes it a member. If that fails, it leaves nothing of the node behind.
+func (c *cluster) join(ctx context.Context, number int, flags string) error {
+	seed, err := c.find(ctx, "any")
+	if err != nil {
 		return err
 	}
 	n := c.node(number)
-	if err := n.launch(); err != nil {
-		return err
+	if err = n.create(flags); err == nil {
+		err = n.start(ctx, n.AwaitServing)
 	}
-	if err := n.await(ctx, n.AwaitServing); err != nil {
-		return err
+	if err == nil {
+		err = n.remit(ctx, "join", seed.Gossip)
 	}
-	if err := n.remit(ctx, "join", seed.Gossip); err != nil {
-		return err
+	if err != nil {
+		return errors.Join(err, n.remove(syscall.SIGKILL))
 	}
 	return c.awaitReturn(ctx, n)
 }
 
-// addReplica leaves nothing behind if the node does not join.
-func (c *cluster) addReplica(ctx context.Context, seed *node) error {
-	number := slices.Max(c.numbers()) + 1
-	if err := c.join(ctx, number, "--replica", seed); err != nil {
-		return errors.Join(err, c.node(number).remove(syscall.SIGKILL))
-	}
-	return nil
-}
-
 // wipe replaces a node by a new one with the same name and role.
 func (c *cluster) wipe(ctx context.Context, n *node) error {
-	seed := c.first(func(other *node) bool { return other.number != n.number && other.active() })
-	if seed == nil {
+	if c.first(func(other *node) bool { return other.number != n.number && other.active() }) == nil {
 		return fmt.Errorf("node %d is the only running node", n.number)
 	}
 	flags := n.read("flags")
-	if flags != "--replica" {
-		flags = ""
-	}
 	n.end(syscall.SIGKILL)
 	if err := c.leave(ctx, n); err != nil {
 		return err
 	}
-	return c.join(ctx, n.number, flags, seed)
+	return c.join(ctx, n.number, flags)
 }
 
 func (c *cluster) leave(ctx context.Context, n *node) error {

@@ -62,16 +62,6 @@ For more, run remit --help or scripts/cluster help. Cluster events follow.
 // demo is make run. Its cluster is in a temporary directory, unless REMIT_CLUSTER_DIR names one.
 func (c *cluster) demo(ctx context.Context) (err error) {
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE) // a closed stdout must not prevent the cleanup
-	if os.Getenv("REMIT_CLUSTER_DIR") == "" {
-		parent, err := os.MkdirTemp("", "remit-run-")
-		if err != nil {
-			return err
-		}
-		defer os.Remove(parent)
-		if c, err = open(filepath.Join(parent, "cluster")); err != nil {
-			return err
-		}
-	}
 	if err = c.up(ctx, "3"); err == nil {
 		err = errors.Join(c.showSample(ctx), c.down())
 	}
@@ -89,11 +79,7 @@ func (c *cluster) showSample(ctx context.Context) error {
 	if err := load.Run(); err != nil {
 		return err
 	}
-	dir, err := filepath.Abs(c.dir)
-	if err != nil {
-		return err
-	}
-	fmt.Print(strings.NewReplacer("{root}", quote(filepath.Dir(bin)), "{dir}", quote(dir), "{key}", c.key, "{quoted key}", quote(c.key),
+	fmt.Print(strings.NewReplacer("{root}", quote(filepath.Dir(bin)), "{dir}", quote(c.dir), "{key}", c.key, "{quoted key}", quote(c.key),
 		"{http1}", first.HTTP, "{grpc1}", first.GRPC, "{grpc2}", c.node(2).GRPC, "{http3}", c.node(3).HTTP).Replace(welcome))
 	c.watch(ctx)
 	return nil

@@ -5,6 +5,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"os"
@@ -49,10 +50,7 @@ var self, bin string
 func main() {
 	self, bin = arg(os.Args, 1), filepath.Dir(os.Args[0])
 	script.Main(self, func(ctx context.Context) error {
-		c, err := open(cmp.Or(os.Getenv("REMIT_CLUSTER_DIR"), filepath.Join(os.TempDir(), fmt.Sprint("remit-cluster-", os.Getuid()))))
-		if err == nil {
-			err = c.run(ctx, arg(os.Args, 2), os.Args[min(3, len(os.Args)):])
-		}
+		err := run(ctx, arg(os.Args, 2), os.Args[min(3, len(os.Args)):])
 		if exit, ok := errors.AsType[*exec.ExitError](err); ok && exit.Exited() { // the CLI has printed the error
 			os.Exit(exit.ExitCode())
 		}
@@ -68,7 +66,15 @@ func arg(args []string, i int) string {
 	return ""
 }
 
-func (c *cluster) run(ctx context.Context, command string, args []string) error {
+func run(ctx context.Context, command string, args []string) error {
+	name := fmt.Sprint("remit-cluster-", os.Getuid())
+	if command == "demo" { // it runs beside that cluster
+		name = "remit-run-" + rand.Text()[:10]
+	}
+	c, err := open(cmp.Or(os.Getenv("REMIT_CLUSTER_DIR"), filepath.Join(os.TempDir(), name)))
+	if err != nil {
+		return err
+	}
 	switch command {
 	case "up":
 		return c.up(ctx, cmp.Or(arg(args, 0), "3"))
@@ -108,7 +114,7 @@ func (c *cluster) runOn(ctx context.Context, command, name string, args []string
 	case "watch":
 		c.watch(ctx)
 	case "replica":
-		return c.addReplica(ctx, n)
+		return c.join(ctx, slices.Max(c.numbers())+1, "--replica")
 	case "wipe":
 		return c.wipe(ctx, n)
 	case "leave":

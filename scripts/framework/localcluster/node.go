@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,8 +45,14 @@ type node struct {
 	number int
 }
 
-// launch starts the process, which inherits a lock on its log. The lock shows whether it is alive, even after its ID has been reused.
-func (n *node) launch() error {
+// create makes the directory, with the flags for each start.
+func (n *node) create(flags string) error {
+	return errors.Join(os.Mkdir(string(n.directory), 0o700), n.write("flags", flags))
+}
+
+// start launches the process, and runs AwaitServing or AwaitReady. The process inherits a lock on its log, which shows whether it is
+// alive, even after its ID has been reused.
+func (n *node) start(ctx context.Context, wait func(context.Context) error) error {
 	log, err := os.OpenFile(n.path("log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
@@ -58,7 +65,7 @@ func (n *node) launch() error {
 	if err := n.Launch(context.Background(), strings.Fields(n.read("flags"))...); err != nil {
 		return err
 	}
-	return n.write("pid", strconv.Itoa(n.Cmd.Process.Pid))
+	return cmp.Or(n.write("pid", strconv.Itoa(n.Cmd.Process.Pid)), n.await(ctx, wait))
 }
 
 func (n *node) alive() bool {

@@ -49,7 +49,7 @@ func (w *watcher) poll(ctx context.Context, conn grpc.ClientConnInterface) error
 // stream listens up to a revision, or without one until it fails.
 func (w *watcher) stream(ctx context.Context, conn grpc.ClientConnInterface, upTo uint64) error {
 	stream, err := historyv1.NewHistoryServiceClient(conn).WatchEvents(ctx, &historyv1.WatchEventsRequest{ProjectName: Project, After: w.at.text, FromOldest: w.at.text == ""})
-	for err == nil && (upTo == 0 || !w.reached(upTo)) {
+	for err == nil && (upTo == 0 || w.at.Revision < upTo) {
 		var response *historyv1.WatchEventsResponse
 		if response, err = stream.Recv(); err == nil {
 			err = w.hear(response.Events, response.Token)
@@ -57,8 +57,6 @@ func (w *watcher) stream(ctx context.Context, conn grpc.ClientConnInterface, upT
 	}
 	return err
 }
-
-func (w *watcher) reached(revision uint64) bool { return w.at.Revision >= revision }
 
 // catchUp hears all up to a revision, and forgets what came later.
 func (w *watcher) catchUp(ctx context.Context, revision uint64) error {
