@@ -210,3 +210,9 @@ export function queryOf(values: Values): string {
 
 /** segment is a name as one segment of a path. */
 export const segment = (name: string) => encodeURIComponent(name);
+
+export const rolePath = (idOrName: string) => `/permissions-service/v1/roles/${segment(idOrName)}`;
+
+export const permissionPath = (idOrName: string) => `/permissions-service/v1/permissions/${segment(idOrName)}`;
+
+export const groupPath = (name: string) => `/access-service/v1/groups/${segment(name)}`;

@@ -1,7 +1,7 @@
 // The console: who is signed in, where they are, and the frame around each view.
 import { Info, KeyRound, Menu, Search as SearchIcon, User } from 'lucide';
 import { render, type ComponentChildren, type ComponentType } from 'preact';
-import { useCallback, useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { LocationProvider, useLocation } from 'preact-iso/router';
 import { useCaller, type Caller } from './caller';
 import { menuOf } from './menu';
@@ -98,7 +98,7 @@ interface FrameProps extends Caller {
 
 function Frame({ api, me, projects, changes, isReached, problem, signOut }: FrameProps) {
   const { path, query, url, route } = useLocation();
-  const [said, setSaid] = useState<ComponentChildren>('');
+  const [said, announce] = useState<ComponentChildren>('');
   const [isSearching, setSearching] = useState(false);
   const [isMenuOpen, setMenuOpen] = useState(false);
   const main = useRef<HTMLElement>(null);
@@ -114,7 +114,6 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
   const [title, Known, about = ''] = views.get(view) ?? ['Not found', NotFound];
   const subject = query[about];
   const View = subject || !about || about === 'uri' ? Known : NotFound;
-  const announce = useCallback((text: ComponentChildren) => setSaid(text), []);
   const [warnings, warn] = useState<string[]>([]);
   const kept = useRef(new Map<string, unknown>()).current;
   const session: Session = useMemo(
@@ -140,7 +139,6 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
         ? address(`${view}s`, { project: name })
         : address(view, { ...query, project: name }),
     );
-  const closeSearch = useCallback(() => setSearching(false), []);
 
   useLayoutEffect(() => {
     const search = (event: KeyboardEvent) => {
@@ -169,7 +167,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
   usePlace([path, subject]);
   useEffect(() => {
     if (!said) return;
-    const timer = setTimeout(() => setSaid(''), 6000);
+    const timer = setTimeout(() => announce(''), 6000);
     return () => clearTimeout(timer);
   }, [said]);
 
@@ -285,7 +283,7 @@ function Frame({ api, me, projects, changes, isReached, problem, signOut }: Fram
           </p>
         )}
       </div>
-      {isSearching && <Search onClose={closeSearch} />}
+      {isSearching && <Search onClose={() => setSearching(false)} />}
       {warnings.length > 0 && (
         <Dialog title="Saved with warnings" onClose={() => warn([])}>
           <form onSubmit={(event) => (event.preventDefault(), warn([]))}>

@@ -278,13 +278,6 @@ export interface Role extends Named, Scoped {
   description: string;
   permissions: Permission[];
   included_roles?: { roles: string[]; permissions: string[]; conditional_permissions?: string[] } | null;
-  conditions?: string[];
-}
-
-export interface Assignment {
-  resource_uri: string;
-  permissions: Permission[];
-  roles: Role[];
 }
 
 /** A Group has an end in a list of those that somebody is in: that of the membership. */
@@ -298,7 +291,6 @@ export interface ApiKey extends End {
   key: string;
   created_at: string;
   invalidated: boolean;
-  project_name: string;
   operator: boolean;
   actor_id?: string;
 }
@@ -383,13 +375,11 @@ export interface Usage {
   resources: Counted[];
   ranked_since: string;
   missing_nodes: string[];
-  incomplete: boolean;
 }
 
 export interface Counted {
   name: string;
   count: string;
-  error: string;
 }
 
 export interface Member {
@@ -399,9 +389,7 @@ export interface Member {
   suffrage: string;
   http_address: string;
   version: string;
-  applied_revision: string;
   lag: string;
-  age_ms: string;
   healthy: boolean;
   problems: string[];
   notes?: string[]; // earlier releases have none

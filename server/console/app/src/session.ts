@@ -28,9 +28,6 @@ export interface Session {
 export const SessionContext = createContext<Session>(null as unknown as Session);
 export const useSession = () => useContext(SessionContext);
 
-/** subjectOf begins a sentence about what the caller may do. */
-export const subjectOf = (me: Identity) => (me.person ? 'You' : 'Your API key');
-
 export const base = `${root}/console/`;
 
 /** address returns that of a view. Everything that a view shows is in it, so that it can be shared. */
@@ -53,11 +50,13 @@ export function useKept<T>(key: string, initial: T): [T, (value: T) => void] {
 export function useAddress() {
   const { query, path, route } = useLocation();
   const { project } = useSession();
+  /** set changes some values of this view's address. */
+  const set = (values: Values) => route(path + queryOf({ ...query, ...values }), true);
   return {
     query,
-    view: path.slice(base.length),
-    /** set changes some values of this view's address. */
-    set: (values: Values) => route(path + queryOf({ ...query, ...values }), true),
+    set,
+    /** field returns the props of a text field whose value is in the address. */
+    field: (name: string) => ({ value: query[name] ?? '', onInput: (value: string) => set({ [name]: value }) }),
     go: (view: string, values: Values = {}) => route(address(view, { project, ...values })),
   };
 }

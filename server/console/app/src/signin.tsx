@@ -1,9 +1,13 @@
 // The ways in and out: a provider, or an API key, which stays in the memory of this page.
 import { useEffect, useState } from 'preact/hooks';
-import { Problem, findProvider } from './api';
+import { Problem, findProvider, unless } from './api';
 import type { Identity, SignInAt } from './messages';
+import { Button } from './parts/buttons';
 import { TextField } from './parts/fields';
+import { FormError, useSubmit } from './parts/form';
+import { Fact } from './parts/layout';
 import { Name, Names } from './parts/names';
+import { Warning } from './parts/states';
 import { start } from './person';
 import { base } from './session';
 import { remembered } from './storage';
@@ -15,13 +19,6 @@ const Title = ({ children }: { children: string }) => (
   </h1>
 );
 
-const Failed = ({ error }: { error: string }) =>
-  error ? (
-    <p class="error" role="alert">
-      {error}
-    </p>
-  ) : null;
-
 interface SignInProps {
   notice: string;
   /** How many the cluster has. */
@@ -31,31 +28,15 @@ interface SignInProps {
 
 export function SignIn({ notice, providers, enter }: SignInProps) {
   const [key, setKey] = useState('');
-  const [error, setError] = useState('');
-  const [isEntering, setEntering] = useState(false);
-  const submit = async (event: Event) => {
-    event.preventDefault();
-    setError('');
-    setEntering(true);
-    try {
-      await enter(key.trim());
-    } catch (problem) {
-      setError(
-        problem instanceof Problem && problem.status === 401
-          ? 'This API key is not valid.'
-          : (problem as Error).message,
-      );
-      setEntering(false);
-    }
-  };
+  const { submit, isRunning, error } = useSubmit(
+    () => enter(key.trim()),
+    (problem) =>
+      problem instanceof Problem && problem.status === 401 ? 'This API key is not valid.' : problem.message,
+  );
   return (
     <main class="sign-in">
       <Title>Sign in to remit</Title>
-      {notice && (
-        <p class="warning" role="status">
-          {notice}
-        </p>
-      )}
+      {notice && <Warning>{notice}</Warning>}
       {providers > 0 && <AtProvider isOnly={providers === 1} />}
       <form onSubmit={submit}>
         <input type="text" name="username" autocomplete="username" value="remit" hidden readOnly />
@@ -73,9 +54,9 @@ export function SignIn({ notice, providers, enter }: SignInProps) {
           />
           <small id="key-hint">The key is kept in memory only. Closing or reloading the page signs you out.</small>
         </div>
-        <Failed error={error} />
-        <button type="submit" class={providers ? '' : 'primary'} disabled={isEntering}>
-          {isEntering ? 'Signing in…' : 'Sign in'}
+        <FormError error={error} />
+        <button type="submit" class={providers ? '' : 'primary'} disabled={isRunning}>
+          {isRunning ? 'Signing in…' : 'Sign in'}
         </button>
       </form>
     </main>
@@ -87,28 +68,21 @@ function AtProvider({ isOnly }: { isOnly: boolean }) {
   const [name, setName] = useState(remembered('provider'));
   const [organisation, setOrganisation] = useState(remembered('organisation'));
   const [needsOrganisation, setNeedsOrganisation] = useState(!!organisation);
-  const [error, setError] = useState('');
+  const { submit, error, setError } = useSubmit(async () => {
+    const found = await (isOnly ? findProvider() : findProvider(name.trim(), organisation.trim())).catch(
+      unless('PROVIDER_AMBIGUOUS'),
+    );
+    if (!found) {
+      setNeedsOrganisation(true);
+      throw new Error('Several organisations have a provider with this name. Enter your organisation ID.');
+    }
+    remembered('provider', found.name);
+    remembered('organisation', isOnly ? '' : organisation.trim());
+    await start(found.name, found.organisation_id);
+  });
   useEffect(() => {
     if (isOnly) findProvider().then(setOnly, (problem: Error) => setError(problem.message));
   }, [isOnly]);
-  const submit = async (event: Event) => {
-    event.preventDefault();
-    setError('');
-    try {
-      const found = await (isOnly ? findProvider() : findProvider(name.trim(), organisation.trim()));
-      remembered('provider', found.name);
-      remembered('organisation', isOnly ? '' : organisation.trim());
-      await start(found.name, found.organisation_id);
-    } catch (problem) {
-      const isAmbiguous = problem instanceof Problem && problem.reason === 'PROVIDER_AMBIGUOUS';
-      if (isAmbiguous) setNeedsOrganisation(true);
-      setError(
-        isAmbiguous
-          ? 'Several organisations have a provider with this name. Enter your organisation ID.'
-          : (problem as Error).message,
-      );
-    }
-  };
   if (isOnly && !error && !only?.console) return null;
   return (
     <form onSubmit={submit}>
@@ -129,7 +103,7 @@ function AtProvider({ isOnly }: { isOnly: boolean }) {
           hint="An owner can find it on the Identity providers page."
         />
       )}
-      <Failed error={error} />
+      <FormError error={error} />
       <button type="submit" class="primary">
         Continue with {(isOnly && only?.name) || 'your provider'}
       </button>
@@ -141,9 +115,7 @@ export function SignOut({ signOut, class: name }: { signOut: () => Promise<void>
   const [hasFailed, setFailed] = useState(false);
   return (
     <>
-      <button type="button" class={name} onClick={() => signOut().catch(() => setFailed(true))}>
-        Sign out
-      </button>
+      <Button label="Sign out" class={name} onClick={() => signOut().catch(() => setFailed(true))} />
       {hasFailed && <span role="alert">You are still signed in: the node is not responding.</span>}
     </>
   );
@@ -165,14 +137,8 @@ export function NoRights({ me, leftOut, look, signOut }: NoRightsProps) {
       <Title>remit</Title>
       <h2>You are signed in, but have no admin permissions</h2>
       <dl class="facts">
-        <dt>Name</dt>
-        <dd>
-          <Name>{name || me.principal}</Name>
-        </dd>
-        <dt>Principal</dt>
-        <dd>
-          <Name>{me.principal}</Name>
-        </dd>
+        <Fact label="Name" value={<Name>{name || me.principal}</Name>} />
+        <Fact label="Principal" value={<Name>{me.principal}</Name>} />
         <dt>Groups</dt>
         <dd>
           <Names all={groups} />{' '}
@@ -191,9 +157,7 @@ export function NoRights({ me, leftOut, look, signOut }: NoRightsProps) {
         <code>{command('admin grant', me.principal)} --role viewer --on /</code>
       </pre>
       <div class="buttons">
-        <button type="button" class="primary" onClick={look}>
-          Check again
-        </button>
+        <Button label="Check again" class="primary" onClick={look} />
         <SignOut signOut={signOut} />
       </div>
     </main>

@@ -1,16 +1,18 @@
 // Access: who has what where, through what, since when, by whom, and whether anybody needs it.
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { segment, type Api, type Motive, type Values } from '../api';
+import { groupPath, segment, type Api, type Motive, type Values } from '../api';
 import type { GrantDescriptions, GrantName, Holder, Named, Source } from '../messages';
 import { everyone } from '../everyone';
 import { listOf, useRead } from '../reading';
 import { isInReach, scopeIn } from '../scopes';
 import { useSession } from '../session';
 import { day, inText } from '../words';
+import { RowButton } from './buttons';
 import { ChangeDialog } from './dialog';
 import { EffectOf } from './effect';
 import { Who, Why } from './events';
+import { TableHead } from './layout';
 import { Chain, isLinked } from './links';
 import {
   Expires,
@@ -18,6 +20,7 @@ import {
   Listed,
   Name,
   NamedResource,
+  Names,
   PermissionName,
   Principal,
   PrincipalEntry,
@@ -25,6 +28,7 @@ import {
   ResourceEntry,
   RoleName,
   Time,
+  withNames,
 } from './names';
 
 /** pathOf returns how somebody has a source: their memberships in order, and the grant of the last group. */
@@ -264,19 +268,13 @@ export function Unresolved({ groups: all }: { groups: string[] }) {
   const groups = all.filter((group) => isInReach(tenants, scopeIn(group)));
   return groups.length === 0 ? null : (
     <p class="muted">
-      remit stores no members for{' '}
-      <Listed>
-        {groups.map((group) => (
-          <Principal id={group} />
-        ))}
-      </Listed>
-      . A principal gets this access when an application passes {groups.length === 1 ? 'this group' : 'these groups'} in
-      a check.
+      remit stores no members for <Names all={groups} as={(group) => <Principal id={group} />} />. A principal gets this
+      access when an application passes {groups.length === 1 ? 'this group' : 'these groups'} in a check.
     </p>
   );
 }
 
-interface TableProps {
+export interface AccessTableProps {
   holders: Holder[];
   /** Whether the list is of principals on one resource, or of resources of one principal. */
   of: 'principals' | 'resources';
@@ -301,7 +299,7 @@ function merged(holders: Holder[]) {
 export const Stopped = () => <span class="tag warn">stopped or deactivated</span>;
 
 /** AccessTable lists holders, with a row for each source. */
-export function AccessTable({ holders, of, caption, uri }: TableProps) {
+export function AccessTable({ holders, of, caption, uri }: AccessTableProps) {
   const { can } = useSession();
   const described = useDescriptions(holders);
   const [revoked, setRevoked] = useState<{ principal: string; source: Source }>();
@@ -310,20 +308,7 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
     <>
       <table class="access">
         <caption class="hidden">{caption}</caption>
-        <thead>
-          <tr>
-            {[of === 'principals' ? 'Principal' : 'Resource', ...sourceHeads].map((head) => (
-              <th key={head} scope="col">
-                {head}
-              </th>
-            ))}
-            {mayRevoke && (
-              <th scope="col">
-                <span class="hidden">Actions</span>
-              </th>
-            )}
-          </tr>
-        </thead>
+        <TableHead heads={[of === 'principals' ? 'Principal' : 'Resource', ...sourceHeads]} hasActions={mayRevoke} />
         {merged(holders).map((holder) => (
           <tbody key={`${holder.principal_id}\n${holder.resource_uri}`}>
             {[...holder.rows].map((source, i) => (
@@ -357,14 +342,11 @@ export function AccessTable({ holders, of, caption, uri }: TableProps) {
                 {mayRevoke && (
                   <td class="actions">
                     {source && throughOf(holder.principal_id, source).length === 0 && (
-                      <button
-                        type="button"
-                        class="quiet"
+                      <RowButton
+                        label="Revoke"
+                        about={`on ${inText(source.resource_uri)} from ${inText(holder.principal_id)}`}
                         onClick={() => setRevoked({ principal: holder.principal_id, source })}
-                        aria-label={`Revoke on ${inText(source.resource_uri)} from ${inText(holder.principal_id)}`}
-                      >
-                        Revoke
-                      </button>
+                      />
                     )}
                   </td>
                 )}
@@ -425,11 +407,7 @@ export function RevokeDialog({ principal, source, onClose }: RevokeProps) {
       onClose={onClose}
       run={async (motive) => {
         await revoke(api, project, principal, source, motive);
-        announce(
-          <>
-            Revoked access from <Name>{principal}</Name> on <Name>{source.resource_uri}</Name>.
-          </>,
-        );
+        announce(withNames`Revoked access from ${principal} on ${source.resource_uri}.`);
       }}
     >
       <p>
@@ -466,11 +444,10 @@ export const revocation = (project: string, principal: string, source: Granted) 
 export const revoke = (api: Api, project: string, principal: string, source: Granted, motive: Motive) =>
   api.write('POST', '/permissions-service/v1/permissions/revoke', revocation(project, principal, source), motive);
 
+/** assign grants roles and permissions. */
+export const assign = (api: Api, grant: object, motive: Motive) =>
+  api.write<{ token: string; changed?: boolean }>('POST', '/permissions-service/v1/permissions/assign', grant, motive);
+
 /** leave takes somebody out of a group. */
 export const leave = (api: Api, project: string, principal: string, group: string, motive: Motive) =>
-  api.write(
-    'DELETE',
-    `/access-service/v1/groups/${encodeURIComponent(group)}/members`,
-    { project_name: project, members: [principal] },
-    motive,
-  );
+  api.write('DELETE', `${groupPath(group)}/members`, { project_name: project, members: [principal] }, motive);

@@ -1,5 +1,7 @@
 // Charts by day. Each has its figures as a table, too, for those who want them exactly or cannot see them.
+import type { ComponentChildren } from 'preact';
 import { day } from '../words';
+import { Table, type Render } from './layout';
 
 interface Series {
   name: string;
@@ -20,15 +22,15 @@ function roundUp(value: number): number {
   return power * ([1, 2, 3, 4, 6, 8].find((step) => step * power >= value) ?? 10);
 }
 
-function Frame({
-  title,
-  days,
-  series,
-  format,
-  top,
-  middle,
-  children,
-}: ChartProps & { top: number; middle: number; children: preact.ComponentChildren }) {
+interface FrameProps extends ChartProps {
+  top: number;
+  middle: number;
+  children: ComponentChildren;
+}
+
+function Frame({ title, days, series, format, top, middle, children }: FrameProps) {
+  const columns: Record<string, Render<number>> = { 'Day (UTC)': (i) => day(days[i]!) };
+  for (const one of series) columns[one.name] = (i) => format(one.values[i]!);
   return (
     <figure class="chart card">
       <figcaption>
@@ -51,32 +53,7 @@ function Frame({
       <details>
         <summary>Show as table</summary>
         <div class="scroll" tabIndex={0} role="region" aria-label={title}>
-          <table>
-            <thead>
-              <tr>
-                <th scope="col">Day (UTC)</th>
-                {series.map((one) => (
-                  <th key={one.name} scope="col">
-                    {one.name}
-                  </th>
-                ))}
-              </tr>
-            </thead>
-            <tbody>
-              {days
-                .map((date, i) => (
-                  <tr key={date}>
-                    <th scope="row">{day(date)}</th>
-                    {series.map((one) => (
-                      <td key={one.name} data-label={one.name}>
-                        {format(one.values[i]!)}
-                      </td>
-                    ))}
-                  </tr>
-                ))
-                .reverse()}
-            </tbody>
-          </table>
+          <Table rows={[...days.keys()].reverse()} keyOf={(i) => days[i]!} columns={columns} />
         </div>
       </details>
     </figure>

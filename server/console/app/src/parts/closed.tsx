@@ -4,9 +4,9 @@ import { unless, type Api, type Values } from '../api';
 import type { Holder } from '../messages';
 import { usePages, type ReadPage } from '../reading';
 import { useSession } from '../session';
-import { Listed, Resource } from './names';
+import { Names, Resource } from './names';
 
-export interface HolderPage {
+interface HolderPage {
   holders: Holder[];
   /** The revision of the list. */
   token: string;
@@ -78,11 +78,7 @@ export const LeftOut = ({ below: closed, hasMore }: { below: string[]; hasMore?:
   closed.length === 0 ? null : (
     <p class="muted">
       Inherited access does not apply to{' '}
-      <Listed>
-        {closed.slice(0, shownClosed).map((uri) => (
-          <Resource uri={uri} />
-        ))}
-      </Listed>
+      <Names all={closed.slice(0, shownClosed)} as={(uri) => <Resource uri={uri} />} />
       {hasMore ? ' and more' : closed.length > shownClosed && ` and ${closed.length - shownClosed} more`}, where
       inheritance is blocked.
     </p>

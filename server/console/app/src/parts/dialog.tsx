@@ -4,8 +4,10 @@ import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { newOperation, type Motive } from '../api';
 import { messageOf } from '../problems';
+import { Button } from './buttons';
 import { TextField } from './fields';
-import { Icon } from './icon';
+import { FormError, useSubmit } from './form';
+import { Unlinking } from './names';
 
 interface DialogProps {
   title: ComponentChildren;
@@ -43,9 +45,7 @@ export function Dialog({ title, children, onClose, class: name, isLasting }: Dia
         <header>
           <h2 id={heading}>{title}</h2>
           {!isLasting && (
-            <button type="button" class="quiet" aria-label="Close dialog" onClick={() => dialog.current!.close()}>
-              <Icon of={X} />
-            </button>
+            <Button icon={X} class="quiet" aria-label="Close dialog" onClick={() => dialog.current!.close()} />
           )}
         </header>
         {children}
@@ -71,25 +71,15 @@ interface ChangeProps {
 export function ChangeDialog({ title, action, isDangerous, needsReason, children, run, onClose }: ChangeProps) {
   // Who tries again after an error goes on with the same operation.
   const [motive, setMotive] = useState<Motive>(() => ({ operation: newOperation() }));
-  const [error, setError] = useState('');
-  const [isRunning, setRunning] = useState(false);
   const abort = useRef(new AbortController());
   const close = () => {
     abort.current.abort();
     onClose();
   };
-  const submit = async (event: Event) => {
-    event.preventDefault();
-    setError('');
-    setRunning(true);
-    try {
-      await run(motive, abort.current.signal);
-      if (!abort.current.signal.aborted) onClose();
-    } catch (problem) {
-      setError(messageOf(problem as Error));
-      setRunning(false);
-    }
-  };
+  const { submit, isRunning, error } = useSubmit(async () => {
+    await run(motive, abort.current.signal);
+    if (!abort.current.signal.aborted) onClose();
+  }, messageOf);
   return (
     <Dialog title={title} onClose={close}>
       <form onSubmit={submit}>
@@ -111,14 +101,8 @@ export function ChangeDialog({ title, action, isDangerous, needsReason, children
           />
         </div>
         <footer>
-          {error && (
-            <p class="error" role="alert">
-              {error}
-            </p>
-          )}
-          <button type="button" onClick={close}>
-            {isRunning ? 'Stop' : 'Cancel'}
-          </button>
+          <FormError error={error} />
+          <Button label={isRunning ? 'Stop' : 'Cancel'} onClick={close} />
           <button type="submit" class={isDangerous ? 'danger' : 'primary'} disabled={isRunning}>
             {isRunning ? 'Working…' : action}
           </button>
@@ -127,3 +111,10 @@ export function ChangeDialog({ title, action, isDangerous, needsReason, children
     </Dialog>
   );
 }
+
+/** Preview is a scrollable part of a dialog, in which names are not links. */
+export const Preview = ({ label, children }: { label: string; children: ComponentChildren }) => (
+  <section class="preview" aria-label={label} tabIndex={0}>
+    <Unlinking>{children}</Unlinking>
+  </section>
+);

@@ -1,9 +1,10 @@
 // A button that discloses the less common actions of a view.
 import { ChevronDown, type IconNode } from 'lucide';
 import { useEffect, useRef, useState } from 'preact/hooks';
+import { Button } from './buttons';
 import { Icon } from './icon';
 
-export interface Action {
+interface Action {
   label: string;
   icon: IconNode;
   isDangerous?: boolean;
@@ -55,18 +56,16 @@ export function MoreActions({ actions }: { actions: (Action | false)[] }) {
       {isOpen && (
         <div>
           {allowed.map(({ label, icon, isDangerous, run }) => (
-            <button
+            <Button
               key={label}
-              type="button"
+              label={label}
+              icon={icon}
               class={isDangerous ? 'danger' : undefined}
               onClick={() => {
                 close();
                 run();
               }}
-            >
-              <Icon of={icon} />
-              {label}
-            </button>
+            />
           ))}
         </div>
       )}

@@ -7,7 +7,19 @@ import { useDebounced, usePages, type Pages } from '../reading';
 import { useSession } from '../session';
 import { bytes, count, inText } from '../words';
 import { Redacted } from './links';
-import { Among, If, Listed, Name, NamedResource, PermissionName, Principal, Resource, Unlinking, Until } from './names';
+import {
+  Among,
+  If,
+  NamedResource,
+  Names,
+  PermissionName,
+  Principal,
+  Resource,
+  Unlinking,
+  Until,
+  withNames,
+} from './names';
+import { ShowMore } from './states';
 
 /**
  * groupsAmong names the groups that gain, or lose, in some differences. The counts leave groups out, but callers can name
@@ -128,12 +140,8 @@ function linesOf(differences: Difference[]): [key: string, line: Line][] {
 function Different({ one }: { one: Line }) {
   const what = (
     <>
-      <Listed>
-        {one.permissions.map((name) => (
-          <PermissionName name={name} />
-        ))}
-      </Listed>{' '}
-      on <NamedResource uri={one.resource_uri} project={one.project_name} />
+      <Names all={one.permissions} as={(name) => <PermissionName name={name} />} /> on{' '}
+      <NamedResource uri={one.resource_uri} project={one.project_name} />
       <If all={one.conditions} />
     </>
   );
@@ -174,21 +182,12 @@ function Differences({ pages }: { pages: Pages<Difference> }) {
           {linesOf(pages.data).map(([key, one]) => (
             <li key={key}>
               <Different one={one} />
-              {one.project_name !== project && (
-                <>
-                  {' '}
-                  in project <Name>{one.project_name}</Name>
-                </>
-              )}
+              {one.project_name !== project && withNames` in project ${one.project_name}`}
             </li>
           ))}
         </ul>
       </Among>
-      {pages.more && (
-        <button type="button" onClick={pages.more} aria-busy={pages.isReading}>
-          {pages.isReading ? 'Loading…' : 'Show more'}
-        </button>
-      )}
+      <ShowMore pages={pages} />
     </Unlinking>
   );
 }

@@ -8,6 +8,7 @@ import { count, number } from '../words';
 import { Icon } from './icon';
 import { KeyName } from './keys';
 import {
+  BoldName,
   If,
   Listed,
   Moment,
@@ -19,6 +20,7 @@ import {
   RoleName,
   Time,
   Until,
+  withNames,
 } from './names';
 
 /** Rights names what was given. The roles of the administration have no pages. */
@@ -26,16 +28,7 @@ const Rights = ({ permissions, roles, isPlain }: { permissions: Named[]; roles: 
   <Listed>
     {[
       ...roles.map((role) => (
-        <>
-          role{' '}
-          {isPlain ? (
-            <b>
-              <Name>{role.name}</Name>
-            </b>
-          ) : (
-            <RoleName name={role.name} id={role.id} />
-          )}
-        </>
+        <>role {isPlain ? <BoldName name={role.name} /> : <RoleName name={role.name} id={role.id} />}</>
       )),
       ...permissions.map((permission) =>
         isPlain ? <code>{permission.name}</code> : <PermissionName name={permission.name} />,
@@ -66,6 +59,9 @@ const kinds: Record<Change['type'], string> = {
   DISPLAY_NAME: 'display name',
 };
 
+/** The verbs for those actions that are not worded as their own names. */
+type Verbs = Partial<Record<Change['action'], string>>;
+
 const capitalized = (word: string) => word[0]!.toUpperCase() + word.slice(1).toLowerCase();
 
 function Recorded({ change, record = change.record }: { change: Change; record?: Change['record'] }) {
@@ -91,10 +87,7 @@ function Recorded({ change, record = change.record }: { change: Change; record?:
   }
   return (
     <>
-      {kinds[change.type]}{' '}
-      <b>
-        <Name>{name}</Name>
-      </b>
+      {kinds[change.type]} <BoldName name={name} />
     </>
   );
 }
@@ -133,10 +126,7 @@ export function What({ change, hasEnded }: { change: Change; hasEnded: boolean }
       {isElsewhere && (
         <>
           {' '}
-          in project{' '}
-          <b>
-            <Name>{change.project_name}</Name>
-          </b>
+          in project <BoldName name={change.project_name} />
         </>
       )}
     </>
@@ -178,12 +168,7 @@ function moved({ action, record, before }: Change, what: ComponentChildren): Com
 const Pushed = ({ record }: { record: Change['record'] }) => (
   <>
     <Principal id={record?.name ?? ''} />
-    {record?.description && !record.name.endsWith(`/${record.description}`) && (
-      <>
-        {' '}
-        (<Name>{record.description}</Name>)
-      </>
-    )}
+    {record?.description && !record.name.endsWith(`/${record.description}`) && withNames` (${record.description})`}
   </>
 );
 
@@ -205,12 +190,7 @@ function pushed({ type, action, record, before, principal_id: member }: Change):
         <Pushed record={before} /> to {it}
       </>
     );
-  const verbs: Partial<Record<Change['action'], string>> = {
-    CREATED: 'added',
-    UPDATED: 'updated',
-    STOPPED: 'deactivated',
-    STARTED: 'activated',
-  };
+  const verbs: Verbs = { CREATED: 'added', STOPPED: 'deactivated', STARTED: 'activated' };
   return (
     <>
       The provider {verbs[action] ?? action.toLowerCase()} {kind}
@@ -264,11 +244,7 @@ function linked({ action, resource_uri: uri, project_name: project, record, befo
 }
 
 function named({ action, resource_uri: uri, record, before }: Change): ComponentChildren {
-  const [name, previous] = [record, before].map((one) => (
-    <b>
-      <Name>{one?.name ?? ''}</Name>
-    </b>
-  ));
+  const [name, previous] = [record, before].map((one) => <BoldName name={one?.name ?? ''} />);
   const resource = <Resource uri={uri} />;
   if (action === 'DELETED')
     return (
@@ -297,8 +273,7 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
   if (change.type === 'PROVIDER')
     return (
       <>
-        {change.action === 'UPDATED' ? 'Updated' : capitalized(change.action)}{' '}
-        <Recorded change={change} record={record ?? before} />
+        {capitalized(change.action)} <Recorded change={change} record={record ?? before} />
         <Settings change={change} />
       </>
     );
@@ -352,10 +327,11 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
     ) : (
       <>Started {who}: its grants apply again</>
     );
+  const rights = <Rights {...change} isPlain={isAdministration} />;
   if (change.type === 'GRANT') {
     const grant = (
       <>
-        <Rights {...change} isPlain={isAdministration} /> for {who} on {where}
+        {rights} for {who} on {where}
       </>
     );
     if (hasEnded) return <>Expired: {grant}</>;
@@ -371,13 +347,13 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
     case 'GRANTED':
       return (
         <>
-          Granted <Rights {...change} isPlain={isAdministration} /> to {who} on {where} <Until at={record?.until} />
+          Granted {rights} to {who} on {where} <Until at={record?.until} />
         </>
       );
     case 'REVOKED':
       return (
         <>
-          Revoked <Rights {...change} isPlain={isAdministration} /> from {who} on {where}
+          Revoked {rights} from {who} on {where}
         </>
       );
     case 'RESTORED':
@@ -386,10 +362,7 @@ function deed(change: Change, hasEnded: boolean): ComponentChildren {
       if (before && record && before.name !== record.name)
         return (
           <>
-            Renamed <Recorded change={change} record={before} /> to{' '}
-            <b>
-              <Name>{record.name}</Name>
-            </b>
+            Renamed <Recorded change={change} record={before} /> to <BoldName name={record.name} />
             <Difference change={change} />
           </>
         );
@@ -429,12 +402,7 @@ export function Who({ event }: { event: Event }) {
       {event.person ? (
         <>
           <Name title={event.address && `from ${event.address}`}>{event.key_name || event.person}</Name>
-          {event.key_name && event.key_name !== event.person && (
-            <>
-              {' '}
-              (<Name>{event.person}</Name>)
-            </>
-          )}
+          {event.key_name && event.key_name !== event.person && withNames` (${event.person})`}
         </>
       ) : event.key_id ? (
         <>
@@ -443,12 +411,7 @@ export function Who({ event }: { event: Event }) {
       ) : (
         'the cluster'
       )}
-      {event.on_behalf_of && (
-        <>
-          {' '}
-          for <Name>{event.on_behalf_of}</Name>
-        </>
-      )}
+      {event.on_behalf_of && withNames` for ${event.on_behalf_of}`}
     </span>
   );
 }
@@ -469,8 +432,12 @@ type Note = (change: Change) => ComponentChildren;
 /** An event with more changes than this is summarized: a transaction can have a thousand. */
 const shownChanges = 5;
 
-/** Caused words a request that changed many records. */
-function Caused({ cause: { type, from, to }, changes }: { cause: Cause; changes: Change[] }) {
+const Caused = ({ cause, changes }: { cause: Cause; changes: Change[] }) => (
+  <div class="cause">{caused(cause, changes)}:</div>
+);
+
+/** caused words a request that changed many records. */
+function caused({ type, from, to }: Cause, changes: Change[]): ComponentChildren {
   const resource = (uri: string, hidden: string) => (uri ? <Resource uri={uri} /> : hidden);
   const principal = (id: string, hidden: string) => (id ? <Principal id={id} /> : hidden);
   switch (type) {
@@ -509,7 +476,7 @@ const causeKey = ({ cause }: Change) => (cause ? [cause.type, cause.from, cause.
 
 const shownRevisions = 5;
 
-const linkVerbs: Partial<Record<Change['action'], string>> = { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'moved' };
+const linkVerbs: Verbs = { LINKED: 'added', UNLINKED: 'removed', UPDATED: 'moved' };
 
 /** summaryOf counts changes by kind: "100 grants revoked, 1 member removed". */
 function summaryOf(changes: Change[]): string {
@@ -539,9 +506,7 @@ function Changes({ event, note }: { event: Event; note?: Note }) {
     changes.map((change, i) => (
       <Fragment key={i}>
         {change.cause && !shared && (i === 0 || causeKey(change) !== causeKey(changes[i - 1]!)) && (
-          <div class="cause">
-            <Caused cause={change.cause} changes={changes} />:
-          </div>
+          <Caused cause={change.cause} changes={changes} />
         )}
         <p class={isLarge || change.cause || undoes.length > 0 ? 'caused' : undefined}>
           <What change={change} hasEnded={hasEndedByItself(event, change)} />{' '}
@@ -558,11 +523,7 @@ function Changes({ event, note }: { event: Event; note?: Note }) {
           {undoes.length > shownRevisions && ` and ${number(undoes.length - shownRevisions)} more`}:
         </div>
       )}
-      {shared && (
-        <div class="cause">
-          <Caused cause={shared} changes={changes} />:
-        </div>
-      )}
+      {shared && <Caused cause={shared} changes={changes} />}
       {isLarge ? (
         <>
           <div class="summary">

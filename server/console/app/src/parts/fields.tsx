@@ -1,15 +1,17 @@
 // Fields of forms. Those for names suggest what there is.
-import { Search, X } from 'lucide';
+import { Search } from 'lucide';
 import type { ComponentChildren } from 'preact';
 import { useId, useState } from 'preact/hooks';
-import { Problem, segment, type Api } from '../api';
+import { Problem, groupPath, rolePath, segment, type Api } from '../api';
 import type { Found } from '../messages';
 import { useDebounced, useRead } from '../reading';
 import { scopeIn } from '../scopes';
-import { useSession } from '../session';
+import { useAddress, useSession } from '../session';
 import { inText } from '../words';
+import { RemoveButton } from './buttons';
 import { Icon } from './icon';
-import { Listed, Name, Names } from './names';
+import { Name, Names } from './names';
+import { Warning } from './states';
 import { ofKinds, useFound, useNames, type Kind } from './suggestions';
 
 interface TextProps {
@@ -141,6 +143,14 @@ interface Suggesting {
   usableOn?: string;
 }
 
+const Suggestions = ({ id, names, labels }: { id: string } & ReturnType<typeof useNames>) => (
+  <datalist id={id}>
+    {names.map((name) => (
+      <option key={name} value={name} label={labels.get(name)} />
+    ))}
+  </datalist>
+);
+
 /** NameField takes one name. Any name is allowed: principals and resources begin to exist when somebody uses them. */
 export function NameField({ kinds, usableOn, ...props }: TextProps & Suggesting) {
   const id = useId();
@@ -148,12 +158,23 @@ export function NameField({ kinds, usableOn, ...props }: TextProps & Suggesting)
   return (
     <div class={`names ${props.class ?? ''}`}>
       <TextField {...props} class="" list={id} />
-      <datalist id={id}>
-        {names.map((name) => (
-          <option key={name} value={name} label={labels.get(name)} />
-        ))}
-      </datalist>
+      <Suggestions id={id} names={names} labels={labels} />
     </div>
+  );
+}
+
+/** ResourceField takes the path that a form is about. */
+export const ResourceField = (props: TextProps) => <NameField kinds={['resource_uris']} required {...props} />;
+
+export function PermissionFilter() {
+  const { field } = useAddress();
+  return (
+    <NameField
+      label="Filter by permission"
+      placeholder="Any permission"
+      kinds={['permissions']}
+      {...field('permission')}
+    />
   );
 }
 
@@ -214,26 +235,13 @@ export function NamesField({
           add(...(kinds.includes('principals') ? cells : cells.map((cell) => cell.trim())));
         }}
       />
-      <datalist id={id}>
-        {names
-          .filter((name) => !values.includes(name))
-          .map((name) => (
-            <option key={name} value={name} label={labels.get(name)} />
-          ))}
-      </datalist>
+      <Suggestions id={id} names={names.filter((name) => !values.includes(name))} labels={labels} />
       {values.length > 0 && (
         <ul class="chips" aria-label={`${label}: chosen`}>
           {values.map((name) => (
             <li key={name}>
               <Name>{name}</Name>{' '}
-              <button
-                type="button"
-                class="quiet"
-                aria-label={`Remove ${name}`}
-                onClick={() => onChange(values.filter((other) => other !== name))}
-              >
-                <Icon of={X} />
-              </button>
+              <RemoveButton name={name} onClick={() => onChange(values.filter((other) => other !== name))} />
             </li>
           ))}
         </ul>
@@ -247,9 +255,9 @@ export function NamesField({
 type LinkTo = (name: string) => ComponentChildren;
 
 const Meant = ({ all, link }: { all: string[]; link: LinkTo }) => (
-  <p class="warning" role="status">
-    Did you mean <Listed>{all.map(link)}</Listed>?
-  </p>
+  <Warning>
+    Did you mean <Names all={all} as={link} />?
+  </Warning>
 );
 
 /** Resembles warns of a new name that people can take for a known one, or that has something which they cannot see. */
@@ -261,14 +269,14 @@ export function Resembles({ kinds, name, link }: { kinds: Kind[]; name: string; 
   const all = alike.length > 0 ? alike : [found.plain!];
   if (link) return <Meant all={all} link={link} />;
   return (
-    <p class="warning" role="status">
+    <Warning>
       <Name>{name}</Name> is a new name that{' '}
       {alike.length > 0 ? 'looks like' : 'contains extra spaces or invisible characters. Without them, it is'}{' '}
       <b>
         <Names all={all} />
       </b>
       .
-    </p>
+    </Warning>
   );
 }
 
@@ -287,13 +295,13 @@ export function LookAlikes({ uri, link }: { uri: string; link?: LinkTo }) {
   if (!alike.data?.length) return <Resembles kinds={['resource_uris']} name={uri} link={link} />;
   if (link) return <Meant all={alike.data} link={link} />;
   return (
-    <p class="warning" role="status">
+    <Warning>
       This is a new resource that looks like{' '}
       <b>
         <Names all={alike.data} />
       </b>
       .
-    </p>
+    </Warning>
   );
 }
 
@@ -307,8 +315,7 @@ async function isKnown(api: Api, project: string, kind: Kind, name: string) {
   if (kind === 'permissions' || !scopeIn(name))
     return (await api.get<Found>('/access-service/v1/search', { ...named, search: name }))[kind].includes(name);
   // A search would look through the names of all tenants.
-  const path = kind === 'roles' ? '/permissions-service/v1/roles' : '/access-service/v1/groups';
-  return api.get(`${path}/${segment(name)}`, named).then(
+  return api.get(kind === 'roles' ? rolePath(name) : groupPath(name), named).then(
     () => true,
     (problem) => {
       if (problem instanceof Problem && problem.status === 404) return false;

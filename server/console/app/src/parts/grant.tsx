@@ -1,14 +1,16 @@
 // The dialog that grants.
 import { useState } from 'preact/hooks';
-import { segment } from '../api';
+import { permissionPath, rolePath } from '../api';
 import { everyone } from '../everyone';
 import type { Permission, Role } from '../messages';
 import { useRead } from '../reading';
 import { useSession } from '../session';
+import { assign } from './access';
 import { ChangeDialog } from './dialog';
 import { EffectIfAsked } from './effect';
-import { Checkbox, LookAlikes, NameField, NamesField, Resembles } from './fields';
+import { Checkbox, LookAlikes, NameField, NamesField, Resembles, ResourceField } from './fields';
 import { Name, Names, Until } from './names';
+import { Warning } from './states';
 import { UntilField } from './until';
 
 interface GrantProps {
@@ -24,31 +26,19 @@ export function useSensitive(roles: string[], permissions: string[]): string[] {
   const sensitive = useRead(`sensitive ${roles} ${permissions}`, async (signal) => {
     const named = { project_name: project };
     const known = await Promise.all([
-      ...roles.map(
-        async (role) =>
-          (await api.get<Role>(`/permissions-service/v1/roles/${segment(role)}`, named, signal)).permissions,
-      ),
-      ...permissions.map(async (name) => [
-        await api.get<Permission>(`/permissions-service/v1/permissions/${segment(name)}`, named, signal),
-      ]),
+      ...roles.map(async (role) => (await api.get<Role>(rolePath(role), named, signal)).permissions),
+      ...permissions.map((name) => api.get<Permission>(permissionPath(name), named, signal)),
     ]);
-    return [
-      ...new Set(
-        known
-          .flat()
-          .filter((permission) => permission.sensitive)
-          .map((permission) => permission.name),
-      ),
-    ];
+    return [...new Set(known.flat().flatMap((permission) => (permission.sensitive ? permission.name : [])))];
   });
   return sensitive.data ?? [];
 }
 
 export const Sensitive = ({ all }: { all: string[] }) =>
   all.length === 0 ? null : (
-    <p class="warning" role="status">
+    <Warning>
       Includes sensitive permissions: <Names all={all} />. This is recorded as an escalation and requires a reason.
-    </p>
+    </Warning>
   );
 
 export function GrantDialog({ principal = '', resource = '', permission, onClose }: GrantProps) {
@@ -61,6 +51,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
   const [permissions, setPermissions] = useState<string[]>(permission ? [permission] : []);
   const [until, setUntil] = useState('');
   const sensitive = useSensitive(roles, permissions);
+  const grant = { user_id: who, resource_uri: where, roles, permissions };
   return (
     <ChangeDialog
       needsReason={sensitive.length > 0}
@@ -69,19 +60,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       onClose={onClose}
       run={async (motive) => {
         if (roles.length + permissions.length === 0) throw new Error('Choose a role or a permission.');
-        const answer = await api.write<{ token: string; changed?: boolean }>(
-          'POST',
-          '/permissions-service/v1/permissions/assign',
-          {
-            project_name: project,
-            user_id: who,
-            resource_uri: where,
-            roles,
-            permissions,
-            ...(until && { until }),
-          },
-          motive,
-        );
+        const answer = await assign(api, { project_name: project, ...grant, ...(until && { until }) }, motive);
         announce(
           answer.changed === false ? (
             <>
@@ -110,15 +89,9 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       />
       {!isEveryone && <Resembles kinds={['principals', 'groups']} name={name} />}
       <Checkbox label="Everyone (public access)" checked={isEveryone} onChange={setEveryone} />
-      {isEveryone && (
-        <p class="warning" role="status">
-          This grant is public: it applies to every principal and to anonymous users.
-        </p>
-      )}
-      <NameField
+      {isEveryone && <Warning>This grant is public: it applies to every principal and to anonymous users.</Warning>}
+      <ResourceField
         label="Resource"
-        kinds={['resource_uris']}
-        required
         value={where}
         onInput={setWhere}
         hint="A path, such as /payroll. Everything below it inherits the grant."
@@ -130,13 +103,7 @@ export function GrantDialog({ principal = '', resource = '', permission, onClose
       </div>
       <UntilField value={until} onChange={setUntil} />
       <Sensitive all={sensitive} />
-      <EffectIfAsked
-        changes={
-          who && where && roles.length + permissions.length > 0
-            ? [{ grant: { user_id: who, resource_uri: where, roles, permissions } }]
-            : []
-        }
-      />
+      <EffectIfAsked changes={who && where && roles.length + permissions.length > 0 ? [{ grant }] : []} />
     </ChangeDialog>
   );
 }

@@ -1,12 +1,19 @@
 // Keys are principals of the administration by their ids. People know them by their names.
 import { useEffect, useState } from 'preact/hooks';
 import type { Api } from '../api';
-import type { ApiKey } from '../messages';
+import type { ApiKey, Identity } from '../messages';
 import { listOf, readAll } from '../reading';
 import { useSession } from '../session';
+import { storedGrants } from './closed';
 import { Name } from './names';
 
 export const keysPath = (organisation: string) => `/organisation-service/v1/organisation/${organisation}/api-key`;
+
+/** readAdmins returns who has an admin role or permission. These are grants in the built-in project, which has the same API. */
+export async function readAdmins(api: Api, me: Identity, having: { role: string } | { permission: string }) {
+  const everywhere = { resource_uri: `/organisation/${me.organisation.id}`, include_below: true, limit: 1000 };
+  return (await readAll(storedGrants(api, 'holders', { project_name: 'remit', ...having, ...everywhere }), 10_000)).all;
+}
 
 /** The names of all keys by id, read once for each sign-in. */
 const known = new WeakMap<Api, Promise<Map<string, string>>>();

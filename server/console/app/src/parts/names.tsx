@@ -8,6 +8,7 @@ import { everyone } from '../everyone';
 import { useDisplayName } from '../resources';
 import { age, fullTime, isOneWord, localTime, partsOf, twinsIn, zonedTime } from '../words';
 import { Entity, Icon } from './icon';
+import { Fact, type Render } from './layout';
 
 const Unlinked = createContext(false);
 
@@ -73,13 +74,29 @@ export function Name({ children, title }: { children: string; title?: string }) 
   );
 }
 
-/** Names lists names as text. */
-export const Names = ({ all }: { all: string[] }) => (
-  <Listed>
-    {all.map((name) => (
-      <Name>{name}</Name>
-    ))}
-  </Listed>
+/** Names lists names with commas between them, by default as text. */
+export const Names = ({ all, as = (name) => <Name>{name}</Name> }: { all: string[]; as?: Render<string> }) => (
+  <Listed>{all.map(as)}</Listed>
+);
+
+/** NamesFact is an entry of a description list, unless there are no names. */
+export const NamesFact = ({ label, all = [], as }: { label: string; all?: string[]; as: Render<string> }) =>
+  all.length > 0 ? <Fact label={label} value={<Names all={all} as={as} />} /> : null;
+
+/** withNames is a template tag for a sentence whose values are names. */
+export const withNames = (texts: TemplateStringsArray, ...names: string[]) =>
+  texts.map((text, i) => [text, i < names.length && <Name>{names[i]!}</Name>]);
+
+export const BoldName = ({ name }: { name: string }) => (
+  <b>
+    <Name>{name}</Name>
+  </b>
+);
+
+export const PathName = ({ uri }: { uri: string }) => (
+  <span class="path">
+    <Name>{uri}</Name>
+  </span>
 );
 
 export const Principal = ({ id }: { id: string }) => (
@@ -99,9 +116,7 @@ export const PrincipalEntry = ({ id }: { id: string }) => (
 export const ResourceEntry = ({ uri, label = uri }: { uri: string; label?: string }) => (
   <Entity icon={Folder}>
     <Link to="resource" with={{ uri }} class="name">
-      <span class="path">
-        <Name>{label}</Name>
-      </span>
+      <PathName uri={label} />
       <DisplayName uri={uri} />
     </Link>
   </Entity>
@@ -115,12 +130,7 @@ export const Resource = ({ uri }: { uri: string }) => (
 
 function DisplayName({ uri, project }: { uri: string; project?: string }) {
   const name = useDisplayName(uri, project);
-  return name ? (
-    <span class="display-name">
-      {' '}
-      (<Name>{name}</Name>)
-    </span>
-  ) : null;
+  return name ? <span class="display-name">{withNames` (${name})`}</span> : null;
 }
 
 /** NamedResource adds the current display name. The path stays, because display names are not unique. */

@@ -1,10 +1,16 @@
-// What permissions and roles have in common: how many grants have them, and the question before they are deleted.
+// What permissions and roles have in common: their grants, and the confirmation before they are deleted.
+import type { Values } from '../api';
+import type { Named, Scoped } from '../messages';
 import { useRead } from '../reading';
+import { startOf } from '../scopes';
 import { useSession } from '../session';
-import { count } from '../words';
+import { count, inText } from '../words';
+import { useHolders } from './closed';
 import { ChangeDialog } from './dialog';
 import { EffectOf } from './effect';
-import { Name } from './names';
+import { Holders } from './holders';
+import { BoldName, Link, withNames } from './names';
+import { Empty } from './states';
 
 /** useGrantCount counts the grants of a permission or role. That can take a while, so the rest of a page does not wait. */
 function useGrantCount(path: string) {
@@ -24,6 +30,38 @@ export function GrantCount({ path }: { path: string }) {
   const grants = useGrantCount(path);
   if (grants.data === undefined) return <span class="muted">…</span>;
   return <>{grants.data ?? <span class="muted">Requires permission to list grants</span>}</>;
+}
+
+export const HistoryLink = ({ of }: { of: Values }) => (
+  <Link to="history" with={of}>
+    View changes and grants
+  </Link>
+);
+
+/** RecordHolders lists the stored grants of a permission or role. */
+export function RecordHolders({ kind, record }: { kind: 'permission' | 'role'; record: Named & Scoped }) {
+  const { project, tenants } = useSession();
+  const idOrName = kind === 'role' ? record.id : record.name;
+  const list = useHolders(`with ${kind} ${idOrName}`, 'holders', {
+    project_name: project,
+    [kind]: idOrName,
+    resource_uri: startOf(tenants, record.scope),
+    include_below: true,
+    stored: true,
+  });
+  const empty = <Empty title={`This ${kind} is not granted to anyone`} />;
+  return (
+    <section aria-labelledby="holders">
+      <h2 id="holders">Principals with this {kind}</h2>
+      <Holders
+        list={list}
+        of="principals"
+        uri=""
+        caption={`Who has the ${kind} ${inText(record.name)}`}
+        empty={empty}
+      />
+    </section>
+  );
 }
 
 interface DeleteProps {
@@ -49,20 +87,13 @@ export function DeleteRecord({ kind, name, path, change, after, onClose, childre
       onClose={onClose}
       run={async (motive) => {
         await api.write('DELETE', path, { project_name: project }, motive);
-        announce(
-          <>
-            Deleted <Name>{name}</Name>.
-          </>,
-        );
+        announce(withNames`Deleted ${name}.`);
         after();
       }}
     >
       <p>
-        This deletes {kind}{' '}
-        <b>
-          <Name>{name}</Name>
-        </b>{' '}
-        and {children} <b>{grants.data ?? 'all its grants'}</b>. You can undo this from the history.
+        This deletes {kind} <BoldName name={name} /> and {children} <b>{grants.data ?? 'all its grants'}</b>. You can
+        undo this from the history.
       </p>
       <EffectOf changes={[change]} />
     </ChangeDialog>

@@ -21,16 +21,8 @@ export function useScopeFilter<T extends Scoped>(kind: ScopedKind, unscoped: Rea
 }
 
 export function ScopeFilter() {
-  const { query, set } = useAddress();
-  return (
-    <NameField
-      label="Filter by scope"
-      placeholder="Any, or none"
-      kinds={['resource_uris']}
-      value={query.scope ?? ''}
-      onInput={(scope) => set({ scope })}
-    />
-  );
+  const { field } = useAddress();
+  return <NameField label="Filter by scope" placeholder="Any, or none" kinds={['resource_uris']} {...field('scope')} />;
 }
 
 interface FieldProps {
@@ -69,9 +61,10 @@ export function ScopeField({ value, onInput, isFixed }: FieldProps) {
   );
 }
 
-export const ScopeCell = ({ scope }: { scope?: string | null }) => (
-  <td data-label="Scope">{scope ? <Resource uri={scope} /> : <span class="muted">None</span>}</td>
-);
+/** scopeColumn is the table column for the scope, if any of the rows has one. */
+export const scopeColumn = (rows: Scoped[]) =>
+  rows.some((row) => row.scope) &&
+  (({ scope }: Scoped) => (scope ? <Resource uri={scope} /> : <span class="muted">None</span>));
 
 const shownScoped = 20;
 

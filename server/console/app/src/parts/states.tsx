@@ -4,6 +4,7 @@ import type { ComponentChildren } from 'preact';
 import { Problem, Unreachable } from '../api';
 import type { Pages, Reading } from '../reading';
 import { useSession } from '../session';
+import { Button } from './buttons';
 import { Icon } from './icon';
 import { Among } from './names';
 
@@ -32,6 +33,13 @@ export const Loading = () => (
   </div>
 );
 
+/** Warning is a warning that screen readers announce when it appears. */
+export const Warning = ({ children }: { children: ComponentChildren }) => (
+  <p class="warning" role="status">
+    {children}
+  </p>
+);
+
 export function Failure({ error, reload }: { error: Error; reload?: () => void }) {
   const { me } = useSession();
   if (error instanceof Problem && error.status === 403)
@@ -52,11 +60,7 @@ export function Failure({ error, reload }: { error: Error; reload?: () => void }
       <Icon of={CircleAlert} />
       <p class="state-title">{error instanceof Unreachable ? 'Waiting for the node' : 'The request failed'}</p>
       <p>{error instanceof Unreachable ? 'Retrying automatically.' : error.message}</p>
-      {reload && !(error instanceof Unreachable) && (
-        <button type="button" onClick={reload}>
-          Try again
-        </button>
-      )}
+      {reload && !(error instanceof Unreachable) && <Button label="Try again" onClick={reload} />}
     </div>
   );
 }
@@ -67,17 +71,19 @@ export function Shown<T>({ reading, children }: { reading: Reading<T>; children:
     const isOld = reading.error && !(reading.error instanceof Unreachable); // the frame says that the node does not answer
     return (
       <>
-        {isOld && (
-          <p class="warning" role="status">
-            This data may be out of date: {reading.error?.message}
-          </p>
-        )}
+        {isOld && <Warning>This data may be out of date: {reading.error?.message}</Warning>}
         {children(reading.data)}
       </>
     );
   }
   return reading.error ? <Failure error={reading.error} reload={reading.reload} /> : <Loading />;
 }
+
+/** ShowMore reads the next page, if there is one. */
+export const ShowMore = ({ pages: { more, isReading }, class: name }: { pages: Pages<unknown>; class?: string }) =>
+  more ? (
+    <Button label={isReading ? 'Loading…' : 'Show more'} class={name} onClick={more} aria-busy={isReading} />
+  ) : null;
 
 /** Paged shows a list, and a button for what follows. */
 export function Paged<T>({
@@ -95,11 +101,7 @@ export function Paged<T>({
         <>
           {items.length === 0 && !pages.more ? empty : <Among list={items}>{children(items)}</Among>}
           {pages.error && <Failure error={pages.error} reload={pages.reload} />}
-          {pages.more && (
-            <button type="button" class="more" onClick={pages.more} aria-busy={pages.isReading}>
-              {pages.isReading ? 'Loading…' : 'Show more'}
-            </button>
-          )}
+          <ShowMore pages={pages} class="more" />
         </>
       )}
     </Shown>

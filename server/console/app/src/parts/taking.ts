@@ -3,7 +3,7 @@ import { Problem, isTooOld, type Api, type Motive } from '../api';
 import { leave, revocation, revoke, type Granted } from './access';
 
 /** A Taken is what somebody loses: a grant, or the membership in a group. */
-export interface Taken {
+interface Taken {
   project: string;
   principal: string;
   what: string | Granted;

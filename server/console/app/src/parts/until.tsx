@@ -1,6 +1,7 @@
 // The field for an expiry.
 import { useId, useRef, useState } from 'preact/hooks';
 import { zonedTime } from '../words';
+import { Button } from './buttons';
 
 /** What people choose most. Days begin and end at the same time of day, also when the clocks change. */
 const lengths: [words: string, hours: number, days: number][] = [
@@ -70,14 +71,13 @@ export function UntilField({ value, onChange, present }: UntilProps) {
         />
         <div class="presets" role="group" aria-label="Presets">
           {lengths.map(([words, hours, days]) => (
-            <button key={words} type="button" onClick={() => choose(after(present, hours, days))}>
-              {present && '+ '}
-              {words}
-            </button>
+            <Button
+              key={words}
+              label={present ? `+ ${words}` : words}
+              onClick={() => choose(after(present, hours, days))}
+            />
           ))}
-          <button type="button" onClick={() => choose('')}>
-            Never
-          </button>
+          <Button label="Never" onClick={() => choose('')} />
         </div>
       </div>
       <small id={`${id}-hint`} aria-live="polite">

@@ -1,28 +1,32 @@
 // May somebody do something, and why: the path from the principal to the resource.
 import { CircleCheck, CircleX } from 'lucide';
+import type { ComponentChildren } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { Values } from '../api';
 import { everyone } from '../everyone';
 import type { Explanation, Source } from '../messages';
 import { Given } from '../parts/access';
+import { Button } from '../parts/buttons';
 import { Closed } from '../parts/closed';
 import { Who, Why, hasEndedByItself } from '../parts/events';
-import { Checkbox, LookAlikes, NameField, TextField } from '../parts/fields';
+import { Checkbox, LookAlikes, NameField, ResourceField, TextField } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
+import { Head } from '../parts/layout';
 import { Redacted } from '../parts/links';
 import {
-  If,
+  BoldName,
   Link,
-  Listed,
   Name,
   NamedResource,
+  NamesFact,
   PermissionName,
   Principal,
   Resource,
   RoleName,
   Time,
   Until,
+  withNames,
 } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
@@ -34,47 +38,41 @@ const askedAs = (principal: string): Values =>
 
 export function CheckView() {
   const { query, set } = useAddress();
-  const [principal, setPrincipal] = useState(query.principal ?? '');
+
+  const { principal, permission, uri, actor, values, parents } = query;
+  const inAddress = { principal, permission, uri, actor, values, parents };
+  // The form edits a copy, so that the check runs only when it is submitted.
+  const [draft, setDraft] = useState(inAddress);
   const [isVisitor, setVisitor] = useState(!!query.everyone);
-  const [permission, setPermission] = useState(query.permission ?? '');
-  const [uri, setUri] = useState(query.uri ?? '');
-  const [actor, setActor] = useState(query.actor ?? '');
-  const [values, setValues] = useState(query.values ?? '');
-  const [parents, setParents] = useState(query.parents ?? '');
   useEffect(() => {
-    setPrincipal(query.principal ?? '');
+    setDraft(inAddress);
     setVisitor(!!query.everyone);
-    setPermission(query.permission ?? '');
-    setUri(query.uri ?? '');
-    setActor(query.actor ?? '');
-    setValues(query.values ?? '');
-    setParents(query.parents ?? '');
-  }, [query.principal, query.everyone, query.permission, query.uri, query.actor, query.values, query.parents]);
-  const who = query.everyone ? everyone : query.principal;
-  const hasOptions = !!(query.everyone || query.actor || query.values || query.parents);
-  const isAsked = !!who && !!query.permission && !!query.uri;
+  }, [...Object.values(inAddress), query.everyone]);
+  const edit = (name: keyof typeof draft, value: string) => setDraft((old) => ({ ...old, [name]: value }));
+  const field = (name: keyof typeof draft) => ({
+    value: draft[name] ?? '',
+    onInput: (text: string) => edit(name, text),
+  });
+  const who = query.everyone ? everyone : principal;
+  const hasOptions = !!(query.everyone || actor || values || parents);
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Check access</h1>
-          <p class="muted">Run a permission check, and see why it is allowed or denied.</p>
-        </div>
-      </header>
+      <Head title="Check access" hint="Run a permission check, and see why it is allowed or denied." />
       <form
         class="question card"
         onSubmit={(event) => {
           event.preventDefault();
-          set({ ...askedAs(isVisitor ? everyone : principal), permission, uri, actor, values, parents });
+          const { principal = '', ...rest } = draft;
+          set({ ...askedAs(isVisitor ? everyone : principal), ...rest });
         }}
       >
         <NameField
           label="Principal"
           kinds={['principals', 'groups']}
           required={!isVisitor}
-          value={principal}
+          value={draft.principal ?? ''}
           onInput={(name) => {
-            setPrincipal(name);
+            edit('principal', name);
             setVisitor(false);
           }}
           placeholder="usr_123"
@@ -83,18 +81,10 @@ export function CheckView() {
           label="Permission"
           kinds={['permissions']}
           required
-          value={permission}
-          onInput={setPermission}
+          {...field('permission')}
           placeholder="document.write"
         />
-        <NameField
-          label="Resource"
-          kinds={['resource_uris']}
-          required
-          value={uri}
-          onInput={setUri}
-          placeholder="/project/456"
-        />
+        <ResourceField label="Resource" {...field('uri')} placeholder="/project/456" />
         <button type="submit" class="primary">
           Check
         </button>
@@ -104,23 +94,20 @@ export function CheckView() {
             <NameField
               label="Actor"
               kinds={['principals']}
-              value={actor}
-              onInput={setActor}
+              {...field('actor')}
               placeholder="agent:invoices"
               hint="Acts for the principal. Both must be allowed."
             />
             <TextField
               label="Condition values"
-              value={values}
-              onInput={setValues}
+              {...field('values')}
               placeholder="amount=300, region=eu"
               hint="Attributes for roles with conditions."
             />
             <TextField
               label="Parents"
               rows={2}
-              value={parents}
-              onInput={setParents}
+              {...field('parents')}
               placeholder="/ws/1/folder/3"
               hint="Links for this check only. One PARENT or CHILD=PARENT per line."
             />
@@ -129,26 +116,18 @@ export function CheckView() {
               checked={isVisitor}
               onChange={(value) => {
                 setVisitor(value);
-                if (value) setPrincipal('');
+                if (value) edit('principal', '');
               }}
             />
           </div>
         </details>
       </form>
-      {!isAsked && (
+      {who && permission && uri ? (
+        <Answer {...inAddress} principal={who} permission={permission} uri={uri} />
+      ) : (
         <Empty title="No check yet" icon={CircleCheck}>
           <p>Enter a principal, a permission and a resource to see the decision and the grants behind it.</p>
         </Empty>
-      )}
-      {isAsked && (
-        <Answer
-          principal={who}
-          permission={query.permission!}
-          uri={query.uri!}
-          actor={query.actor}
-          values={query.values}
-          parents={query.parents}
-        />
       )}
     </>
   );
@@ -262,9 +241,7 @@ function Reasons({ principal, permission, uri, explained }: Asked & { explained:
         <div class="card">
           <Denial denial={denial} principal={principal} permission={permission} uri={uri} />
           {!cannotHelp.includes(denial.reason) && can('principal.assignment.create') && (
-            <button type="button" onClick={() => setGranting(true)}>
-              Grant access
-            </button>
+            <Button label="Grant access" onClick={() => setGranting(true)} />
           )}
         </div>
       )}
@@ -291,61 +268,34 @@ function stepsOf({ resource_uri: granted, links = [], more_links: isCut }: Sourc
   return steps;
 }
 
+const Step = ({ label, to }: { label: string; to: ComponentChildren }) => (
+  <li>
+    <small>{label}</small>
+    {to}
+  </li>
+);
+
 /** Path draws how a grant leads from the principal to the resource. */
-function Path({
-  principal,
-  permission,
-  uri,
-  source,
-}: {
-  principal: string;
-  permission: string;
-  uri: string;
-  source: Source;
-}) {
+function Path({ principal, permission, uri, source }: Asked & { source: Source }) {
   const [role] = source.roles;
   return (
     <div class="way card">
       <ol class="path-steps">
-        <li>
-          <small>Principal</small>
-          <Principal id={principal} />
-        </li>
-        {source.everyone && principal !== everyone && (
-          <li>
-            <small>Included in</small>
-            <Principal id={everyone} />
-          </li>
-        )}
+        <Step label="Principal" to={<Principal id={principal} />} />
+        {source.everyone && principal !== everyone && <Step label="Included in" to={<Principal id={everyone} />} />}
         {source.groups.map((group) => (
-          <li key={group}>
-            <small>Member of</small>
-            <Principal id={group} />
-          </li>
+          <Step key={group} label="Member of" to={<Principal id={group} />} />
         ))}
         {role && source.permissions.length === 0 && (
-          <li>
-            <small>Role</small>
-            <RoleName name={role.name} />
-            <If all={role.conditions} />
-          </li>
+          <Step label="Role" to={<Given source={{ roles: [role], permissions: [] }} />} />
         )}
         {source.permissions.length === 0 &&
           source.included_roles.map((inner) => (
-            <li key={inner.id}>
-              <small>Included role</small>
-              <RoleName name={inner.name} />
-            </li>
+            <Step key={inner.id} label="Included role" to={<RoleName name={inner.name} />} />
           ))}
-        <li>
-          <small>Permission</small>
-          <PermissionName name={permission} />
-        </li>
+        <Step label="Permission" to={<PermissionName name={permission} />} />
         {stepsOf(source, uri).map(([label, on]) => (
-          <li>
-            <small>{label}</small>
-            {on ? <NamedResource uri={on} /> : '…'}
-          </li>
+          <Step label={label} to={on ? <NamedResource uri={on} /> : '…'} />
         ))}
       </ol>
       {source.granted && (
@@ -363,26 +313,12 @@ function Path({
   );
 }
 
-function Denial({
-  denial,
-  principal,
-  permission,
-  uri,
-}: {
-  denial: NonNullable<Explanation['denial']>;
-  principal: string;
-  permission: string;
-  uri: string;
-}) {
+function Denial({ principal, permission, uri, denial }: Asked & { denial: NonNullable<Explanation['denial']> }) {
   const { parents } = useAddress().query;
   const reasons = {
     NO_SUCH_PERMISSION: (
       <>
-        There is no permission{' '}
-        <b>
-          <Name>{permission}</Name>
-        </b>{' '}
-        in this project.
+        There is no permission <BoldName name={permission} /> in this project.
       </>
     ),
     HOLDS_NOTHING: (
@@ -391,11 +327,7 @@ function Denial({
         {principal !== everyone && ' Check the spelling of the name.'}
       </>
     ),
-    HELD_ELSEWHERE: (
-      <>
-        <Name>{principal}</Name> has this permission, but only on other resources.
-      </>
-    ),
+    HELD_ELSEWHERE: withNames`${principal} has this permission, but only on other resources.`,
     NOT_HELD: (
       <>
         <Name>{principal}</Name> does not have this permission on any resource.{' '}
@@ -408,18 +340,18 @@ function Denial({
         )}
       </>
     ),
-    STOPPED: (
-      <>
-        <Name>{principal}</Name> is stopped, so all its checks are denied.
-      </>
-    ),
+    STOPPED: withNames`${principal} is stopped, so all its checks are denied.`,
     CONDITION_NOT_MET: null, // which the next lines say
   };
-  const again = (question: Values, name: string) => (
-    <Link to="check" with={{ ...question, parents }}>
-      <Name>{name}</Name>
-    </Link>
-  );
+  /** again links to the same check with another name in one of its fields. */
+  const again = (field: keyof Asked) => (name: string) => {
+    const { principal: who, ...rest } = { principal, permission, uri, [field]: name };
+    return (
+      <Link to="check" with={{ ...askedAs(who), ...rest, parents }}>
+        <Name>{name}</Name>
+      </Link>
+    );
+  };
   return (
     <>
       {reasons[denial.reason] && <p>{reasons[denial.reason]}</p>}
@@ -430,54 +362,20 @@ function Denial({
           {value != null && /^\S+ (?:is|is not|[<>]=?) \$/.test(condition) && ' The check must send both values.'}
         </p>
       ))}
-      <LookAlikes uri={uri} link={(name) => again({ ...askedAs(principal), permission, uri: name }, name)} />
+      <LookAlikes uri={uri} link={again('uri')} />
       <dl class="facts">
-        {denial.similar_permissions.length > 0 && (
-          <>
-            <dt>Did you mean</dt>
-            <dd>
-              <Listed>
-                {denial.similar_permissions.map((name) =>
-                  again({ ...askedAs(principal), permission: name, uri }, name),
-                )}
-              </Listed>
-            </dd>
-          </>
-        )}
-        {denial.similar_principals.length > 0 && (
-          <>
-            <dt>Did you mean</dt>
-            <dd>
-              <Listed>
-                {denial.similar_principals.map((name) => again({ principal: name, permission, uri }, name))}
-              </Listed>
-            </dd>
-          </>
-        )}
-        {denial.held_on.length > 0 && (
-          <>
-            <dt>{denial.held_conditionally ? 'Allowed with conditions on' : 'Allowed on'}</dt>
-            <dd>
-              <Listed>
-                {denial.held_on.map((other) => (
-                  <NamedResource uri={other} />
-                ))}
-              </Listed>
-            </dd>
-          </>
-        )}
-        {denial.roles.length > 0 && (
-          <>
-            <dt>Roles with this permission</dt>
-            <dd>
-              <Listed>
-                {denial.roles.map((role) => (
-                  <RoleName name={role.name} />
-                ))}
-              </Listed>
-            </dd>
-          </>
-        )}
+        <NamesFact label="Did you mean" all={denial.similar_permissions} as={again('permission')} />
+        <NamesFact label="Did you mean" all={denial.similar_principals} as={again('principal')} />
+        <NamesFact
+          label={denial.held_conditionally ? 'Allowed with conditions on' : 'Allowed on'}
+          all={denial.held_on}
+          as={(other) => <NamedResource uri={other} />}
+        />
+        <NamesFact
+          label="Roles with this permission"
+          all={denial.roles.map((role) => role.name)}
+          as={(name) => <RoleName name={name} />}
+        />
         {denial.revoked && (
           <>
             <dt>Access lost</dt>

@@ -5,12 +5,12 @@ import { everyone } from '../everyone';
 import type { Holder, Source } from '../messages';
 import { Given, Stopped } from '../parts/access';
 import { readStored, storedGrants } from '../parts/closed';
-import { ChangeDialog } from '../parts/dialog';
+import { ChangeDialog, Preview } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Checkbox } from '../parts/fields';
 import { Sensitive, useSensitive } from '../parts/grant';
 import { Redacted, isLinked } from '../parts/links';
-import { Name, NamedResource, Principal, Resource, Unlinking } from '../parts/names';
+import { NamedResource, Principal, Resource, withNames } from '../parts/names';
 import { Failure, Paged } from '../parts/states';
 import { apply } from '../parts/taking';
 import { readAll, usePages, useRead } from '../reading';
@@ -119,11 +119,7 @@ export function CloseResource({ uri, onClose }: Props) {
       run={async (motive) => {
         const grants = keeping.data ?? (await readKept(api, project, chosen, uri));
         await apply(api, changesWith(grants), motive, project);
-        announce(
-          <>
-            Blocked inheritance at <Name>{uri}</Name>.
-          </>,
-        );
+        announce(withNames`Blocked inheritance at ${uri}.`);
       }}
     >
       <p>
@@ -134,34 +130,32 @@ export function CloseResource({ uri, onClose }: Props) {
       {isRedacted && <Redacted>They cannot be copied, so their principals may lose access.</Redacted>}
       <Paged pages={holders} empty={!isRedacted && <p class="muted">No grants are inherited here.</p>}>
         {() => (
-          <section class="preview" aria-label="Inherited grants" tabIndex={0}>
-            <Unlinking>
-              <ul class="plain">
-                {[...losing].map(([name, sources]) => (
-                  <li key={name}>
-                    {can('principal.assignment.create') ? (
-                      <Checkbox
-                        label={`Keep ${inText(name)}`}
-                        checked={chosen.includes(name)}
-                        onChange={(isKept) =>
-                          setChosen(isKept ? [...chosen, name] : chosen.filter((other) => other !== name))
-                        }
-                      />
-                    ) : (
-                      <Principal id={name} />
-                    )}{' '}
-                    {stopped.has(name) && <Stopped />}{' '}
-                    {[...sources.values()].map((source) => (
-                      <small key={source.resource_uri}>
-                        <Given source={source} /> on <NamedResource uri={source.resource_uri} />
-                        {isLinked(source) && ', through a link'}{' '}
-                      </small>
-                    ))}
-                  </li>
-                ))}
-              </ul>
-            </Unlinking>
-          </section>
+          <Preview label="Inherited grants">
+            <ul class="plain">
+              {[...losing].map(([name, sources]) => (
+                <li key={name}>
+                  {can('principal.assignment.create') ? (
+                    <Checkbox
+                      label={`Keep ${inText(name)}`}
+                      checked={chosen.includes(name)}
+                      onChange={(isKept) =>
+                        setChosen(isKept ? [...chosen, name] : chosen.filter((other) => other !== name))
+                      }
+                    />
+                  ) : (
+                    <Principal id={name} />
+                  )}{' '}
+                  {stopped.has(name) && <Stopped />}{' '}
+                  {[...sources.values()].map((source) => (
+                    <small key={source.resource_uri}>
+                      <Given source={source} /> on <NamedResource uri={source.resource_uri} />
+                      {isLinked(source) && ', through a link'}{' '}
+                    </small>
+                  ))}
+                </li>
+              ))}
+            </ul>
+          </Preview>
         )}
       </Paged>
       <Sensitive all={sensitive} />
@@ -182,11 +176,7 @@ export function OpenResource({ uri, onClose }: Props) {
       onClose={onClose}
       run={async (motive) => {
         await apply(api, changes, motive, project);
-        announce(
-          <>
-            Restored inheritance at <Name>{uri}</Name>.
-          </>,
-        );
+        announce(withNames`Restored inheritance at ${uri}.`);
       }}
     >
       <p>

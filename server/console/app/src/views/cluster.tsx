@@ -1,5 +1,6 @@
 // The nodes, for those who run them.
 import type { Member } from '../messages';
+import { Fact, Head } from '../parts/layout';
 import { Name } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
@@ -37,12 +38,7 @@ export function ClusterView() {
   const members = useMembers();
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Cluster</h1>
-          <p class="muted">Live status of every node.</p>
-        </div>
-      </header>
+      <Head title="Cluster" hint="Live status of every node." />
       <Shown reading={members}>
         {(all) => (all ? <Nodes members={all} /> : <Empty title="Cluster status requires a cluster key" />)}
       </Shown>
@@ -112,21 +108,19 @@ function Node({ member, isLinked }: { member: Member; isLinked: boolean }) {
         ))}
       {member.reached && (
         <dl class="facts">
-          <dt>Replication lag</dt>
-          <dd>{member.lag === '0' ? 'None' : `${number(member.lag)} changes`}</dd>
-          <dt>Free disk</dt>
-          <dd>{bytes(member.free_disk_bytes)}</dd>
+          <Fact label="Replication lag" value={member.lag === '0' ? 'None' : `${number(member.lag)} changes`} />
+          <Fact label="Free disk" value={bytes(member.free_disk_bytes)} />
           <dt>Data in memory</dt>
           <dd>
             {bytes(member.state_bytes)}
             {member.memory_limit_bytes !== '0' && ` of ${bytes(member.memory_limit_bytes)}`}
           </dd>
-          <dt>Log on disk</dt>
-          <dd>{bytes(member.log_bytes)}</dd>
-          <dt>Version</dt>
-          <dd>{member.version}</dd>
-          <dt>Console</dt>
-          <dd>{isLinked ? <a href={consoleOf(member)}>{member.http_address}</a> : member.http_address}</dd>
+          <Fact label="Log on disk" value={bytes(member.log_bytes)} />
+          <Fact label="Version" value={member.version} />
+          <Fact
+            label="Console"
+            value={isLinked ? <a href={consoleOf(member)}>{member.http_address}</a> : member.http_address}
+          />
         </dl>
       )}
     </li>

@@ -1,11 +1,14 @@
 // What ends by itself soon, and a way to let it go on or to end it now.
 import { KeyRound } from 'lucide';
 import { useState } from 'preact/hooks';
+import { groupPath } from '../api';
 import type { Ending } from '../messages';
-import { RevokeDialog, type Granted } from '../parts/access';
+import { RevokeDialog, assign, type Granted } from '../parts/access';
+import { Button, RowButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { Sensitive, useSensitive } from '../parts/grant';
 import { Entity } from '../parts/icon';
+import { Table } from '../parts/layout';
 import {
   Link,
   Moment,
@@ -19,9 +22,8 @@ import {
 } from '../parts/names';
 import { UntilField, aWeekAfter } from '../parts/until';
 import { listOf, some, useRead } from '../reading';
-import { segment } from '../api';
 import { useSession } from '../session';
-import { count } from '../words';
+import { number } from '../words';
 import { RemoveMember } from './groups';
 import { InvalidateKey } from './keys';
 
@@ -69,66 +71,33 @@ export function Endings() {
   return (
     <section aria-labelledby="endings">
       <h2 id="endings">Expiring in the next 7 days</h2>
-      <table>
-        <caption class="hidden">Expiring in the next 7 days</caption>
-        <thead>
-          <tr>
-            <th scope="col">Principal</th>
-            <th scope="col">Access</th>
-            <th scope="col">Expires</th>
-            <th scope="col">
-              <span class="hidden">Actions</span>
-            </th>
-          </tr>
-        </thead>
-        <tbody>
-          {all.slice(0, isLong ? mostShown : shownFirst).map((one) => (
-            <tr key={keyOf(one)}>
-              <th scope="row">
-                {one.key_name ? (
-                  <Entity icon={KeyRound}>
-                    <Name>{one.key_name}</Name>
-                  </Entity>
-                ) : (
-                  <PrincipalEntry id={one.principal_id} />
-                )}
-              </th>
-              <td data-label="Access">
-                <Has one={one} />
-              </td>
-              <td data-label="Expires">
-                <Moment at={one.until} />
-              </td>
-              <td class="actions">
-                {mayExtend(one) && (
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`Extend ${nameOf(one)}`}
-                    onClick={() => setDialog({ extend: one })}
-                  >
-                    Extend
-                  </button>
-                )}
-                {mayEnd(one) && (
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`Revoke ${nameOf(one)}`}
-                    onClick={() => setDialog({ end: one })}
-                  >
-                    Revoke
-                  </button>
-                )}
-              </td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
+      <Table
+        caption="Expiring in the next 7 days"
+        rows={all.slice(0, isLong ? mostShown : shownFirst)}
+        keyOf={keyOf}
+        columns={{
+          Principal: (one) =>
+            one.key_name ? (
+              <Entity icon={KeyRound}>
+                <Name>{one.key_name}</Name>
+              </Entity>
+            ) : (
+              <PrincipalEntry id={one.principal_id} />
+            ),
+          Access: (one) => <Has one={one} />,
+          Expires: (one) => <Moment at={one.until} />,
+        }}
+        actions={(one) => (
+          <>
+            {mayExtend(one) && (
+              <RowButton label="Extend" about={nameOf(one)} onClick={() => setDialog({ extend: one })} />
+            )}
+            {mayEnd(one) && <RowButton label="Revoke" about={nameOf(one)} onClick={() => setDialog({ end: one })} />}
+          </>
+        )}
+      />
       {!isLong && all.length > shownFirst && (
-        <button type="button" class="more" onClick={() => setLong(true)}>
-          Show {count(all.length - shownFirst, 'more', 'more')}
-        </button>
+        <Button label={`Show ${number(all.length - shownFirst)} more`} class="more" onClick={() => setLong(true)} />
       )}
       {dialog && 'extend' in dialog && <Extend one={dialog.extend} onClose={close} />}
       {dialog && 'end' in dialog && <EndNow one={dialog.end} onClose={close} />}
@@ -173,11 +142,9 @@ const grantOf = ({ resource_uri, role, permission }: Found): Granted => ({
 function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
   const { api, project, announce } = useSession();
   const [until, setUntil] = useState(aWeekAfter(one.until));
-  const { roles, permissions } = grantOf(one);
-  const sensitive = useSensitive(
-    roles.map((role) => role.id),
-    permissions.map((permission) => permission.id),
-  );
+  const roles = one.role ? [one.role.id] : [];
+  const permissions = one.permission ? [one.permission.id] : [];
+  const sensitive = useSensitive(roles, permissions);
   return (
     <ChangeDialog
       title="Extend access"
@@ -188,26 +155,9 @@ function Extend({ one, onClose }: { one: Found; onClose: () => void }) {
         if (until && Date.parse(until) <= Date.parse(one.until))
           throw new Error('Choose an expiry later than the current one.');
         const values = { project_name: project, ...(until && { until }) };
-        if (one.group)
-          await api.write(
-            'POST',
-            `/access-service/v1/groups/${segment(one.group)}/members`,
-            { ...values, members: [one.principal_id] },
-            motive,
-          );
-        else
-          await api.write(
-            'POST',
-            '/permissions-service/v1/permissions/assign',
-            {
-              ...values,
-              user_id: one.principal_id,
-              resource_uri: one.resource_uri,
-              roles: roles.map((role) => role.id),
-              permissions: permissions.map((permission) => permission.id),
-            },
-            motive,
-          );
+        const { principal_id: principal, resource_uri, group } = one;
+        if (group) await api.write('POST', `${groupPath(group)}/members`, { ...values, members: [principal] }, motive);
+        else await assign(api, { ...values, user_id: principal, resource_uri, roles, permissions }, motive);
         announce(
           <>
             <Name>{one.principal_id}</Name> keeps this access {until ? <Until at={until} /> : 'with no expiry'}.

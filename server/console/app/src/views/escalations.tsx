@@ -2,12 +2,12 @@
 import { ShieldCheck } from 'lucide';
 import type { Change } from '../messages';
 import { Stopped, readGrant } from '../parts/access';
-import { storedGrants } from '../parts/closed';
 import { Events } from '../parts/events';
-import { KeyName } from '../parts/keys';
+import { KeyName, readAdmins } from '../parts/keys';
+import { Head } from '../parts/layout';
 import { Link } from '../parts/names';
 import { Empty, Paged, Shown } from '../parts/states';
-import { readAll, readGroups, useRead } from '../reading';
+import { readGroups, useRead } from '../reading';
 import { describe } from '../resources';
 import { scopeIn } from '../scopes';
 import { useSession } from '../session';
@@ -22,12 +22,7 @@ export function EscalationsView() {
   });
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Escalations</h1>
-          <p class="muted">Changes that granted a sensitive or admin permission, or weakened a safeguard.</p>
-        </div>
-      </header>
+      <Head title="Escalations" hint="Changes that granted a sensitive or admin permission, or weakened a safeguard." />
       <div class="columns">
         <section aria-label="Escalations">
           <Paged
@@ -108,17 +103,7 @@ function Givers() {
     const ways = new Map<string, string[]>();
     const stopped = new Set<string>();
     for (const [permission, words] of waysToGive) {
-      const { all } = await readAll(
-        storedGrants(api, 'holders', {
-          project_name: 'remit',
-          permission,
-          resource_uri: `/organisation/${me.organisation.id}`,
-          include_below: true,
-          limit: 1000,
-        }),
-        10_000,
-      );
-      for (const holder of all) {
+      for (const holder of await readAdmins(api, me, { permission })) {
         if (holder.stopped) stopped.add(holder.principal_id);
         const known = ways.get(holder.principal_id) ?? [];
         if (!known.includes(words)) ways.set(holder.principal_id, [...known, words]);

@@ -1,22 +1,21 @@
 // Groups and their members.
-import { Plus, SearchX, Users, X } from 'lucide';
+import { Plus, SearchX, Users } from 'lucide';
 import { useState } from 'preact/hooks';
-import { segment, unless } from '../api';
+import { groupPath, unless } from '../api';
 import type { End, Group } from '../messages';
 import { Unresolved, leave } from '../parts/access';
+import { Button, RemoveButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectIfAsked, EffectOf } from '../parts/effect';
 import { NamesField, TextField, refuseChanged, refuseKnown } from '../parts/fields';
-import { Icon } from '../parts/icon';
-import { Expires, Name, Principal, PrincipalEntry, Resource } from '../parts/names';
-import { ScopeCell, ScopeField, ScopeFilter, useScopeField, useScopeFilter } from '../parts/scoped';
+import { Head, Table } from '../parts/layout';
+import { BoldName, Expires, Name, Principal, PrincipalEntry, Resource, withNames } from '../parts/names';
+import { ScopeField, ScopeFilter, scopeColumn, useScopeField, useScopeFilter } from '../parts/scoped';
 import { Empty, Paged, Shown } from '../parts/states';
 import { UntilField } from '../parts/until';
 import { listOf, providerOf, usePages, useRead } from '../reading';
 import { fullName, isInReach, localName, scopeIn } from '../scopes';
 import { useAddress, useSession } from '../session';
-
-const path = (name: string) => `/access-service/v1/groups/${segment(name)}`;
 
 export function GroupsView() {
   const { api, project, tenants, can } = useSession();
@@ -24,22 +23,14 @@ export function GroupsView() {
   const unscoped = listOf<Group>(api, '/access-service/v1/groups', 'groups', { project_name: project, limit: 100 });
   const { scope, read } = useScopeFilter('groups', tenants.length === 0 && unscoped, { limit: 100 });
   const groups = usePages(`groups ${scope}`, read);
-  const hasScopes = groups.data?.some((group) => group.scope);
   const create = can('group.update') && (
-    <button type="button" class="primary" onClick={() => setCreating(true)}>
-      <Icon of={Plus} />
-      New group
-    </button>
+    <Button label="New group" icon={Plus} class="primary" onClick={() => setCreating(true)} />
   );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Groups</h1>
-          <p class="muted">Members of a group inherit all of its grants.</p>
-        </div>
-        <div class="buttons">{create}</div>
-      </header>
+      <Head title="Groups" hint="Members of a group inherit all of its grants.">
+        {create}
+      </Head>
       <div class="filters">
         <ScopeFilter />
       </div>
@@ -57,29 +48,16 @@ export function GroupsView() {
         }
       >
         {(items) => (
-          <table>
-            <caption class="hidden">Groups</caption>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                {hasScopes && <th scope="col">Scope</th>}
-                <th scope="col">Description</th>
-              </tr>
-            </thead>
-            <tbody>
-              {items.map((group) => (
-                <tr key={group.name}>
-                  <th scope="row">
-                    <PrincipalEntry id={group.name} />
-                  </th>
-                  {hasScopes && <ScopeCell scope={group.scope} />}
-                  <td data-label="Description">
-                    <bdi>{group.description}</bdi>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
+          <Table
+            caption="Groups"
+            rows={items}
+            keyOf={(group) => group.name}
+            columns={{
+              Name: (group) => <PrincipalEntry id={group.name} />,
+              Scope: scopeColumn(items),
+              Description: (group) => <bdi>{group.description}</bdi>,
+            }}
+          />
         )}
       </Paged>
       {isCreating && <EditGroup onClose={() => setCreating(false)} />}
@@ -105,7 +83,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
         const whole = fullName(local, scope);
         if (began) {
           const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
-          refuseChanged(api, began, (await api.get<{ group: Group }>(path(began.name), fresh)).group);
+          refuseChanged(api, began, (await api.get<{ group: Group }>(groupPath(began.name), fresh)).group);
         } else await refuseKnown(api, project, 'groups', whole);
         const changes: object[] = [
           scope
@@ -114,11 +92,7 @@ function EditGroup({ group, onClose }: { group?: Group; onClose: () => void }) {
         ];
         if (members.length > 0) changes.push({ add_members: { name: whole, members } });
         await api.write('POST', '/changes-service/v1/changes', { project_name: project, changes }, motive);
-        announce(
-          <>
-            Saved <Name>{whole}</Name>.
-          </>,
-        );
+        announce(withNames`Saved ${whole}.`);
         go('principal', { id: whole });
       }}
     >
@@ -149,7 +123,7 @@ export function GroupParts({ name }: { name: string }) {
     if (isHidden) return { provider: undefined, known: undefined };
     // Grants can name groups that only an identity provider knows.
     const read = api
-      .get<{ group: Group }>(path(name), { project_name: project }, signal)
+      .get<{ group: Group }>(groupPath(name), { project_name: project }, signal)
       .catch(unless('GROUP_NOT_FOUND'));
     const [provider, answer] = await Promise.all([providerOf(me, name), read]);
     return { provider, known: answer?.group };
@@ -185,7 +159,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
   const close = () => setDialog(undefined);
   const members = usePages(
     `members ${name}`,
-    listOf<End & { principal_id: string }>(api, `${path(name)}/members`, 'members', {
+    listOf<End & { principal_id: string }>(api, `${groupPath(name)}/members`, 'members', {
       project_name: project,
       limit: 100,
     }),
@@ -214,22 +188,16 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
         </div>
         {mayChange && (
           <div class="buttons">
-            <button
-              type="button"
+            <Button
+              label="Add members"
               onClick={() => {
                 setAdded([]);
                 setUntil('');
                 setDialog('add');
               }}
-            >
-              Add members
-            </button>
-            <button type="button" onClick={() => setDialog('describe')}>
-              Edit group
-            </button>
-            <button type="button" class="danger" onClick={() => setDialog('delete')}>
-              Delete group
-            </button>
+            />
+            <Button label="Edit group" onClick={() => setDialog('describe')} />
+            <Button label="Delete group" class="danger" onClick={() => setDialog('delete')} />
           </div>
         )}
       </div>
@@ -247,16 +215,7 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
               <li key={member}>
                 <Principal id={member} />
                 <Expires at={until} />
-                {mayChange && (
-                  <button
-                    type="button"
-                    class="quiet"
-                    aria-label={`Remove ${member}`}
-                    onClick={() => setDialog({ remove: member })}
-                  >
-                    <Icon of={X} />
-                  </button>
-                )}
+                {mayChange && <RemoveButton name={member} onClick={() => setDialog({ remove: member })} />}
               </li>
             ))}
           </ul>
@@ -265,22 +224,14 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
       {dialog === 'describe' && <EditGroup group={group} onClose={close} />}
       {dialog === 'add' && (
         <ChangeDialog
-          title={
-            <>
-              Add members to <Name>{name}</Name>
-            </>
-          }
+          title={withNames`Add members to ${name}`}
           action="Add"
           onClose={close}
           run={async (motive) => {
             if (added.length === 0) throw new Error('Enter at least one member.');
             const values = { project_name: project, members: added, ...(until && { until }) };
-            await api.write('POST', `${path(name)}/members`, values, motive);
-            announce(
-              <>
-                Added members to <Name>{name}</Name>.
-              </>,
-            );
+            await api.write('POST', `${groupPath(name)}/members`, values, motive);
+            announce(withNames`Added members to ${name}.`);
           }}
         >
           <NamesField
@@ -297,31 +248,19 @@ function Members({ name, group, provider }: { name: string; group: Group; provid
       )}
       {dialog === 'delete' && (
         <ChangeDialog
-          title={
-            <>
-              Delete <Name>{name}</Name>
-            </>
-          }
+          title={withNames`Delete ${name}`}
           action="Delete"
           isDangerous
           onClose={close}
           run={async (motive) => {
-            await api.write('DELETE', path(name), { project_name: project }, motive);
-            announce(
-              <>
-                Deleted <Name>{name}</Name>.
-              </>,
-            );
+            await api.write('DELETE', groupPath(name), { project_name: project }, motive);
+            announce(withNames`Deleted ${name}.`);
             go('groups');
           }}
         >
           <p>
-            This deletes{' '}
-            <b>
-              <Name>{name}</Name>
-            </b>{' '}
-            and its grants, so its members lose the access that it gave them. You can undo this from the history, unless
-            the group has more than about 50,000 members and grants.
+            This deletes <BoldName name={name} /> and its grants, so its members lose the access that it gave them. You
+            can undo this from the history, unless the group has more than about 50,000 members and grants.
           </p>
           <EffectOf changes={[{ delete_group: { name } }]} />
         </ChangeDialog>
@@ -341,11 +280,7 @@ export function RemoveMember({ group, member, onClose }: { group: string; member
       onClose={onClose}
       run={async (motive) => {
         await leave(api, project, member, group, motive);
-        announce(
-          <>
-            Removed <Name>{member}</Name> from <Name>{group}</Name>.
-          </>,
-        );
+        announce(withNames`Removed ${member} from ${group}.`);
       }}
     >
       <p>

@@ -3,8 +3,10 @@ import { History } from 'lucide';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Values } from '../api';
 import type { Event } from '../messages';
+import { Button } from '../parts/buttons';
 import { Events } from '../parts/events';
 import { Checkbox, LookAlikes, NameField, Resembles, TextField } from '../parts/fields';
+import { Head } from '../parts/layout';
 import { Link, Name } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { useDebounced, usePages } from '../reading';
@@ -52,7 +54,7 @@ export function useEvents(asked: Values) {
 export function HistoryView() {
   const { me, project, can } = useSession();
   const seesWho = can('audit.get');
-  const { query, set } = useAddress();
+  const { query, set, field } = useAddress();
   const later = useDebounced(JSON.stringify(filters.map((name) => query[name] ?? '')));
   const [principal, uri, permission, role, key, since, until] = JSON.parse(later) as string[];
   const at = (day?: string) => day && `${day}T00:00:00Z`;
@@ -84,39 +86,24 @@ export function HistoryView() {
     scrollTo(0, 0);
   }, [undos]);
   const isFiltered = filters.some((name) => query[name]);
+  const purpose = seesWho
+    ? 'An audit log of who changed what, and why.'
+    : 'A log of all changes. Seeing who made them requires the auditor or owner role.';
+  const linkTo = (filter: string) => (name: string) => (
+    <Link to="history" with={{ ...query, [filter]: name }}>
+      <Name>{name}</Name>
+    </Link>
+  );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>History</h1>
-          <p class="muted">
-            {seesWho
-              ? 'An audit log of who changed what, and why.'
-              : 'A log of all changes. Seeing who made them requires the auditor or owner role.'}{' '}
-            New changes appear automatically.
-          </p>
-        </div>
-        {seesWho && key && can('principal.assignment.delete') && (
-          <div class="buttons">
-            <button type="button" onClick={() => setUndone('by key')}>
-              Undo changes by this key
-            </button>
-          </div>
-        )}
-      </header>
+      <Head title="History" hint={`${purpose} New changes appear automatically.`}>
+        {seesWho && key && can('principal.assignment.delete') ? (
+          <Button label="Undo changes by this key" onClick={() => setUndone('by key')} />
+        ) : undefined}
+      </Head>
       <div class="filters">
-        <NameField
-          label="Principal"
-          kinds={['principals', 'groups']}
-          value={query.principal ?? ''}
-          onInput={(value) => set({ principal: value })}
-        />
-        <NameField
-          label="Resource"
-          kinds={['resource_uris']}
-          value={query.uri ?? ''}
-          onInput={(value) => set({ uri: value })}
-        />
+        <NameField label="Principal" kinds={['principals', 'groups']} {...field('principal')} />
+        <NameField label="Resource" kinds={['resource_uris']} {...field('uri')} />
         {me.project_name === 'remit' && (
           <Checkbox
             label="Include other projects, API keys and providers"
@@ -126,46 +113,15 @@ export function HistoryView() {
         )}
         <details class="filters" open={isRare}>
           <summary>More filters</summary>
-          <NameField
-            label="Role"
-            kinds={['roles']}
-            value={query.role ?? ''}
-            onInput={(value) => set({ role: value })}
-          />
-          <NameField
-            label="Permission"
-            kinds={['permissions']}
-            value={query.permission ?? ''}
-            onInput={(value) => set({ permission: value })}
-          />
-          {seesWho && (
-            <TextField label="Changed by API key" value={query.key ?? ''} onInput={(value) => set({ key: value })} />
-          )}
-          <DayField label="From (UTC)" value={query.since ?? ''} onInput={(value) => set({ since: value })} />
-          <DayField label="Before (UTC)" value={query.until ?? ''} onInput={(value) => set({ until: value })} />
+          <NameField label="Role" kinds={['roles']} {...field('role')} />
+          <NameField label="Permission" kinds={['permissions']} {...field('permission')} />
+          {seesWho && <TextField label="Changed by API key" {...field('key')} />}
+          <DayField label="From (UTC)" {...field('since')} />
+          <DayField label="Before (UTC)" {...field('until')} />
         </details>
       </div>
-      {principal && (
-        <Resembles
-          kinds={['principals', 'groups']}
-          name={principal}
-          link={(name) => (
-            <Link to="history" with={{ ...query, principal: name }}>
-              <Name>{name}</Name>
-            </Link>
-          )}
-        />
-      )}
-      {uri && (
-        <LookAlikes
-          uri={uri}
-          link={(name) => (
-            <Link to="history" with={{ ...query, uri: name }}>
-              <Name>{name}</Name>
-            </Link>
-          )}
-        />
-      )}
+      {principal && <Resembles kinds={['principals', 'groups']} name={principal} link={linkTo('principal')} />}
+      {uri && <LookAlikes uri={uri} link={linkTo('uri')} />}
       <Paged
         pages={events}
         empty={<Empty icon={History} title={isFiltered ? 'No changes match these filters' : 'No changes yet'} />}
@@ -175,15 +131,13 @@ export function HistoryView() {
             events={items}
             action={(event, what) =>
               canUndo(event, project, can) && (
-                <button
-                  type="button"
+                <Button
+                  label="Undo"
                   class="quiet"
                   id={`${what}-undo`}
                   aria-labelledby={`${what}-undo ${what}`}
                   onClick={() => setUndone(event)}
-                >
-                  Undo
-                </button>
+                />
               )
             }
           />

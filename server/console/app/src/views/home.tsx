@@ -1,10 +1,12 @@
 // The first page: the questions that people come with, and how things stand.
 import { useState } from 'preact/hooks';
 import type { Event as Happened } from '../messages';
+import { Button } from '../parts/buttons';
 import { Events } from '../parts/events';
-import { NameField } from '../parts/fields';
+import { NameField, ResourceField } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
-import { Link, Name, Names } from '../parts/names';
+import { Head } from '../parts/layout';
+import { Link, Names, withNames } from '../parts/names';
 import { Loading } from '../parts/states';
 import { chained, listOf, some, useRead, type ReadPage } from '../reading';
 import { scopedList } from '../scopes';
@@ -34,14 +36,7 @@ export function HomeView() {
   if (!steps.data) return <Loading />;
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Overview</h1>
-          <p class="muted">
-            Project <Name>{project}</Name>
-          </p>
-        </div>
-      </header>
+      <Head title="Overview" hint={withNames`Project ${project}`} />
       {steps.data.every(Boolean) || !can('permission.create') ? (
         <>
           <Questions />
@@ -65,14 +60,7 @@ function Questions() {
   return (
     <div class="thirds questions">
       <form class="card" onSubmit={ask('resource', { uri })}>
-        <NameField
-          label="Who can access a resource?"
-          kinds={['resource_uris']}
-          required
-          value={uri}
-          onInput={setUri}
-          placeholder="/payroll"
-        />
+        <ResourceField label="Who can access a resource?" value={uri} onInput={setUri} placeholder="/payroll" />
         <button type="submit">Show</button>
       </form>
       <form class="card" onSubmit={ask('principal', { id: principal })}>
@@ -169,14 +157,12 @@ function FirstSteps({ done }: { done: boolean[] }) {
               <p>{why}</p>
             </div>
             {!done[i] && (
-              <button
-                type="button"
+              <Button
+                label={action}
                 class={i === next ? 'primary' : ''}
                 disabled={i !== next}
                 onClick={() => setDialog(i)}
-              >
-                {action}
-              </button>
+              />
             )}
           </li>
         ))}

@@ -4,15 +4,17 @@ import type { ComponentChildren } from 'preact';
 import { useRef, useState } from 'preact/hooks';
 import type { Api } from '../api';
 import type { ApiKey, Identity } from '../messages';
-import { storedGrants } from '../parts/closed';
+import { assign } from '../parts/access';
+import { Button, RowButton } from '../parts/buttons';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { Choice, NameField, TextField } from '../parts/fields';
-import { Entity, Icon } from '../parts/icon';
-import { keysPath } from '../parts/keys';
-import { Expires, Name, Principal, Time } from '../parts/names';
+import { Entity } from '../parts/icon';
+import { keysPath, readAdmins } from '../parts/keys';
+import { Head, Table } from '../parts/layout';
+import { BoldName, Expires, Name, Principal, Time, withNames } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { UntilField } from '../parts/until';
-import { listOf, readAll, usePages, useRead } from '../reading';
+import { listOf, usePages, useRead } from '../reading';
 import { useSession } from '../session';
 
 /** Reviewers have to see who gave an access, and take it away. */
@@ -31,12 +33,10 @@ export function KeysView() {
   const { me, project } = useSession();
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>API keys</h1>
-          <p class="muted">Create one key for each application, and for each person who does not use single sign-on.</p>
-        </div>
-      </header>
+      <Head
+        title="API keys"
+        hint="Create one key for each application, and for each person who does not use single sign-on."
+      />
       <Keys project={project} title={`Project keys (${project})`} />
       {me.project_name === 'remit' && <Keys project="remit" title="Organisation keys" />}
     </>
@@ -50,10 +50,7 @@ function Keys({ project, title }: { project: string; title: string }) {
   const keys = usePages(`keys ${project}`, listOf<ApiKey>(api, path, 'api_keys', { project_name: project }));
   const roles = useRead('roles of keys', () => readRoles(api, me));
   const create = can('apiKeys.create') && (
-    <button type="button" onClick={() => setDialog('create')}>
-      <Icon of={Plus} />
-      New API key
-    </button>
+    <Button label="New API key" icon={Plus} onClick={() => setDialog('create')} />
   );
   const close = () => setDialog(undefined);
   return (
@@ -64,68 +61,46 @@ function Keys({ project, title }: { project: string; title: string }) {
       </div>
       <Paged pages={keys} empty={<Empty title="No API keys yet" icon={KeyRound} />}>
         {(items) => (
-          <table class="keys">
-            <caption class="hidden">{title}</caption>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                {me.project_name === 'remit' && <th scope="col">Admin role</th>}
-                <th scope="col">Created</th>
-                <th scope="col">Status</th>
-                <th scope="col">
-                  <span class="hidden">Actions</span>
-                </th>
-              </tr>
-            </thead>
-            <tbody>
-              {items.map((key) => (
-                <tr key={key.id} class={key.invalidated ? 'gone' : ''}>
-                  <th scope="row">
-                    <Entity icon={KeyRound}>
-                      <span>
-                        <Name title={key.id}>{key.name}</Name> {key.operator && <span class="tag">cluster key</span>}{' '}
-                        {key.id === me.api_key.id && <span class="tag">this session</span>}
-                        {key.actor_id && (
-                          <small>
-                            Bound to <Principal id={key.actor_id} />
-                          </small>
-                        )}
-                      </span>
-                    </Entity>
-                  </th>
-                  {me.project_name === 'remit' && (
-                    <td data-label="Admin role">
-                      {roles.data ? (roles.data.get(key.id)?.join(', ') ?? 'None (checks only)') : '…'}
-                    </td>
-                  )}
-                  <td data-label="Created">
-                    <Time at={key.created_at} />
-                  </td>
-                  <td data-label="Status">
-                    {key.invalidated ? (
-                      <span class="tag">invalidated</span>
-                    ) : (
-                      <>
-                        <span class="tag good">active</span> <Expires at={key.until} />
-                      </>
+          <Table
+            class="keys"
+            caption={title}
+            rows={items}
+            keyOf={(key) => key.id}
+            classOf={(key) => (key.invalidated ? 'gone' : '')}
+            columns={{
+              Name: (key) => (
+                <Entity icon={KeyRound}>
+                  <span>
+                    <Name title={key.id}>{key.name}</Name> {key.operator && <span class="tag">cluster key</span>}{' '}
+                    {key.id === me.api_key.id && <span class="tag">this session</span>}
+                    {key.actor_id && (
+                      <small>
+                        Bound to <Principal id={key.actor_id} />
+                      </small>
                     )}
-                  </td>
-                  <td class="actions">
-                    {can('apiKeys.invalidate') && !key.invalidated && (
-                      <button
-                        type="button"
-                        class="quiet"
-                        aria-label={`Invalidate ${key.name}`}
-                        onClick={() => setDialog({ invalidate: key })}
-                      >
-                        Invalidate
-                      </button>
-                    )}
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
+                  </span>
+                </Entity>
+              ),
+              'Admin role':
+                me.project_name === 'remit' &&
+                ((key) => (roles.data ? (roles.data.get(key.id)?.join(', ') ?? 'None (checks only)') : '…')),
+              Created: (key) => <Time at={key.created_at} />,
+              Status: (key) =>
+                key.invalidated ? (
+                  <span class="tag">invalidated</span>
+                ) : (
+                  <>
+                    <span class="tag good">active</span> <Expires at={key.until} />
+                  </>
+                ),
+            }}
+            actions={(key) =>
+              can('apiKeys.invalidate') &&
+              !key.invalidated && (
+                <RowButton label="Invalidate" about={key.name} onClick={() => setDialog({ invalidate: key })} />
+              )
+            }
+          />
         )}
       </Paged>
       {dialog === 'create' && <CreateKey project={project} onClose={(created) => setDialog(created && { created })} />}
@@ -154,38 +129,22 @@ export function InvalidateKey({ project, id, name, onClose }: InvalidateProps) {
       onClose={onClose}
       run={async (motive) => {
         await api.write('DELETE', `${keysPath(me.organisation.id)}/${id}`, { project_name: project }, motive);
-        announce(
-          <>
-            Invalidated <Name>{name}</Name>.
-          </>,
-        );
+        announce(withNames`Invalidated ${name}.`);
       }}
     >
       <p>
-        Requests that use{' '}
-        <b>
-          <Name>{name}</Name>
-        </b>{' '}
-        will be rejected. This cannot be undone.
+        Requests that use <BoldName name={name} /> will be rejected. This cannot be undone.
       </p>
     </ChangeDialog>
   );
 }
 
-/** readRoles returns the admin roles of keys by id. They are granted in the administration, which has the same calls. */
+/** readRoles returns the admin roles of keys by id. */
 async function readRoles(api: Api, me: Identity): Promise<Map<string, string[]>> {
   const roles = new Map<string, string[]>();
   if (me.project_name !== 'remit') return roles;
   for (const role of ['owner', 'editor', 'auditor', 'viewer']) {
-    const asked = {
-      project_name: 'remit',
-      role,
-      resource_uri: `/organisation/${me.organisation.id}`,
-      include_below: true,
-      limit: 1000,
-    };
-    const { all } = await readAll(storedGrants(api, 'holders', asked), 10_000);
-    for (const holder of all) {
+    for (const holder of await readAdmins(api, me, { role })) {
       const id = holder.principal_id.replace(/^key:/, '');
       const text = holder.stopped ? `${role} (stopped)` : role;
       if (!roles.get(id)?.includes(text)) roles.set(id, [...(roles.get(id) ?? []), text]);
@@ -222,19 +181,12 @@ function CreateKey({ project, onClose }: { project: string; onClose: (created?: 
           )
         ).api_key;
         // Each further role is a grant in the administration.
-        for (const one of more) {
-          await api.write(
-            'POST',
-            '/permissions-service/v1/permissions/assign',
-            {
-              project_name: 'remit',
-              user_id: `key:${created.current.id}`,
-              resource_uri: `/organisation/${me.organisation.id}`,
-              roles: [one],
-            },
-            motive,
-          );
-        }
+        const grant = {
+          project_name: 'remit',
+          user_id: `key:${created.current.id}`,
+          resource_uri: `/organisation/${me.organisation.id}`,
+        };
+        for (const one of more) await assign(api, { ...grant, roles: [one] }, motive);
       }}
     >
       <TextField
@@ -278,15 +230,7 @@ interface SecretProps {
 export function Secret({ created, onClose, children }: SecretProps) {
   const [isCopied, setCopied] = useState(false);
   return (
-    <Dialog
-      title={
-        <>
-          API key for <Name>{created.name}</Name>
-        </>
-      }
-      onClose={onClose}
-      isLasting
-    >
+    <Dialog title={withNames`API key for ${created.name}`} onClose={onClose} isLasting>
       <p>Copy the key now. It will not be shown again.</p>
       <pre class="secret">
         <code>{created.key}</code>
@@ -295,19 +239,15 @@ export function Secret({ created, onClose, children }: SecretProps) {
       <footer>
         {/* Browsers have no clipboard for pages without TLS, except on this machine. */}
         {'clipboard' in navigator && (
-          <button
-            type="button"
+          <Button
+            label={isCopied ? 'Copied' : 'Copy'}
             onClick={async () => {
               await navigator.clipboard.writeText(created.key);
               setCopied(true);
             }}
-          >
-            {isCopied ? 'Copied' : 'Copy'}
-          </button>
+          />
         )}
-        <button type="button" class="primary" onClick={onClose}>
-          Done
-        </button>
+        <Button label="Done" class="primary" onClick={onClose} />
       </footer>
     </Dialog>
   );

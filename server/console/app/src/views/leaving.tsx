@@ -7,7 +7,7 @@ import { Given } from '../parts/access';
 import { storedGrants } from '../parts/closed';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { LookAlikes, NameField, Resembles } from '../parts/fields';
+import { LookAlikes, NameField, Resembles, ResourceField } from '../parts/fields';
 import { Chain } from '../parts/links';
 import { Name, NamedResource, Names, Unlinking } from '../parts/names';
 import { Paged } from '../parts/states';
@@ -69,14 +69,7 @@ export function RemoveFromResource({ principal = '', resource = '', onClose }: P
       </p>
       <NameField label="Principal" kinds={['principals']} required value={who} onInput={setWho} />
       <Resembles kinds={['principals']} name={who} />
-      <NameField
-        label="Resource"
-        kinds={['resource_uris']}
-        required
-        value={uri}
-        onInput={setUri}
-        hint="For example, /ws/1"
-      />
+      <ResourceField label="Resource" value={uri} onInput={setUri} hint="For example, /ws/1" />
       <LookAlikes uri={uri} />
       {typedWho && isLinkable(typedUri) && <Remaining principal={typedWho} uri={typedUri} />}
       {who && uri && <EffectOf changes={[change]} />}

@@ -1,9 +1,11 @@
 // How much the organisation may have, and how often its keys may call.
 import { useState } from 'preact/hooks';
 import type { Amounts, RateLimits } from '../messages';
+import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { TextField } from '../parts/fields';
-import { Name } from '../parts/names';
+import { Head } from '../parts/layout';
+import { withNames } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
@@ -59,20 +61,14 @@ function Limits() {
   const shown = (field: keyof Amounts, value: string) => (field === 'bytes' ? bytes(value) : number(value));
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Limits</h1>
-          <p class="muted">
-            Quotas and rate limits of organisation <Name>{me.organisation.name || me.organisation.id}</Name>
-          </p>
-        </div>
-      </header>
+      <Head
+        title="Limits"
+        hint={withNames`Quotas and rate limits of organisation ${me.organisation.name || me.organisation.id}`}
+      />
       <section aria-labelledby="quotas">
         <div class="head">
           <h2 id="quotas">Quotas</h2>
-          <button type="button" onClick={() => setDialog('quotas')}>
-            Edit quotas
-          </button>
+          <Button label="Edit quotas" onClick={() => setDialog('quotas')} />
         </div>
         <Shown reading={amounts}>
           {({ quotas: allowed, usage }) => (
@@ -96,9 +92,7 @@ function Limits() {
       <section aria-labelledby="rates">
         <div class="head">
           <h2 id="rates">Rate limits per API key</h2>
-          <button type="button" onClick={() => setDialog('rates')}>
-            Edit rate limits
-          </button>
+          <Button label="Edit rate limits" onClick={() => setDialog('rates')} />
         </div>
         <Shown reading={limits}>
           {({ applied }) => (

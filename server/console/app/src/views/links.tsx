@@ -2,9 +2,10 @@
 import { useState } from 'preact/hooks';
 import { Problem } from '../api';
 import type { ResourceLink } from '../messages';
+import { RowButton } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { LookAlikes, NameField } from '../parts/fields';
+import { LookAlikes, ResourceField } from '../parts/fields';
 import { Name, NamedResource, ResourceEntry, Unlinking } from '../parts/names';
 import { Paged } from '../parts/states';
 import { apply } from '../parts/taking';
@@ -24,22 +25,13 @@ export function Links({ uri, parents, isClosed }: { uri: string; parents: string
   const list = (links: ResourceLink[], end: keyof ResourceLink) => (
     <ul class="links">
       {links.map((link) => {
-        const button = (verb: string, choose: typeof setMoved) => (
-          <button
-            type="button"
-            class="quiet"
-            aria-label={`${verb} ${inText(link.resource_uri)} from ${inText(link.parent_uri)}`}
-            onClick={() => choose(link)}
-          >
-            {verb}
-          </button>
-        );
+        const about = `${inText(link.resource_uri)} from ${inText(link.parent_uri)}`;
         const mayLink = can('principal.assignment.create') && isInReach(tenants, link.resource_uri);
         return (
           <li key={link[end]}>
             <ResourceEntry uri={link[end]} />
-            {mayUnlink && mayLink && button('Move', setMoved)}
-            {mayUnlink && button('Unlink', setUnlinked)}
+            {mayUnlink && mayLink && <RowButton label="Move" about={about} onClick={() => setMoved(link)} />}
+            {mayUnlink && <RowButton label="Unlink" about={about} onClick={() => setUnlinked(link)} />}
           </li>
         );
       })}
@@ -116,10 +108,8 @@ export function LinkResource({ uri, from, onClose }: { uri: string; from?: strin
           . Its path and its own grants do not change. You can undo this from the history.
         </p>
         {resource?.closed && <Ineffective />}
-        <NameField
+        <ResourceField
           label="New parent"
-          kinds={['resource_uris']}
-          required
           value={parent}
           onInput={setParent}
           hint={isLinkable(typed) ? <NamedResource uri={typed} /> : 'Enter a path, or search by display name.'}

@@ -1,10 +1,11 @@
 // A resource is gone, or has another path: the grants on it and below it end, or go with it.
 import { useState } from 'preact/hooks';
-import { ChangeDialog } from '../parts/dialog';
+import { ChangeDialog, Preview } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
-import { LookAlikes, NameField } from '../parts/fields';
+import { LookAlikes, ResourceField } from '../parts/fields';
+import { List } from '../parts/layout';
 import { Edge } from '../parts/links';
-import { Name, Resource, Unlinking } from '../parts/names';
+import { Name, Resource } from '../parts/names';
 import { ScopedNames, countOfScoped, useScopedIn } from '../parts/scoped';
 import { Failure } from '../parts/states';
 import { makeWhole } from '../parts/taking';
@@ -49,11 +50,9 @@ export function RemoveGrants({ uri, onClose }: Props) {
       </p>
       {!!scoped.data?.length && <p class="warning">This also deletes {countOfScoped(scoped.data)}:</p>}
       {!!scoped.data?.length && (
-        <section class="preview" aria-label="Roles and groups to delete" tabIndex={0}>
-          <Unlinking>
-            <ScopedNames uri={uri} all={scoped.data} />
-          </Unlinking>
-        </section>
+        <Preview label="Roles and groups to delete">
+          <ScopedNames uri={uri} all={scoped.data} />
+        </Preview>
       )}
       {scoped.error && <Failure error={scoped.error} reload={scoped.reload} />}
       <RemovedLinks uri={uri} />
@@ -84,17 +83,9 @@ function RemovedLinks({ uri }: { uri: string }) {
         {count(links.size, 'link')}. Linked children elsewhere lose the access that they inherit from here, and keep
         their own grants.
       </p>
-      <section class="preview" aria-label="Links to remove" tabIndex={0}>
-        <Unlinking>
-          <ul class="plain">
-            {[...links].map(([key, link]) => (
-              <li key={key}>
-                <Edge link={link} />
-              </li>
-            ))}
-          </ul>
-        </Unlinking>
-      </section>
+      <Preview label="Links to remove">
+        <List class="plain" all={[...links.keys()]} as={(key) => <Edge link={links.get(key)!} />} />
+      </Preview>
     </>
   );
 }
@@ -123,14 +114,7 @@ export function MoveGrants({ uri, onClose }: Props) {
         This moves every grant on <Resource uri={uri} /> and below it to a new path. Existing grants on the new path are
         kept.
       </p>
-      <NameField
-        label="New path"
-        kinds={['resource_uris']}
-        required
-        value={to}
-        onInput={setTo}
-        hint="For example, /archive/456"
-      />
+      <ResourceField label="New path" value={to} onInput={setTo} hint="For example, /archive/456" />
       {to && <LookAlikes uri={to} />}
       {to && <EffectOf changes={[change]} />}
     </ChangeDialog>

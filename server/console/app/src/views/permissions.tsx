@@ -1,27 +1,23 @@
 // Permissions: the single actions that can be allowed.
 import { LockKeyhole, Plus, SearchX } from 'lucide';
 import { useState } from 'preact/hooks';
-import { segment } from '../api';
+import { permissionPath } from '../api';
 import type { Permission } from '../messages';
-import { AccessTable } from '../parts/access';
-import { LeftOut, useHolders } from '../parts/closed';
+import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { Checkbox, Filter, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
-import { Entity, Icon } from '../parts/icon';
-import { Redacted } from '../parts/links';
-import { Link, Name, PermissionName } from '../parts/names';
-import { DeleteRecord, GrantCount } from '../parts/records';
+import { Entity } from '../parts/icon';
+import { Fact, Head, Table } from '../parts/layout';
+import { Link, Name, PermissionName, withNames } from '../parts/names';
+import { DeleteRecord, GrantCount, HistoryLink, RecordHolders } from '../parts/records';
 import { Empty, Paged, Shown } from '../parts/states';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
 import { startOf } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { inText } from '../words';
-
-const permissionPath = (name: string) => `/permissions-service/v1/permissions/${segment(name)}`;
 
 export function PermissionsView() {
   const { api, project, tenants, can } = useSession();
-  const { query, set } = useAddress();
+  const { query, field } = useAddress();
   const search = useDebounced((query.search ?? '').trim());
   const [isCreating, setCreating] = useState(false);
   const permissions = usePages(
@@ -33,22 +29,15 @@ export function PermissionsView() {
     }),
   );
   const create = can('permission.create') && tenants.length === 0 && (
-    <button type="button" class="primary" onClick={() => setCreating(true)}>
-      <Icon of={Plus} />
-      New permission
-    </button>
+    <Button label="New permission" icon={Plus} class="primary" onClick={() => setCreating(true)} />
   );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Permissions</h1>
-          <p class="muted">A permission is an action that your applications check.</p>
-        </div>
-        <div class="buttons">{create}</div>
-      </header>
+      <Head title="Permissions" hint="A permission is an action that your applications check.">
+        {create}
+      </Head>
       <div class="filters">
-        <Filter value={query.search ?? ''} onInput={(text) => set({ search: text })} />
+        <Filter {...field('search')} />
       </div>
       <Paged
         pages={permissions}
@@ -66,31 +55,21 @@ export function PermissionsView() {
         }
       >
         {(items) => (
-          <table>
-            <caption class="hidden">Permissions</caption>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                <th scope="col">Description</th>
-              </tr>
-            </thead>
-            <tbody>
-              {items.map((one) => (
-                <tr key={one.id}>
-                  <th scope="row">
-                    <Entity icon={LockKeyhole}>
-                      <span>
-                        <PermissionName name={one.name} /> {one.sensitive && <span class="tag warn">sensitive</span>}
-                      </span>
-                    </Entity>
-                  </th>
-                  <td data-label="Description">
-                    <bdi>{one.description}</bdi>
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
+          <Table
+            caption="Permissions"
+            rows={items}
+            keyOf={(one) => one.id}
+            columns={{
+              Name: (one) => (
+                <Entity icon={LockKeyhole}>
+                  <span>
+                    <PermissionName name={one.name} /> {one.sensitive && <span class="tag warn">sensitive</span>}
+                  </span>
+                </Entity>
+              ),
+              Description: (one) => <bdi>{one.description}</bdi>,
+            }}
+          />
         )}
       </Paged>
       {isCreating && <EditPermission onClose={() => setCreating(false)} />}
@@ -111,29 +90,16 @@ export function EditPermission({ permission, onClose }: { permission?: Permissio
       action={permission ? 'Save' : 'Create'}
       onClose={onClose}
       run={async (motive) => {
+        const values = { project_name: project, description, sensitive };
         if (began) {
           const fresh = { project_name: project, consistency: 'FULLY_CONSISTENT' };
           refuseChanged(api, began, await api.get<Permission>(permissionPath(began.name), fresh));
-          await api.write(
-            'PUT',
-            permissionPath(began.name),
-            { project_name: project, new_name: name, description, sensitive },
-            motive,
-          );
+          await api.write('PUT', permissionPath(began.name), { ...values, new_name: name }, motive);
         } else {
           await refuseKnown(api, project, 'permissions', name);
-          await api.write(
-            'POST',
-            '/permissions-service/v1/permissions',
-            { project_name: project, name, description, sensitive },
-            motive,
-          );
+          await api.write('POST', '/permissions-service/v1/permissions', { ...values, name }, motive);
         }
-        announce(
-          <>
-            Saved <Name>{name}</Name>.
-          </>,
-        );
+        announce(withNames`Saved ${name}.`);
         if (permission && name !== permission.name) go('permission', { name });
       }}
     >
@@ -168,49 +134,30 @@ export function PermissionView() {
     <Shown reading={permission}>
       {(one) => (
         <>
-          <header class="head">
-            <div>
-              <p class="trail">
-                <Link to="permissions">Permissions</Link>
-              </p>
-              <h1>
+          <Head
+            trail={<Link to="permissions">Permissions</Link>}
+            title={
+              <>
                 <Name>{one.name}</Name> {one.sensitive && <span class="tag warn">sensitive</span>}
-              </h1>
-              {one.description && (
-                <p class="muted">
-                  <bdi>{one.description}</bdi>
-                </p>
-              )}
-            </div>
-            <div class="buttons">
-              <Link to="resource" with={{ uri: startOf(tenants), permission: one.name, below: 'true' }} class="button">
-                View effective access
-              </Link>
-              {can('permission.update') && tenants.length === 0 && (
-                <button type="button" onClick={() => setDialog('edit')}>
-                  Edit
-                </button>
-              )}
-              {can('permission.delete') && tenants.length === 0 && (
-                <button type="button" class="danger" onClick={() => setDialog('delete')}>
-                  Delete
-                </button>
-              )}
-            </div>
-          </header>
+              </>
+            }
+            hint={one.description && <bdi>{one.description}</bdi>}
+          >
+            <Link to="resource" with={{ uri: startOf(tenants), permission: one.name, below: 'true' }} class="button">
+              View effective access
+            </Link>
+            {can('permission.update') && tenants.length === 0 && (
+              <Button label="Edit" onClick={() => setDialog('edit')} />
+            )}
+            {can('permission.delete') && tenants.length === 0 && (
+              <Button label="Delete" class="danger" onClick={() => setDialog('delete')} />
+            )}
+          </Head>
           <dl class="facts">
-            <dt>Used in</dt>
-            <dd>
-              <GrantCount path={permissionPath(one.id)} />
-            </dd>
-            <dt>History</dt>
-            <dd>
-              <Link to="history" with={{ permission: one.id }}>
-                View changes and grants
-              </Link>
-            </dd>
+            <Fact label="Used in" value={<GrantCount path={permissionPath(one.id)} />} />
+            <Fact label="History" value={<HistoryLink of={{ permission: one.id }} />} />
           </dl>
-          <Holders permission={one.name} />
+          <RecordHolders kind="permission" record={one} />
           {dialog === 'edit' && <EditPermission permission={one} onClose={() => setDialog(undefined)} />}
           {dialog === 'delete' && (
             <DeleteRecord
@@ -227,36 +174,5 @@ export function PermissionView() {
         </>
       )}
     </Shown>
-  );
-}
-
-function Holders({ permission }: { permission: string }) {
-  const { project, tenants } = useSession();
-  const asked = {
-    project_name: project,
-    permission,
-    resource_uri: startOf(tenants),
-    include_below: true,
-    stored: true,
-  };
-  const { pages, closed, isRedacted } = useHolders(`with permission ${permission}`, 'holders', asked);
-  return (
-    <section aria-labelledby="holders">
-      <h2 id="holders">Principals with this permission</h2>
-      {isRedacted && <Redacted />}
-      <Paged pages={pages} empty={<Empty title="This permission is not granted to anyone" />}>
-        {(items) => (
-          <>
-            <LeftOut {...closed} />
-            <AccessTable
-              holders={items}
-              of="principals"
-              uri=""
-              caption={`Who has the permission ${inText(permission)}`}
-            />
-          </>
-        )}
-      </Paged>
-    </section>
   );
 }

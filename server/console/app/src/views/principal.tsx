@@ -1,14 +1,14 @@
 // What a principal has, everywhere and why.
 import { History, Plus } from 'lucide';
 import { useState } from 'preact/hooks';
-import { AccessTable } from '../parts/access';
-import { LeftOut, storedGrants, useHolders } from '../parts/closed';
+import { Button } from '../parts/buttons';
+import { storedGrants, useHolders } from '../parts/closed';
 import { Checkbox, Choice, Resembles } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
+import { Holders } from '../parts/holders';
 import { Icon } from '../parts/icon';
-import { Redacted } from '../parts/links';
-import { Expires, Link, Listed, Name, Principal, Resource } from '../parts/names';
-import { Empty, Paged } from '../parts/states';
+import { Expires, Link, Listed, Name, Principal, Resource, withNames } from '../parts/names';
+import { Empty } from '../parts/states';
 import { providerOf, readGroups, some, useRead } from '../reading';
 import { isWithin, scopeIn } from '../scopes';
 import { useAddress, useKept, useSession } from '../session';
@@ -27,11 +27,12 @@ export function PrincipalView() {
   // A caller that is confined sees the principal within one of its tenants.
   const tenant = tenants.find((uri) => isWithin(query.tenant ?? scope ?? '', uri)) ?? tenants[0];
   const [dialog, setDialog] = useState<'grant' | 'remove' | 'leave'>();
+  const close = () => setDialog(undefined);
   const [proof, setProof] = useKept<Proof | undefined>(`proof ${id}`, undefined);
   // Stored grants are listed where they are stored. Effective access also has each resource that inherits them through links.
   const stored = !query.effective;
   const asked = { project_name: project, principal_id: id, below: tenant, include_sources: true, stored };
-  const { pages: access, closed, isRedacted } = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
+  const access = useHolders(`access ${stored} ${id}\n${tenant}`, 'resources', asked);
   const groups = useRead(`groups of ${id}\n${tenant}`, () => readGroups(api, project, id, { scope: tenant }));
   const provider = useRead(`provider of ${id}`, () => providerOf(me, id), { once: true }).data;
   const mayRemove = !tenant && (can('principal.assignment.delete') || can('group.update'));
@@ -75,20 +76,11 @@ export function PrincipalView() {
             History
           </Link>
           {can('principal.assignment.delete') && !/^(group|key):/.test(id) && (
-            <button type="button" onClick={() => setDialog('leave')}>
-              Remove from a resource
-            </button>
+            <Button label="Remove from a resource" onClick={() => setDialog('leave')} />
           )}
-          {mayRemove && (
-            <button type="button" class="danger" onClick={() => setDialog('remove')}>
-              Remove all access
-            </button>
-          )}
+          {mayRemove && <Button label="Remove all access" class="danger" onClick={() => setDialog('remove')} />}
           {can('principal.assignment.create') && (
-            <button type="button" class="primary" onClick={() => setDialog('grant')}>
-              <Icon of={Plus} />
-              Grant access
-            </button>
+            <Button label="Grant access" icon={Plus} class="primary" onClick={() => setDialog('grant')} />
           )}
         </div>
       </header>
@@ -99,7 +91,7 @@ export function PrincipalView() {
           that access, remove them from those groups or deactivate them in the identity provider.
         </p>
       )}
-      {access.data?.some((holder) => holder.stopped) && (
+      {access.pages.data?.some((holder) => holder.stopped) && (
         <p class="banner">
           <Name>{id}</Name> is stopped or deactivated, so every check is denied. The grants below are still stored, and
           apply again when it is started or reactivated.
@@ -126,41 +118,23 @@ export function PrincipalView() {
             onChange={(effective) => set({ effective })}
           />
         </div>
-        {isRedacted && <Redacted>The resources that inherit them are still listed.</Redacted>}
-        <Paged
-          pages={access}
+        <Holders
+          list={access}
+          of="resources"
+          caption={`Access of ${inText(id)}`}
           empty={
             <Empty
-              title={
-                <>
-                  <Name>{id}</Name> has no access {tenant ? 'here' : 'in this project'}
-                </>
-              }
+              title={tenant ? withNames`${id} has no access here` : withNames`${id} has no access in this project`}
             >
-              {can('principal.assignment.create') && (
-                <button type="button" onClick={() => setDialog('grant')}>
-                  Grant access
-                </button>
-              )}
+              {can('principal.assignment.create') && <Button label="Grant access" onClick={() => setDialog('grant')} />}
             </Empty>
           }
-        >
-          {(items) => (
-            <>
-              <LeftOut {...closed} />
-              <AccessTable holders={items} of="resources" caption={`Access of ${inText(id)}`} />
-            </>
-          )}
-        </Paged>
+        />
       </section>
       {!tenant && <Elsewhere id={id} />}
-      {dialog === 'grant' && (
-        <GrantDialog principal={id} resource={scope ?? tenant} onClose={() => setDialog(undefined)} />
-      )}
-      {dialog === 'leave' && (
-        <RemoveFromResource principal={id} resource={tenant} onClose={() => setDialog(undefined)} />
-      )}
-      {dialog === 'remove' && <RemoveAll id={id} onClose={() => setDialog(undefined)} onProof={setProof} />}
+      {dialog === 'grant' && <GrantDialog principal={id} resource={scope ?? tenant} onClose={close} />}
+      {dialog === 'leave' && <RemoveFromResource principal={id} resource={tenant} onClose={close} />}
+      {dialog === 'remove' && <RemoveAll id={id} onClose={close} onProof={setProof} />}
     </>
   );
 }

@@ -1,18 +1,24 @@
 // Everybody who has something.
 import { Globe, Plus, SearchX, User } from 'lucide';
 import { useState } from 'preact/hooks';
+import { Button } from '../parts/buttons';
 import { Filter } from '../parts/fields';
 import { GrantDialog } from '../parts/grant';
 import { Icon } from '../parts/icon';
+import { Head, List } from '../parts/layout';
 import { Link, PrincipalEntry } from '../parts/names';
 import { Empty, Paged } from '../parts/states';
 import { useNames } from '../parts/suggestions';
 import { listOf, useDebounced, usePages } from '../reading';
 import { useAddress, useSession } from '../session';
 
+const Principals = ({ all }: { all: string[] }) => (
+  <List class="plain grid" all={all} as={(id) => <PrincipalEntry id={id} />} />
+);
+
 export function PrincipalsView() {
   const { api, project, can } = useSession();
-  const { query, set } = useAddress();
+  const { query, field } = useAddress();
   const [isGranting, setGranting] = useState(false);
   const search = useDebounced((query.search ?? '').trim());
   const principals = usePages(
@@ -26,28 +32,22 @@ export function PrincipalsView() {
   // Who has access only through a group was granted nothing: the search finds them, too.
   const members = useNames(query.search ?? '', ['principals']).names.filter((name) => !principals.data?.includes(name));
   const grant = can('principal.assignment.create') && (
-    <button type="button" class="primary" onClick={() => setGranting(true)}>
-      <Icon of={Plus} />
-      Grant access
-    </button>
+    <Button label="Grant access" icon={Plus} class="primary" onClick={() => setGranting(true)} />
   );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Principals</h1>
-          <p class="muted">Users, services and groups with grants. Filter by name to also find group members.</p>
-        </div>
-        <div class="buttons">
-          <Link to="everyone" class="button">
-            <Icon of={Globe} />
-            Public access
-          </Link>
-          {grant}
-        </div>
-      </header>
+      <Head
+        title="Principals"
+        hint="Users, services and groups with grants. Filter by name to also find group members."
+      >
+        <Link to="everyone" class="button">
+          <Icon of={Globe} />
+          Public access
+        </Link>
+        {grant}
+      </Head>
       <div class="filters">
-        <Filter value={query.search ?? ''} onInput={(text) => set({ search: text })} />
+        <Filter {...field('search')} />
       </div>
       <Paged
         pages={principals}
@@ -64,26 +64,12 @@ export function PrincipalsView() {
           )
         }
       >
-        {(items) => (
-          <ul class="plain grid">
-            {items.map((id) => (
-              <li key={id}>
-                <PrincipalEntry id={id} />
-              </li>
-            ))}
-          </ul>
-        )}
+        {(items) => <Principals all={items} />}
       </Paged>
       {members.length > 0 && (
         <section aria-labelledby="members">
           <h2 id="members">Group members without direct grants</h2>
-          <ul class="plain grid">
-            {members.map((id) => (
-              <li key={id}>
-                <PrincipalEntry id={id} />
-              </li>
-            ))}
-          </ul>
+          <Principals all={members} />
         </section>
       )}
       {isGranting && <GrantDialog onClose={() => setGranting(false)} />}

@@ -5,9 +5,11 @@ import { root, segment } from '../api';
 import type { ApiKey, Provider, TriedToken } from '../messages';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { Checkbox, TextField, refuseChanged } from '../parts/fields';
+import { FormError, useSubmit } from '../parts/form';
 import { Icon } from '../parts/icon';
 import { keysPath } from '../parts/keys';
-import { Link, Name, Names, Until } from '../parts/names';
+import { Fact, Head } from '../parts/layout';
+import { Link, Name, Names, Until, withNames } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
 import { useSession } from '../session';
@@ -51,19 +53,16 @@ export function ProvidersView() {
     );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Identity providers</h1>
-          <p class="muted">Single sign-on with OpenID Connect, and user and group provisioning with SCIM.</p>
-        </div>
-        <div class="buttons">
-          <Link to="history" with={{ all: true }} class="button">
-            History
-          </Link>
-          {!!providers.data?.length && button('Test a token', { dialog: 'try' })}
-          {button('New provider', { dialog: 'edit' }, 'primary')}
-        </div>
-      </header>
+      <Head
+        title="Identity providers"
+        hint="Single sign-on with OpenID Connect, and user and group provisioning with SCIM."
+      >
+        <Link to="history" with={{ all: true }} class="button">
+          History
+        </Link>
+        {!!providers.data?.length && button('Test a token', { dialog: 'try' })}
+        {button('New provider', { dialog: 'edit' }, 'primary')}
+      </Head>
       <Facts
         all={[
           ['Redirect URI', redirectUri],
@@ -121,21 +120,10 @@ export function ProvidersView() {
   );
 }
 
-type Fact = [label: string, value: string];
+type Setting = [label: string, value: string];
 
-const Facts = ({ all }: { all: Fact[] }) => (
-  <dl class="facts">
-    {all
-      .filter(([, value]) => value)
-      .map(([label, value]) => (
-        <>
-          <dt>{label}</dt>
-          <dd>
-            <bdi>{value}</bdi>
-          </dd>
-        </>
-      ))}
-  </dl>
+const Facts = ({ all }: { all: Setting[] }) => (
+  <dl class="facts">{all.map(([label, value]) => value && <Fact label={label} value={<bdi>{value}</bdi>} />)}</dl>
 );
 
 /** The settings that are texts. Lists have one value in each line. */
@@ -157,8 +145,8 @@ type Field = keyof typeof fields;
 const names = Object.keys(fields) as Field[];
 const lists: Field[] = ['audiences', 'scopes', 'required_claims'];
 
-const factsOf = (provider: Provider): Fact[] => [
-  ...names.map((name): Fact => [fields[name][0], [provider[name]].flat().join(', ')]),
+const factsOf = (provider: Provider): Setting[] => [
+  ...names.map((name): Setting => [fields[name][0], [provider[name]].flat().join(', ')]),
   [
     'Provisioned with SCIM',
     provider.scim_key_id && `${count(provider.users, 'user')} and ${count(provider.groups, 'group')}`,
@@ -360,19 +348,12 @@ function TryToken({ onClose }: { onClose: () => void }) {
   const { api } = useSession();
   const [jwt, setJwt] = useState('');
   const [tried, setTried] = useState<TriedToken>();
-  const [error, setError] = useState('');
-  const submit = async (event: Event) => {
-    event.preventDefault();
+  const { submit, error } = useSubmit(async () => {
     setTried(undefined);
-    setError('');
-    try {
-      const answer = await api.ask<TriedToken>(`${service}/try-token`, { jwt: jwt.trim().replace(/^Bearer /, '') });
-      if (answer.cause) setError(`Token rejected: ${answer.cause}`);
-      else setTried(answer);
-    } catch (problem) {
-      setError((problem as Error).message);
-    }
-  };
+    const answer = await api.ask<TriedToken>(`${service}/try-token`, { jwt: jwt.trim().replace(/^Bearer /, '') });
+    if (answer.cause) throw new Error(`Token rejected: ${answer.cause}`);
+    setTried(answer);
+  });
   return (
     <Dialog title="Test a token" onClose={onClose}>
       <form onSubmit={submit}>
@@ -384,22 +365,13 @@ function TryToken({ onClose }: { onClose: () => void }) {
           onInput={setJwt}
           hint="A JWT issued by one of your identity providers."
         />
-        {error && (
-          <p class="error" role="alert">
-            {error}
-          </p>
-        )}
+        <FormError error={error} />
         <div role="status">
           {tried && (
             <p class="banner good">
               Valid for <Name>{tried.principal_id}</Name>
-              {tried.name && (
-                <>
-                  {' '}
-                  (<Name>{tried.name}</Name>)
-                </>
-              )}{' '}
-              <Until at={tried.until} />. Groups: <Names all={tried.groups} />
+              {tried.name && withNames` (${tried.name})`} <Until at={tried.until} />. Groups:{' '}
+              <Names all={tried.groups} />
               {tried.groups_unknown ? 'unknown, because the token omits them' : tried.groups.length === 0 && 'none'}
             </p>
           )}

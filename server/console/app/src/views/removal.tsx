@@ -2,10 +2,12 @@
 import { isTooOld, type Api, type Motive } from '../api';
 import type { ApiKey, Named } from '../messages';
 import { assignmentsOf, type Granted } from '../parts/access';
+import { Button } from '../parts/buttons';
 import { ChangeDialog, Dialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Resembles } from '../parts/fields';
 import { keysPath } from '../parts/keys';
+import { Fact } from '../parts/layout';
 import { Link, Name, Names, Principal, Resource, Unlinking } from '../parts/names';
 import { Failure, Loading } from '../parts/states';
 import { changesOf, makeWhole, take } from '../parts/taking';
@@ -294,22 +296,16 @@ export function ProofOf({ proof }: { proof: Proof }) {
       </p>
       <Provisioned groups={proof.provisioned} />
       <dl class="facts">
-        <dt>Time</dt>
-        <dd>{fullTime(proof.time)}</dd>
+        <Fact label="Time" value={fullTime(proof.time)} />
         <dt>Removed {proof.isByPerson ? 'by' : 'with'}</dt>
         <dd>
           {!proof.isByPerson && 'API key '}
           <Name>{proof.key}</Name>
         </dd>
-        <dt>Revision token</dt>
-        <dd>
-          <code>{proof.token}</code>
-        </dd>
+        <Fact label="Revision token" value={<code>{proof.token}</code>} />
       </dl>
       <Keys names={proof.keys} />
-      <button type="button" onClick={() => download(name, sheetType, reportOf(proof))}>
-        Download report
-      </button>
+      <Button label="Download report" onClick={() => download(name, sheetType, reportOf(proof))} />
     </section>
   );
 }

@@ -1,15 +1,16 @@
 // Who can reach a resource, and what is below it.
 import { ClipboardCheck, FolderInput, Link2, Lock, LockOpen, Pencil, Plus, Trash2, UserMinus, Users } from 'lucide';
 import { useRef, useState } from 'preact/hooks';
-import { AccessTable, Unresolved, unresolvedOf } from '../parts/access';
-import { Closed, LeftOut, useHolders } from '../parts/closed';
+import { Button } from '../parts/buttons';
+import { Closed, useHolders } from '../parts/closed';
 import { MoreActions } from '../parts/dropdown';
 import { GrantDialog } from '../parts/grant';
-import { Checkbox, Filter, LookAlikes, NameField } from '../parts/fields';
+import { Checkbox, Filter, LookAlikes, PermissionFilter } from '../parts/fields';
 import { Who, Why } from '../parts/events';
+import { Holders } from '../parts/holders';
 import { Icon } from '../parts/icon';
-import { Redacted } from '../parts/links';
-import { Among, Link, Name, Resource, ResourceEntry, Time, Trail } from '../parts/names';
+import { List } from '../parts/layout';
+import { Among, Link, Name, PathName, Resource, ResourceEntry, Time, Trail, withNames } from '../parts/names';
 import { ScopedNames, useScopedIn } from '../parts/scoped';
 import { Empty, Failure, Paged } from '../parts/states';
 import type { Event } from '../messages';
@@ -42,13 +43,7 @@ export function Tenants() {
   return (
     <section aria-label="Your resources">
       <p class="muted">Your admin permissions cover only these resources, and everything below them.</p>
-      <ul class="plain grid">
-        {tenants.map((uri) => (
-          <li key={uri}>
-            <ResourceEntry uri={uri} />
-          </li>
-        ))}
-      </ul>
+      <List class="plain grid" all={tenants} as={(uri) => <ResourceEntry uri={uri} />} />
     </section>
   );
 }
@@ -59,6 +54,7 @@ function OneResource({ uri }: { uri: string }) {
   const isRoot = uri === '/';
   const [dialog, setDialog] = useState<'grant' | 'move' | 'remove' | 'leave' | 'close' | 'open' | 'link' | 'name'>();
   const close = () => setDialog(undefined);
+
   const permission = useDebounced(query.permission ?? '');
   const below = query.below === 'true';
   const asGranted = query.groups === 'true';
@@ -69,23 +65,20 @@ function OneResource({ uri }: { uri: string }) {
     include_below: below,
     expand_groups: !asGranted,
   };
-  const { pages: holders, closed, isRedacted } = useHolders(JSON.stringify(asked), 'holders', asked);
+  const holders = useHolders(JSON.stringify(asked), 'holders', asked);
+  const { closed, isRedacted } = holders;
   const described = useResource(uri);
   const name = described.data?.display_name ?? '';
   const isClosed = closed.above === uri;
   const mayGrant = can('principal.assignment.create');
   const mayRevoke = can('principal.assignment.delete');
-  const nobody = isRedacted ? (
-    'No grants that you can read'
-  ) : isRoot ? (
-    'No grants on the root resource'
-  ) : permission ? (
-    <>
-      No one has <Name>{permission}</Name> here
-    </>
-  ) : (
-    'No one has access to this resource'
-  );
+  const nobody = isRedacted
+    ? 'No grants that you can read'
+    : isRoot
+      ? 'No grants on the root resource'
+      : permission
+        ? withNames`No one has ${permission} here`
+        : 'No one has access to this resource';
   return (
     <>
       <header class="head">
@@ -102,9 +95,7 @@ function OneResource({ uri }: { uri: string }) {
                 </span>
               </>
             ) : (
-              <span class="path">
-                <Name>{uri}</Name>
-              </span>
+              <PathName uri={uri} />
             )}
           </h1>
           {isRoot ? <p class="muted">Browse the resource paths that have grants.</p> : <LastReview uri={uri} />}
@@ -142,28 +133,17 @@ function OneResource({ uri }: { uri: string }) {
               Review access
             </Link>
           )}
-          {mayGrant && (
-            <button type="button" class="primary" onClick={() => setDialog('grant')}>
-              <Icon of={Plus} />
-              Grant access
-            </button>
-          )}
+          {mayGrant && <Button label="Grant access" icon={Plus} class="primary" onClick={() => setDialog('grant')} />}
         </div>
       </header>
       {!isRoot && <LookAlikes uri={uri} link={(other) => <Resource uri={other} />} />}
       <Children uri={uri} />
-      {described.error && !holders.error && <Failure error={described.error} reload={described.reload} />}
+      {described.error && !holders.pages.error && <Failure error={described.error} reload={described.reload} />}
       {described.data && <Links uri={uri} parents={described.data.parent_uris} isClosed={described.data.closed} />}
       <section aria-labelledby="holders">
         <h2 id="holders">{isRoot ? 'Who has access to all resources' : 'Who has access'}</h2>
         <div class="filters">
-          <NameField
-            label="Filter by permission"
-            placeholder="Any permission"
-            kinds={['permissions']}
-            value={query.permission ?? ''}
-            onInput={(value) => set({ permission: value })}
-          />
+          <PermissionFilter />
           <Checkbox
             label="Include child resources"
             checked={below}
@@ -180,27 +160,18 @@ function OneResource({ uri }: { uri: string }) {
             <Closed uri={closed.above} />: grants on its parent resources do not apply here.
           </p>
         )}
-        {isRedacted && <Redacted />}
-        <Paged
-          pages={holders}
+        <Holders
+          list={holders}
+          of="principals"
+          uri={uri}
+          caption={`Who has access to ${inText(uri)}`}
+          isExpanded={!asGranted}
           empty={
             <Empty title={nobody} icon={Users}>
-              {mayGrant && (
-                <button type="button" onClick={() => setDialog('grant')}>
-                  Grant access
-                </button>
-              )}
+              {mayGrant && <Button label="Grant access" onClick={() => setDialog('grant')} />}
             </Empty>
           }
-        >
-          {(items) => (
-            <>
-              {!asGranted && <Unresolved groups={unresolvedOf(items)} />}
-              <LeftOut {...closed} />
-              <AccessTable holders={items} of="principals" uri={uri} caption={`Who has access to ${inText(uri)}`} />
-            </>
-          )}
-        </Paged>
+        />
       </section>
       {!isRoot && <ScopedHere uri={uri} />}
 
@@ -290,13 +261,11 @@ function Children({ uri }: { uri: string }) {
       >
         {(items) => (
           <Among list={items.map(lastSegment)}>
-            <ul class={isRoot ? 'plain grid' : 'chips'}>
-              {items.map((child) => (
-                <li key={child}>
-                  <ResourceEntry uri={child} label={lastSegment(child)} />
-                </li>
-              ))}
-            </ul>
+            <List
+              class={isRoot ? 'plain grid' : 'chips'}
+              all={items}
+              as={(child) => <ResourceEntry uri={child} label={lastSegment(child)} />}
+            />
           </Among>
         )}
       </Paged>

@@ -1,13 +1,16 @@
 // The access review: look at everybody who can reach a resource, keep or remove each, sign, and take the report along.
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { Problem, newOperation } from '../api';
+import { newOperation, unless } from '../api';
 import type { Holder, Source } from '../messages';
 import { SourceCells, Stopped, Unresolved, sourceHeads, unresolvedOf, useDescriptions } from '../parts/access';
+import { Button } from '../parts/buttons';
 import { LeftOut, readStored } from '../parts/closed';
 import { EffectOf } from '../parts/effect';
-import { Checkbox, LookAlikes, NameField, TextField } from '../parts/fields';
+import { Checkbox, LookAlikes, PermissionFilter, TextField } from '../parts/fields';
+import { FormError, useSubmit } from '../parts/form';
+import { TableHead } from '../parts/layout';
 import { Chain, Redacted, isLinked } from '../parts/links';
-import { Among, Name, Names, Principal, PrincipalEntry, Resource, Trail } from '../parts/names';
+import { Among, Name, Names, PathName, Principal, PrincipalEntry, Resource, Trail } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { changesOf, take } from '../parts/taking';
 import { providerOf, useDebounced, useRead } from '../reading';
@@ -87,10 +90,7 @@ export function ReviewView() {
         <div>
           <Trail uri={uri} />
           <h1>
-            Access review of{' '}
-            <span class="path">
-              <Name>{uri}</Name>
-            </span>
+            Access review of <PathName uri={uri} />
           </h1>
           {!can('principal.assignment.delete') && (
             <p class="warning">This review is read-only. Signing requires the editor or owner role.</p>
@@ -103,13 +103,7 @@ export function ReviewView() {
       </header>
       {uri !== '/' && <LookAlikes uri={uri} link={(other) => <Resource uri={other} />} />}
       <div class="filters">
-        <NameField
-          label="Filter by permission"
-          placeholder="Any permission"
-          kinds={['permissions']}
-          value={query.permission ?? ''}
-          onInput={(value) => set({ permission: value })}
-        />
+        <PermissionFilter />
         <Checkbox
           label="Include child resources"
           checked={below}
@@ -178,8 +172,6 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const [reviewer, setReviewer] = useState('');
   const [note, setNote] = useState('');
   const [isAcknowledged, setAcknowledged] = useState(false);
-  const [error, setError] = useState('');
-  const [isSigning, setSigning] = useState(false);
   const operation = useMemo(newOperation, [token]); // who signs again after an error goes on with the same
   const isOpen = (access: Access) => !decisions[access.end];
   const isRemoved = (access: Access) => decisions[access.end] === 'remove';
@@ -202,96 +194,78 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
   const mayRemove = ({ groups: [group] }: Source) =>
     group ? can('group.update') && !pushed.includes(group) : can('principal.assignment.delete');
 
-  const sign = async (event: Event) => {
-    event.preventDefault();
-    setError('');
-    setSigning(true);
-    try {
-      await fingerprintOf(new Uint8Array()); // before anything changes
-      const known = new Set(accesses.flatMap(contentsOf));
-      const { holders: now, isRedacted: isRedactedNow } = await read();
-      if (isRedactedNow && !isRedacted) {
-        onChange({ ...review, isRedacted: true });
-        throw new Error('a link now leads to grants that you cannot read. Confirm that the review is incomplete.');
-      }
-      // A group that this review has emptied stands for itself now.
-      const emptied = new Set(holders.flatMap((holder) => holder.sources.flatMap((source) => source.groups)));
-      const given = accessesOf(now).filter(
-        (access) => contentsOf(access).some((one) => !known.has(one)) && !emptied.has(access.principal),
-      );
-      if (given.length > 0) {
-        onChange({
-          ...review,
-          // A decision was about what the grant or the membership gave then.
-          decisions: Object.fromEntries(
-            Object.entries(decisions).filter(([end]) => !given.some((access) => access.end === end)),
-          ),
-          holders: [...holders, ...now.filter((one) => given.some((access) => access.principal === one.principal_id))],
-        });
-        throw new Error(
-          `access was granted during the review. Decide on ${count(given.length, 'new entry', 'new entries')}.`,
-        );
-      }
-      const motive = {
-        reason: cut(`access review of ${inText(uri)}${note && `: ${note}`}`, 256),
-        onBehalfOf: reviewer,
-        operation,
-      };
-      const twins = twinsIn(holders);
-      const hasLinks = accesses.some((access) => access.linked.size > 0);
-      // The report describes the grants as they are before the removals.
-      const lines = accesses.map((access) => lineOf(access, isRemoved(access), described, twins, hasLinks));
-      const time = new Date().toISOString();
-      const report = sheet([
-        ['Access review of', uri],
-        ...(isRedacted ? [['Result', incomplete]] : []),
-        ['Scope', below ? 'the resource and its child resources' : 'the resource only'],
-        ['Permission', permission || 'any'],
-        ['Project', project],
-        ['Organisation', me.organisation.name || me.organisation.id],
-        me.person ? ['Signed in as', me.principal] : ['Signed with API key', me.api_key.name],
-        ['Reviewer', reviewer],
-        ['Signed at', fullTime(time)],
-        ['Note', note],
-        ['Revision token of the list', token],
-        ['Groups without stored members', unresolvedOf(holders)],
-        ['Inheritance blocked (closed)', closed],
-        [
-          'Stopped or deactivated (all checks denied)',
-          [...new Set(accesses.filter((one) => one.isStopped).map((one) => one.principal))],
-        ],
-        [],
-        columnsOf(hasLinks),
-        ...lines,
-      ]);
-      let isRecorded = false;
-      await api.all(async () => {
-        await take(api, things, motive);
-        // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
-        const signature = { report_sha256: await fingerprintOf(report), kept: accesses.length - removed.length };
-        isRecorded = await api
-          .write(
-            'POST',
-            '/access-service/v1/reviews',
-            { project_name: project, resource_uri: uri, ...signature, removed: removed.length },
-            { reason: isRedacted ? cut(`${incomplete} ${note}`.trim(), 256) : note, onBehalfOf: reviewer },
-          )
-          .then(
-            () => true,
-            (problem) => {
-              // Some nodes are older, and do not know reviews yet.
-              if (problem instanceof Problem && problem.reason === 'LEVEL_TOO_LOW') return false;
-              throw problem;
-            },
-          );
-      });
-      onChange({ ...review, signed: { by: reviewer, time, report, isRecorded } });
-      announce(isRedacted ? 'Signed the review as incomplete.' : 'Signed the review.');
-    } catch (problem) {
-      setError(`Not signed yet: ${(problem as Error).message}`);
+  const sign = async () => {
+    await fingerprintOf(new Uint8Array()); // before anything changes
+    const known = new Set(accesses.flatMap(contentsOf));
+    const { holders: now, isRedacted: isRedactedNow } = await read();
+    if (isRedactedNow && !isRedacted) {
+      onChange({ ...review, isRedacted: true });
+      throw new Error('a link now leads to grants that you cannot read. Confirm that the review is incomplete.');
     }
-    setSigning(false);
+    // A group that this review has emptied stands for itself now.
+    const emptied = new Set(holders.flatMap((holder) => holder.sources.flatMap((source) => source.groups)));
+    const given = accessesOf(now).filter(
+      (access) => contentsOf(access).some((one) => !known.has(one)) && !emptied.has(access.principal),
+    );
+    if (given.length > 0) {
+      onChange({
+        ...review,
+        // A decision was about what the grant or the membership gave then.
+        decisions: Object.fromEntries(
+          Object.entries(decisions).filter(([end]) => !given.some((access) => access.end === end)),
+        ),
+        holders: [...holders, ...now.filter((one) => given.some((access) => access.principal === one.principal_id))],
+      });
+      throw new Error(
+        `access was granted during the review. Decide on ${count(given.length, 'new entry', 'new entries')}.`,
+      );
+    }
+    const motive = {
+      reason: cut(`access review of ${inText(uri)}${note && `: ${note}`}`, 256),
+      onBehalfOf: reviewer,
+      operation,
+    };
+    const twins = twinsIn(holders);
+    const hasLinks = accesses.some((access) => access.linked.size > 0);
+    // The report describes the grants as they are before the removals.
+    const lines = accesses.map((access) => lineOf(access, isRemoved(access), described, twins, hasLinks));
+    const time = new Date().toISOString();
+    const report = sheet([
+      ['Access review of', uri],
+      ...(isRedacted ? [['Result', incomplete]] : []),
+      ['Scope', below ? 'the resource and its child resources' : 'the resource only'],
+      ['Permission', permission || 'any'],
+      ['Project', project],
+      ['Organisation', me.organisation.name || me.organisation.id],
+      me.person ? ['Signed in as', me.principal] : ['Signed with API key', me.api_key.name],
+      ['Reviewer', reviewer],
+      ['Signed at', fullTime(time)],
+      ['Note', note],
+      ['Revision token of the list', token],
+      ['Groups without stored members', unresolvedOf(holders)],
+      ['Inheritance blocked (closed)', closed],
+      [
+        'Stopped or deactivated (all checks denied)',
+        [...new Set(accesses.filter((one) => one.isStopped).map((one) => one.principal))],
+      ],
+      [],
+      columnsOf(hasLinks),
+      ...lines,
+    ]);
+    const isRecorded = await api.all(async () => {
+      await take(api, things, motive);
+      // The history keeps the fingerprint of the report, so that nobody can change the report unseen.
+      const signature = { report_sha256: await fingerprintOf(report), kept: accesses.length - removed.length };
+      const values = { project_name: project, resource_uri: uri, ...signature, removed: removed.length };
+      const reason = isRedacted ? cut(`${incomplete} ${note}`.trim(), 256) : note;
+      const recording = api.write('POST', '/access-service/v1/reviews', values, { reason, onBehalfOf: reviewer });
+      // Older nodes do not know reviews yet.
+      return !!(await recording.catch(unless('LEVEL_TOO_LOW')));
+    });
+    onChange({ ...review, signed: { by: reviewer, time, report, isRecorded } });
+    announce(isRedacted ? 'Signed the review as incomplete.' : 'Signed the review.');
   };
+  const { submit, isRunning: isSigning, error } = useSubmit(sign, (problem) => `Not signed yet: ${problem.message}`);
   return (
     <>
       {isRedacted && (
@@ -309,15 +283,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
       <LeftOut below={closed} />
       <table class="access review">
         <caption class="hidden">Access to review</caption>
-        <thead>
-          <tr>
-            {['Principal', ...sourceHeads, 'Decision'].map((head) => (
-              <th key={head} scope="col">
-                {head}
-              </th>
-            ))}
-          </tr>
-        </thead>
+        <TableHead heads={['Principal', ...sourceHeads, 'Decision']} />
         <Among list={holders}>
           <tbody>
             {accesses.map((access) => {
@@ -381,20 +347,16 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
             </p>
           )}
           <div class="buttons">
-            <button
-              type="button"
+            <Button
+              label="Download report"
               class="primary"
               onClick={() => download(fileOf(uri, signed.time), sheetType, signed.report)}
-            >
-              Download report
-            </button>
-            <button type="button" onClick={begin}>
-              Start a new review
-            </button>
+            />
+            <Button label="Start a new review" onClick={begin} />
           </div>
         </section>
       ) : (
-        <form class="sign" onSubmit={sign}>
+        <form class="sign" onSubmit={submit}>
           {isRedacted && (
             <Checkbox
               label="Sign as incomplete, without the redacted grants"
@@ -407,11 +369,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
             <strong>{open === 0 ? 'All decided.' : `${open} of ${accesses.length} undecided.`}</strong>{' '}
             {removed.length > 0 && `${removed.length} to remove.`}
           </p>
-          {open > 0 && (
-            <button type="button" onClick={keepOthers}>
-              Keep all remaining
-            </button>
-          )}
+          {open > 0 && <Button label="Keep all remaining" onClick={keepOthers} />}
           <TextField label="Your name" required value={reviewer} onInput={setReviewer} />
           <TextField label="Note" rows={1} value={note} onInput={setNote} placeholder="Q4 2026" />
           <button
@@ -421,11 +379,7 @@ function Decisions({ scope, review, onChange, begin, read }: DecisionsProps) {
           >
             {isSigning ? 'Signing…' : 'Sign review'}
           </button>
-          {error && (
-            <p class="error" role="alert">
-              {error}
-            </p>
-          )}
+          <FormError error={error} />
         </form>
       )}
     </>

@@ -1,53 +1,41 @@
 // Roles: sets of permissions that are granted together.
 import { Plus, SearchX, Shield } from 'lucide';
 import { useEffect, useState } from 'preact/hooks';
-import { segment } from '../api';
+import { rolePath } from '../api';
 import { literalWarning, parseConditions } from '../conditions';
 import type { Role } from '../messages';
-import { AccessTable } from '../parts/access';
-import { LeftOut, useHolders } from '../parts/closed';
+import { Button } from '../parts/buttons';
 import { ChangeDialog } from '../parts/dialog';
 import { EffectOf } from '../parts/effect';
 import { Filter, NamesField, Resembles, TextField, refuseChanged, refuseKnown } from '../parts/fields';
-import { Entity, Icon } from '../parts/icon';
-import { Redacted } from '../parts/links';
-import { If, Link, Listed, Name, Names, PermissionName, Resource, RoleName } from '../parts/names';
-import { DeleteRecord, GrantCount } from '../parts/records';
-import { ScopeCell, ScopeField, ScopeFilter, useScopeField, useScopeFilter } from '../parts/scoped';
-import { Empty, Paged, Shown } from '../parts/states';
+import { Entity } from '../parts/icon';
+import { Fact, Head, List, Table } from '../parts/layout';
+import { If, Link, Name, Names, NamesFact, PermissionName, Resource, RoleName, withNames } from '../parts/names';
+import { DeleteRecord, GrantCount, HistoryLink, RecordHolders } from '../parts/records';
+import { ScopeField, ScopeFilter, scopeColumn, useScopeField, useScopeFilter } from '../parts/scoped';
+import { Empty, Paged, Shown, Warning } from '../parts/states';
 import { listOf, useDebounced, usePages, useRead } from '../reading';
-import { fullName, isInReach, localName, startOf } from '../scopes';
+import { fullName, isInReach, localName } from '../scopes';
 import { useAddress, useSession } from '../session';
-import { inText } from '../words';
-
-const rolePath = (idOrName: string) => `/permissions-service/v1/roles/${segment(idOrName)}`;
 
 export function RolesView() {
   const { api, project, can } = useSession();
-  const { query, set } = useAddress();
+  const { query, field } = useAddress();
   const search = useDebounced((query.search ?? '').trim());
   const [isCreating, setCreating] = useState(false);
   const unscoped = listOf<Role>(api, '/permissions-service/v1/roles', 'roles', { project_name: project, search });
   const { scope, read } = useScopeFilter('roles', unscoped, { search });
   const roles = usePages(`roles ${scope}\n${search}`, read);
-  const hasScopes = roles.data?.some((role) => role.scope);
   const create = can('role.create') && (
-    <button type="button" class="primary" onClick={() => setCreating(true)}>
-      <Icon of={Plus} />
-      New role
-    </button>
+    <Button label="New role" icon={Plus} class="primary" onClick={() => setCreating(true)} />
   );
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Roles</h1>
-          <p class="muted">A role is a set of permissions that you grant together.</p>
-        </div>
-        <div class="buttons">{create}</div>
-      </header>
+      <Head title="Roles" hint="A role is a set of permissions that you grant together.">
+        {create}
+      </Head>
       <div class="filters">
-        <Filter value={query.search ?? ''} onInput={(text) => set({ search: text })} />
+        <Filter {...field('search')} />
         <ScopeFilter />
       </div>
       <Paged
@@ -64,41 +52,22 @@ export function RolesView() {
         }
       >
         {(items) => (
-          <table>
-            <caption class="hidden">Roles</caption>
-            <thead>
-              <tr>
-                <th scope="col">Name</th>
-                {hasScopes && <th scope="col">Scope</th>}
-                <th scope="col">Description</th>
-                <th scope="col">Permissions</th>
-              </tr>
-            </thead>
-            <tbody>
-              {items.map((role) => (
-                <tr key={role.id}>
-                  <th scope="row">
-                    <Entity icon={Shield}>
-                      <RoleName name={role.name} />
-                    </Entity>
-                  </th>
-                  {hasScopes && <ScopeCell scope={role.scope} />}
-                  <td data-label="Description">
-                    <bdi>{role.description}</bdi>
-                  </td>
-                  <td data-label="Permissions" class="muted">
-                    <Some
-                      names={[
-                        ...role.permissions.map((one) => one.name),
-                        ...conditionalOf(role).map((one) => `${one} (conditional)`),
-                      ]}
-                    />
-                    <If all={role.conditions} />
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
+          <Table
+            caption="Roles"
+            rows={items}
+            keyOf={(role) => role.id}
+            muted="Permissions"
+            columns={{
+              Name: (role) => (
+                <Entity icon={Shield}>
+                  <RoleName name={role.name} />
+                </Entity>
+              ),
+              Scope: scopeColumn(items),
+              Description: (role) => <bdi>{role.description}</bdi>,
+              Permissions: (role) => <Summary role={role} />,
+            }}
+          />
         )}
       </Paged>
       {isCreating && <EditRole onClose={() => setCreating(false)} />}
@@ -111,20 +80,22 @@ const conditionalOf = (role: Role) => role.included_roles?.conditional_permissio
 
 function LiteralWarning({ conditions }: { conditions: string[] }) {
   const warning = conditions.map(literalWarning).find(Boolean);
-  return warning ? (
-    <p class="warning" role="status">
-      {warning}
-    </p>
-  ) : null;
+  return warning ? <Warning>{warning}</Warning> : null;
 }
 
 const someNames = 4;
 
-function Some({ names }: { names: string[] }) {
+/** Summary names the first permissions of a role, and its conditions. */
+function Summary({ role }: { role: Role }) {
+  const names = [
+    ...role.permissions.map((one) => one.name),
+    ...conditionalOf(role).map((one) => `${one} (conditional)`),
+  ];
   return (
     <>
       <Names all={names.slice(0, someNames)} />
       {names.length > someNames && ` and ${names.length - someNames} more`}
+      <If all={role.conditions} />
     </>
   );
 }
@@ -183,11 +154,7 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
         const request = { project_name: project, changes };
         const { results } = await api.write<Saved>('POST', '/changes-service/v1/changes', request, motive);
         warn(results.flatMap((result) => result.set_role_conditions?.warnings ?? []));
-        announce(
-          <>
-            Saved <Name>{name}</Name>.
-          </>,
-        );
+        announce(withNames`Saved ${name}.`);
         if (role && name !== role.name) go('role', { name });
       }}
     >
@@ -221,6 +188,8 @@ export function EditRole({ role, onClose }: { role?: Role; onClose: () => void }
   );
 }
 
+const permissionName = (name: string) => <PermissionName name={name} />;
+
 export function RoleView() {
   const { api, project, tenants, can } = useSession();
   const { query, go, set } = useAddress();
@@ -234,84 +203,31 @@ export function RoleView() {
     <Shown reading={role}>
       {(one) => (
         <>
-          <header class="head">
-            <div>
-              <p class="trail">
-                <Link to="roles">Roles</Link>
-              </p>
-              <h1>
-                <Name>{one.name}</Name>
-              </h1>
-              {one.description && (
-                <p class="muted">
-                  <bdi>{one.description}</bdi>
-                </p>
-              )}
-            </div>
-            <div class="buttons">
-              {can('role.update') && isInReach(tenants, one.scope) && (
-                <button type="button" onClick={() => setDialog('edit')}>
-                  Edit
-                </button>
-              )}
-              {can('role.delete') && isInReach(tenants, one.scope) && (
-                <button type="button" class="danger" onClick={() => setDialog('delete')}>
-                  Delete
-                </button>
-              )}
-            </div>
-          </header>
-          <dl class="facts">
-            {one.scope && (
-              <>
-                <dt>Scope</dt>
-                <dd>
-                  <Resource uri={one.scope} />
-                </dd>
-              </>
+          <Head
+            trail={<Link to="roles">Roles</Link>}
+            title={<Name>{one.name}</Name>}
+            hint={one.description && <bdi>{one.description}</bdi>}
+          >
+            {can('role.update') && isInReach(tenants, one.scope) && (
+              <Button label="Edit" onClick={() => setDialog('edit')} />
             )}
-            <dt>Used in</dt>
-            <dd>
-              <GrantCount path={rolePath(one.id)} />
-            </dd>
+            {can('role.delete') && isInReach(tenants, one.scope) && (
+              <Button label="Delete" class="danger" onClick={() => setDialog('delete')} />
+            )}
+          </Head>
+          <dl class="facts">
+            {one.scope && <Fact label="Scope" value={<Resource uri={one.scope} />} />}
+            <Fact label="Used in" value={<GrantCount path={rolePath(one.id)} />} />
             <dt>Permissions</dt>
             <dd>
               {one.permissions.length === 0 ? (
                 'None'
               ) : (
-                <ul class="chips">
-                  {one.permissions.map((permission) => (
-                    <li key={permission.id}>
-                      <PermissionName name={permission.name} />
-                    </li>
-                  ))}
-                </ul>
+                <List class="chips" all={one.permissions.map(({ name }) => name)} as={permissionName} />
               )}
             </dd>
-            {conditionalOf(one).length > 0 && (
-              <>
-                <dt>Conditional permissions</dt>
-                <dd>
-                  <Listed>
-                    {conditionalOf(one).map((permission) => (
-                      <PermissionName name={permission} />
-                    ))}
-                  </Listed>
-                </dd>
-              </>
-            )}
-            {!!one.included_roles?.roles.length && (
-              <>
-                <dt>Included roles</dt>
-                <dd>
-                  <Listed>
-                    {one.included_roles.roles.map((inner) => (
-                      <RoleName name={inner} />
-                    ))}
-                  </Listed>
-                </dd>
-              </>
-            )}
+            <NamesFact label="Conditional permissions" all={conditionalOf(one)} as={permissionName} />
+            <NamesFact label="Included roles" all={one.included_roles?.roles} as={(name) => <RoleName name={name} />} />
             {!!one.conditions?.length && (
               <>
                 <dt>Conditions</dt>
@@ -321,14 +237,9 @@ export function RoleView() {
                 </dd>
               </>
             )}
-            <dt>History</dt>
-            <dd>
-              <Link to="history" with={{ role: one.id }}>
-                View changes and grants
-              </Link>
-            </dd>
+            <Fact label="History" value={<HistoryLink of={{ role: one.id }} />} />
           </dl>
-          <Holders role={one} />
+          <RecordHolders kind="role" record={one} />
           {dialog === 'edit' && <EditRole role={one} onClose={() => setDialog(undefined)} />}
           {dialog === 'delete' && (
             <DeleteRecord
@@ -345,30 +256,5 @@ export function RoleView() {
         </>
       )}
     </Shown>
-  );
-}
-
-function Holders({ role }: { role: Role }) {
-  const { project, tenants } = useSession();
-  const { pages, closed, isRedacted } = useHolders(`with role ${role.id}`, 'holders', {
-    project_name: project,
-    role: role.id,
-    resource_uri: startOf(tenants, role.scope),
-    include_below: true,
-    stored: true,
-  });
-  return (
-    <section aria-labelledby="holders">
-      <h2 id="holders">Principals with this role</h2>
-      {isRedacted && <Redacted />}
-      <Paged pages={pages} empty={<Empty title="This role is not granted to anyone" />}>
-        {(items) => (
-          <>
-            <LeftOut {...closed} />
-            <AccessTable holders={items} of="principals" uri="" caption={`Who has the role ${inText(role.name)}`} />
-          </>
-        )}
-      </Paged>
-    </section>
   );
 }

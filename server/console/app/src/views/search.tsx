@@ -7,7 +7,8 @@ import type { Found } from '../messages';
 import type { Api, Values } from '../api';
 import { Dialog } from '../parts/dialog';
 import { Icon } from '../parts/icon';
-import { Name } from '../parts/names';
+import { List } from '../parts/layout';
+import { Name, PathName, withNames } from '../parts/names';
 import { useDebounced, useRead } from '../reading';
 import { isAnyAccess, readingsOf, subjectIn, unquoted, type Question } from '../question';
 import { useAddress, useSession } from '../session';
@@ -96,11 +97,7 @@ function hitOf({ principal, permission, uri }: Question): Hit {
     return {
       kind: 'query',
       icon: User,
-      label: (
-        <>
-          What can <Name>{principal}</Name> access?
-        </>
-      ),
+      label: withNames`What can ${principal} access?`,
       view: 'principal',
       values: { id: principal },
     };
@@ -143,10 +140,7 @@ function hitsOf(text: string, found: Answer, pages: Page[]): Hit[] {
       icon: Folder,
       label: (
         <>
-          <Name>{name}</Name>{' '}
-          <span class="path">
-            <Name>{uri}</Name>
-          </span>
+          <Name>{name}</Name> <PathName uri={uri} />
         </>
       ),
       view: 'resource',
@@ -239,23 +233,13 @@ export function Search({ onClose }: { onClose: () => void }) {
       </ul>
       <p class="muted" role="status">
         {found.error?.message}
-        {found.data && hits.length === 0 && (
-          <>
-            No results for <Name>{wanted}</Name>.
-          </>
-        )}
+        {found.data && hits.length === 0 && withNames`No results for ${wanted}.`}
         {found.data?.more && 'Keep typing to narrow the results.'}
       </p>
       {hits.length === 0 && (!wanted || found.data) && (
         <div class="examples muted">
           You can also type a query:
-          <ul>
-            {examples.map((example) => (
-              <li key={example}>
-                <code>{example}</code>
-              </li>
-            ))}
-          </ul>
+          <List all={examples} as={(example) => <code>{example}</code>} />
         </div>
       )}
     </Dialog>

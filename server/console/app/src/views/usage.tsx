@@ -1,6 +1,7 @@
 // What the organisation uses its permissions for.
 import type { Counted, Day, Usage } from '../messages';
 import { Bars, Lines } from '../parts/chart';
+import { Fact, Head, type Render } from '../parts/layout';
 import { Link, NamedResource, PermissionName, Principal } from '../parts/names';
 import { Empty, Shown } from '../parts/states';
 import { useRead } from '../reading';
@@ -20,23 +21,22 @@ export function useUsage() {
   );
 }
 
-/** everyDay fills in the days on which nothing happened. */
-export function everyDay(days: Day[]): { date: string; of?: Day }[] {
+/** byDay returns the dates of a chart, and a way to read a field on each of them. It fills in the days on which nothing happened. */
+function byDay({ days }: Usage) {
   const known = new Map(days.map((one) => [one.date, one]));
   const today = Date.parse(days.at(-1)?.date ?? new Date().toISOString().slice(0, 10));
-  return Array.from({ length: shownDays }, (_, i) => {
-    const date = new Date(today - (shownDays - 1 - i) * 86_400_000).toISOString().slice(0, 10);
-    return { date, of: known.get(date) };
-  });
+  const dates = Array.from({ length: shownDays }, (_, i) =>
+    new Date(today - (shownDays - 1 - i) * 86_400_000).toISOString().slice(0, 10),
+  );
+  return { dates, values: (field: keyof Day) => dates.map((date) => Number(known.get(date)?.[field] ?? 0)) };
 }
 
 export function Checks({ usage, title = 'Checks' }: { usage: Usage; title?: string }) {
-  const days = everyDay(usage.days);
-  const values = (field: keyof Day) => days.map((one) => Number(one.of?.[field] ?? 0));
+  const { dates, values } = byDay(usage);
   return (
     <Bars
       title={title}
-      days={days.map((one) => one.date)}
+      days={dates}
       format={number}
       series={[
         { name: 'allowed', class: 'good', values: values('allowed') },
@@ -50,12 +50,10 @@ export function UsageView() {
   const usage = useUsage();
   return (
     <>
-      <header class="head">
-        <div>
-          <h1>Usage</h1>
-          <p class="muted">The last {shownDays} days, across all projects and nodes. Today’s numbers update live.</p>
-        </div>
-      </header>
+      <Head
+        title="Usage"
+        hint={`The last ${shownDays} days, across all projects and nodes. Today’s numbers update live.`}
+      />
       <Shown reading={usage}>
         {(all) => (all ? <Figures usage={all} /> : <Empty title="Usage requires an organisation key" />)}
       </Shown>
@@ -64,24 +62,19 @@ export function UsageView() {
 }
 
 function Figures({ usage }: { usage: Usage }) {
-  const days = everyDay(usage.days);
-  const dates = days.map((one) => one.date);
-  const values = (field: keyof Day) => days.map((one) => Number(one.of?.[field] ?? 0));
+  const { dates, values } = byDay(usage);
   const today = usage.days.at(-1);
   return (
     <>
       <dl class="figures thirds">
         <div class="card">
-          <dt>Principals with access</dt>
-          <dd>{number(today?.principals)}</dd>
+          <Fact label="Principals with access" value={number(today?.principals)} />
         </div>
         <div class="card">
-          <dt>Grants</dt>
-          <dd>{number(today?.assignments)}</dd>
+          <Fact label="Grants" value={number(today?.assignments)} />
         </div>
         <div class="card">
-          <dt>Checks today</dt>
-          <dd>{number(Number(today?.allowed) + Number(today?.denied))}</dd>
+          <Fact label="Checks today" value={number(Number(today?.allowed) + Number(today?.denied))} />
         </div>
       </dl>
       <Checks usage={usage} />
@@ -106,15 +99,9 @@ function Figures({ usage }: { usage: Usage }) {
       />
       {usage.ranked_since && <h2>Most checked since {day(usage.ranked_since)} UTC</h2>}
       <div class="thirds">
-        <Ranked title="Principals" all={usage.principals}>
-          {(name) => <Principal id={name} />}
-        </Ranked>
-        <Ranked title="Permissions" all={usage.permissions}>
-          {(name) => <PermissionName name={name} />}
-        </Ranked>
-        <Ranked title="Resources" all={usage.resources}>
-          {(name) => <NamedResource uri={name} />}
-        </Ranked>
+        <Ranked title="Principals" all={usage.principals} as={(name) => <Principal id={name} />} />
+        <Ranked title="Permissions" all={usage.permissions} as={(name) => <PermissionName name={name} />} />
+        <Ranked title="Resources" all={usage.resources} as={(name) => <NamedResource uri={name} />} />
       </div>
       {usage.missing_nodes.length > 0 && (
         <p class="warning">
@@ -126,15 +113,7 @@ function Figures({ usage }: { usage: Usage }) {
   );
 }
 
-function Ranked({
-  title,
-  all,
-  children,
-}: {
-  title: string;
-  all: Counted[];
-  children: (name: string) => preact.ComponentChildren;
-}) {
+function Ranked({ title, all, as }: { title: string; all: Counted[]; as: Render<string> }) {
   const most = Number(all[0]?.count ?? 1);
   return (
     <section class="card" aria-label={title}>
@@ -143,7 +122,7 @@ function Ranked({
       <ol class="ranked">
         {all.slice(0, 10).map((one) => (
           <li key={one.name}>
-            {children(one.name)}
+            {as(one.name)}
             <span>{number(one.count)}</span>
             <i style={{ width: `${(100 * Number(one.count)) / most}%` }} />
           </li>
