@@ -1,6 +1,7 @@
 package reconcile
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -10,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
+	"github.com/remit-io/remit/fsm"
 )
 
 var modelResources = []string{"/ws", "/ws/1", "/ws/1/a", "/ws/2", "/ws/2/a", "/ws/3/a", "/common"}
@@ -140,5 +142,26 @@ func TestPlanWarnsOfNewPatterns(t *testing.T) {
 	desired.Put(role("new"), &planner.Definition{Conditions: planner.Set{"c = x", "ip = 10.0.0.0/8"}})
 	if got := newPlan(stored, desired, "/", newFailures("")).Warnings; len(got) != 2 {
 		t.Errorf("got %q, want warnings about b and ip", got)
+	}
+}
+
+func TestDifferencesAsJSON(t *testing.T) {
+	stored, desired := planner.NewState(), planner.NewState()
+	public := planner.Record{Kind: planner.Grant, Principal: fsm.Everyone, Resource: "/a", Name: "read"}
+	stored.Put(public, nil)
+	stored.Put(planner.Record{Kind: planner.Membership, Principal: "anna", Name: "group:a"}, nil)
+	desired.Add(public, planner.Value{Until: 1000})
+	desired.Put(link("/a", "/b"), nil)
+	desired.Put(role("r@/a"), &planner.Definition{Permissions: planner.Set{"read"}})
+	desired.Names["/a"] = planner.Label{Text: "A"}
+	const want = `[{"action":"shorten","kind":"grant","everyone":true,"resource":"/a","permission":"read","until":"1970-01-01T00:00:01Z"},` +
+		`{"action":"remove","kind":"membership","group":"group:a","principal":"anna"},` +
+		`{"action":"add","kind":"display_name","resource":"/a","display_name":"A"},{"action":"add","kind":"link","resource":"/a","parent":"/b"},` +
+		`{"action":"add","kind":"role","role":"r@/a","definition":{"permissions":["read"]}}]`
+	if got, err := json.Marshal(newPlan(stored, desired, "/", newFailures("")).Differences); string(got) != want {
+		t.Errorf("got %s, %v", got, err)
+	}
+	if got, err := json.Marshal(Differences(nil)); string(got) != "[]" {
+		t.Errorf("without differences: %s, %v", got, err)
 	}
 }
