@@ -35,11 +35,14 @@ func inherited(stored records) records {
 	return all
 }
 
-// afterEachStep visits every state at which a batch can end.
-func afterEachStep(t *testing.T, before, after records, visit func(reached records)) {
+// afterEachStep visits every state at which a batch can end. The planner does not see the records of the resource outside.
+func afterEachStep(t *testing.T, before, after records, outside string, visit func(reached records)) {
 	t.Helper()
 	state := maps.Clone(before)
-	c := Comparison{State{Records: before}, State{Records: after}, func(Record) bool { return true }}
+	c := Comparison{State{Records: maps.Clone(before)}, State{Records: maps.Clone(after)}, func(r Record) bool { return r.Resource != outside }}
+	for _, side := range []State{c.Stored, c.Desired} {
+		maps.DeleteFunc(side.Records, func(r Record, _ Value) bool { return !c.Boundary(r) })
+	}
 	all := c.Order(c.Differences()).All()
 	for i, d := range all {
 		if state[d.Record] = d.Value; d.Action == Remove {
@@ -56,7 +59,7 @@ func afterEachStep(t *testing.T, before, after records, visit func(reached recor
 
 // A cycle would show as a resource that is its own ancestor, which neither side has.
 func TestOrderAllowsNothingExtra(t *testing.T) {
-	for seed := range uint64(500) {
+	for seed := range uint64(1500) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		draw := func() records {
 			all, folders := records{}, random.Perm(6)
@@ -70,10 +73,22 @@ func TestOrderAllowsNothingExtra(t *testing.T) {
 			}
 			return all
 		}
-		before, after := draw(), draw()
+		before, after, outside := draw(), draw(), ""
+		if seed%3 > 0 { // one folder is outside the boundary, so its records stay
+			outside = "/0"
+			maps.DeleteFunc(after, func(r Record, _ Value) bool { return r.Resource == outside })
+			for r := range before {
+				if r.Resource == outside {
+					after[r] = never
+				}
+			}
+			if inherited(after)[link(outside, outside)] == never {
+				continue
+			}
+		}
 		either := inherited(before)
 		maps.Copy(either, inherited(after))
-		afterEachStep(t, before, after, func(reached records) {
+		afterEachStep(t, before, after, outside, func(reached records) {
 			for r := range reached {
 				if either[r].Until == 0 {
 					t.Fatalf("seed %d: neither side has %v", seed, r)
@@ -97,7 +112,7 @@ func TestOrderKeepsAccess(t *testing.T) {
 		"a move into a new folder": {with(link("/a", "/b")), with(link("/a", "/new"), link("/new", "/c"))},
 		"another role":             {with(grant("viewer", "/a")), with(grant("editor", "/a"))},
 	} {
-		afterEachStep(t, test.before, test.after, func(reached records) {
+		afterEachStep(t, test.before, test.after, "", func(reached records) {
 			if reached[grant("viewer", "/a")].Until == 0 && reached[grant("editor", "/a")].Until == 0 {
 				t.Errorf("%s interrupts access", name)
 			}
