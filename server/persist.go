@@ -27,15 +27,10 @@ func (s *Server) SaveComparisons(path string, ended bool) error {
 		state := s.pipeline.States.Store.State()
 		s.pipeline.Boundary.Compared.Keep(func(organisation, project [16]byte) bool {
 			o, ok := state.Organisation(organisation)
-			if !ok {
-				return false
+			if ok {
+				_, ok = o.ProjectByID(project)
 			}
-			for p := range o.Projects("") {
-				if p.ID == project {
-					return true
-				}
-			}
-			return false
+			return ok
 		}, time.Now())
 	}
 	return s.pipeline.Boundary.Compared.Save(path, ended)

@@ -1,8 +1,6 @@
 package convert
 
 import (
-	"google.golang.org/protobuf/proto"
-
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
@@ -10,15 +8,8 @@ import (
 
 // SourceMessages describes as many of a principal's sources as a response has room for, and says whether there are more.
 func (v View) SourceMessages(principal string, sources []fsm.Source, more bool, wanted *fsm.Permission) (messages []*accessv1.Source, isCut bool) {
-	bytes := 0
-	for _, by := range sources {
-		m := v.SourceMessage(principal, by, wanted)
-		if bytes += proto.Size(m); bytes > MaxPageBytes {
-			return messages, true
-		}
-		messages = append(messages, m)
-	}
-	return messages, more
+	messages, isCut = Fitting(sources, func(by fsm.Source) *accessv1.Source { return v.SourceMessage(principal, by, wanted) })
+	return messages, isCut || more
 }
 
 // SourceMessage describes what gives a permission, or any if none is wanted.
@@ -46,9 +37,7 @@ func (v View) SourceMessage(principal string, by fsm.Source, wanted *fsm.Permiss
 		if chain == nil {
 			chain = v.Project.RolesInside(r, wanted)
 		}
-		for _, included := range chain[:min(len(chain), maxIncludedRoles)] {
-			m.IncludedRoles = append(m.IncludedRoles, RoleRecord(included))
-		}
+		m.IncludedRoles = All(chain[:min(len(chain), maxIncludedRoles)], RoleRecord)
 	}
 	return m
 }

@@ -9,19 +9,17 @@ import (
 const maxChain = 100
 
 // LinkMessages converts links to messages.
-func LinkMessages(links []fsm.Link) (all []*permissionsv1.Link) {
-	for _, l := range links {
-		all = append(all, &permissionsv1.Link{ResourceUri: l.Child, ParentUri: l.Parent})
-	}
-	return all
+func LinkMessages(links []fsm.Link) []*permissionsv1.Link {
+	return All(links, func(l fsm.Link) *permissionsv1.Link {
+		return &permissionsv1.Link{ResourceUri: l.Child, ParentUri: l.Parent}
+	})
 }
 
 // RequestLinks validates the parents of a request about some resources.
 func RequestLinks(messages []*permissionsv1.Link, resources ...string) (*fsm.RequestLinks, error) {
-	links := make([]fsm.Link, min(len(messages), fsm.MaxRequestLinks+1))
-	for i := range links {
-		links[i] = fsm.Link{Child: messages[i].GetResourceUri(), Parent: messages[i].GetParentUri()}
-	}
+	links := All(messages[:min(len(messages), fsm.MaxRequestLinks+1)], func(m *permissionsv1.Link) fsm.Link {
+		return fsm.Link{Child: m.GetResourceUri(), Parent: m.GetParentUri()}
+	})
 	return fsm.ParseRequestLinks(links, resources...)
 }
 

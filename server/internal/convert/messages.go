@@ -23,12 +23,13 @@ func Timestamp(unixMilli int64) *timestamppb.Timestamp {
 
 func ConditionTexts(r *fsm.Role) []string { return TextsOf(r.Conditions()) }
 
-func TextsOf(conditions []fsm.Condition) (all []string) {
-	for _, c := range conditions {
-		all = append(all, c.String())
-	}
-	return all
-}
+func TextsOf(conditions []fsm.Condition) []string { return All(conditions, fsm.Condition.String) }
+
+func PermissionName(p *fsm.Permission) string { return p.Name }
+
+func RoleName(r *fsm.Role) string { return r.Name }
+
+func GroupName(g *fsm.Group) string { return g.Name }
 
 func UnusedGrant(principal, uri string) *usagev1.UnusedGrant {
 	g := &usagev1.UnusedGrant{ResourceUri: uri}

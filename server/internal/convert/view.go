@@ -137,24 +137,18 @@ func (v View) PermissionMessage(p *fsm.Permission) *permissionsv1.Permission {
 	return v.PermissionMessages([]*fsm.Permission{p})[0]
 }
 
+// RoleMessage describes a role without its read's budget: it would hold half a response
+// while it waited for a turn. How much there is to convert is bounded by its size.
 func (v View) RoleMessage(r *fsm.Role) *permissionsv1.Role {
-	return v.RoleMessages([]*fsm.Role{r})[0]
+	v.Project = v.Project.WithBudget(nil)
+	return &permissionsv1.Role{
+		Id: r.ID.String(), OrganisationId: v.Organisation.String(), Name: r.Name, Description: r.Description,
+		Permissions: v.PermissionMessages(v.Project.RolePermissions(r)), IncludedRoles: v.IncludedRoles(r), ProjectName: v.Project.Name,
+		Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name),
+	}
 }
 
-// RoleMessages describes roles without their read's budget: it would hold half a response
-// while it waited for a turn. How much there is to convert is bounded by its size.
-func (v View) RoleMessages(all []*fsm.Role) []*permissionsv1.Role {
-	v.Project = v.Project.WithBudget(nil)
-	messages := make([]*permissionsv1.Role, 0, len(all))
-	for _, r := range all {
-		messages = append(messages, &permissionsv1.Role{
-			Id: r.ID.String(), OrganisationId: v.Organisation.String(), Name: r.Name, Description: r.Description,
-			Permissions: v.PermissionMessages(v.Project.RolePermissions(r)), IncludedRoles: v.IncludedRoles(r), ProjectName: v.Project.Name,
-			Conditions: ConditionTexts(r), Scope: v.ScopeOf(r.Name),
-		})
-	}
-	return messages
-}
+func (v View) RoleMessages(all []*fsm.Role) []*permissionsv1.Role { return All(all, v.RoleMessage) }
 
 // ScopeOf returns the scope of a role or group, or nil if it is unscoped, so that the published responses stay as they are.
 func (v View) ScopeOf(name string) *string {
@@ -171,17 +165,11 @@ func (v View) IncludedRoles(r *fsm.Role) *permissionsv1.IncludedRoles {
 	if len(included) == 0 {
 		return nil
 	}
-	message := &permissionsv1.IncludedRoles{}
-	for _, r := range included {
-		message.Roles = append(message.Roles, r.Name)
+	return &permissionsv1.IncludedRoles{
+		Roles:                  All(included, RoleName),
+		Permissions:            All(v.Project.InheritedPermissions(r), PermissionName),
+		ConditionalPermissions: All(v.Project.ConditionalPermissions(r), PermissionName),
 	}
-	for _, p := range v.Project.InheritedPermissions(r) {
-		message.Permissions = append(message.Permissions, p.Name)
-	}
-	for _, p := range v.Project.ConditionalPermissions(r) {
-		message.ConditionalPermissions = append(message.ConditionalPermissions, p.Name)
-	}
-	return message
 }
 
 // MaxPageBytes is where a page ends early: gRPC clients accept 4 MiB by default.
@@ -214,12 +202,7 @@ func (v View) WrittenRole(result *fsm.Result) *permissionsv1.Role {
 	r := v.RoleMessage(result.Role)
 	r.Permissions = v.PermissionMessages(result.Granted)
 	if r.IncludedRoles != nil { // the view may have other versions of them
-		r.IncludedRoles.Permissions = nil
-		for _, p := range result.Granted {
-			if !result.Role.HasOwn(p) {
-				r.IncludedRoles.Permissions = append(r.IncludedRoles.Permissions, p.Name)
-			}
-		}
+		r.IncludedRoles.Permissions = All(slices.DeleteFunc(slices.Clone(result.Granted), result.Role.HasOwn), PermissionName)
 	}
 	return r
 }

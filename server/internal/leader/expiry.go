@@ -41,12 +41,9 @@ func (e Expirer) Run(ctx context.Context) {
 // watchClocks asks the voters for their clocks, on every node: the next leader has to know them at once. It has a loop of its own,
 // since a voter that is away takes a second not to answer.
 func (e Expirer) watchClocks(ctx context.Context) {
-	for {
+	for range wait.Every(ctx, ExpiryInterval) {
 		if e.States.Store.State().KnowsEnds() && e.Clock.IsOld() {
 			e.Clock.Ask(ctx)
-		}
-		if !wait.Sleep(ctx, ExpiryInterval) {
-			return
 		}
 	}
 }

@@ -31,7 +31,7 @@ type Levels struct {
 // does.
 func (l *Levels) Raise(ctx context.Context) {
 	waits := ""
-	for {
+	for range wait.Every(ctx, levelInterval) {
 		reason, err := l.RaiseOnce(ctx)
 		if err != nil {
 			reason = err.Error()
@@ -40,9 +40,6 @@ func (l *Levels) Raise(ctx context.Context) {
 			l.Logger.Info("cannot raise the level yet", "reason", reason)
 		}
 		waits = reason
-		if !wait.Sleep(ctx, levelInterval) {
-			return
-		}
 	}
 }
 

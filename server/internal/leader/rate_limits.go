@@ -18,16 +18,13 @@ type FirstRates struct {
 // await sets the first limits of a new cluster if the node that started it was killed before
 // that. It ends once they are set: they are never missing again.
 func (f *FirstRates) await(ctx context.Context) {
-	for {
+	for range wait.Every(ctx, levelInterval) {
 		state, err := f.States.Store.Wait(ctx, 1)
 		if err == nil && len(state.FirstRateLimits()) == 0 {
 			return
 		}
 		if err = cmp.Or(err, f.Set(ctx)); err != nil {
 			f.Logger.Debug("the initial rate limits are not set yet", "reason", err)
-		}
-		if !wait.Sleep(ctx, levelInterval) {
-			return
 		}
 	}
 }

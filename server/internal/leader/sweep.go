@@ -36,42 +36,25 @@ func (s Sweeper) run(ctx context.Context) {
 // whether there is more to do. In turns, since whoever goes on deleting would
 // otherwise have the sweeper to himself.
 func (s Sweeper) SweepAll(ctx context.Context) (more bool) {
+	var err error // ends the round
+	turn := func(step fsm.Body, done func(*fsm.State) bool) {
+		for steps := 0; err == nil && !done(s.States.Store.State()); steps++ {
+			if steps == SweepTurn {
+				more = true
+				return
+			}
+			err = s.Propose(ctx, step)
+		}
+	}
 	for scope := range s.States.Store.State().Keeping() {
-		hasRoom := func(state *fsm.State) bool { return !s.Memory.NeedsRoom(state, scope) }
-		unfinished, err := s.sweepSteps(ctx, &fsm.Sweep{Scope: scope, Limit: SweepLimit, All: true}, hasRoom)
-		if err != nil {
-			return false
-		}
-		more = more || unfinished
+		turn(&fsm.Sweep{Scope: scope, Limit: SweepLimit, All: true}, func(state *fsm.State) bool { return !s.Memory.NeedsRoom(state, scope) })
 	}
-	state := s.States.Store.State()
-	for scope := range state.Sweeping() {
-		unfinished, err := s.sweepSteps(ctx, &fsm.Sweep{Scope: scope, Limit: SweepLimit}, func(state *fsm.State) bool { return !state.IsSweeping(scope) })
-		if err != nil {
-			return false
-		}
-		more = more || unfinished
+	for scope := range s.States.Store.State().Sweeping() {
+		turn(&fsm.Sweep{Scope: scope, Limit: SweepLimit}, func(state *fsm.State) bool { return !state.IsSweeping(scope) })
 	}
-	if state.SweepingKeys() {
-		unfinished, err := s.sweepSteps(ctx, &fsm.SweepKeys{Limit: SweepLimit}, func(state *fsm.State) bool { return !state.SweepingKeys() })
-		if err != nil {
-			return false
-		}
-		more = more || unfinished
+	turn(&fsm.SweepKeys{Limit: SweepLimit}, func(state *fsm.State) bool { return !state.SweepingKeys() })
+	if err != nil {
+		s.Logger.Debug("the sweep is delayed", "reason", err)
 	}
-	return more
-}
-
-// sweepSteps takes one turn.
-func (s Sweeper) sweepSteps(ctx context.Context, step fsm.Body, done func(*fsm.State) bool) (unfinished bool, err error) {
-	for range SweepTurn {
-		if done(s.States.Store.State()) {
-			return false, nil
-		}
-		if err := s.Propose(ctx, step); err != nil {
-			s.Logger.Debug("the sweep is delayed", "reason", err)
-			return true, err
-		}
-	}
-	return !done(s.States.Store.State()), nil
+	return more && err == nil
 }

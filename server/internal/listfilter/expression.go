@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 )
 
 // An expression never changes once it is built, so subtrees can be shared. The constructors simplify as they go, so that the usual filter
@@ -67,22 +68,15 @@ func in(columns []*accessv1.Column, tuples []string) *expression {
 func not(e *expression) *expression {
 	switch e.Operator {
 	case accessv1.Operator_AND:
-		return or(each(e.Operands, not)...)
+		return or(convert.All(e.Operands, not)...)
 	case accessv1.Operator_OR:
-		return and(each(e.Operands, not)...)
+		return and(convert.All(e.Operands, not)...)
 	case accessv1.Operator_IN:
 		return &expression{Operator: accessv1.Operator_NOT_IN, Columns: e.Columns, Values: e.Values}
 	case accessv1.Operator_UNDER:
 		return &expression{Operator: accessv1.Operator_NOT_UNDER, Columns: e.Columns, Values: e.Values}
 	}
 	return constant(e == never)
-}
-
-func each(all []*expression, convert func(*expression) *expression) (converted []*expression) {
-	for _, e := range all {
-		converted = append(converted, convert(e))
-	}
-	return converted
 }
 
 // and also decides the comparisons of a column that one operand fixes.
@@ -100,7 +94,7 @@ func and(operands ...*expression) *expression {
 func assuming(fixed, e *expression) *expression {
 	switch e.Operator {
 	case accessv1.Operator_AND, accessv1.Operator_OR:
-		operands := each(e.Operands, func(operand *expression) *expression { return assuming(fixed, operand) })
+		operands := convert.All(e.Operands, func(operand *expression) *expression { return assuming(fixed, operand) })
 		if slices.Equal(operands, e.Operands) {
 			return e
 		}
@@ -129,7 +123,7 @@ func or(operands ...*expression) *expression {
 	if len(common) == 0 {
 		return e
 	}
-	rest := each(e.Operands, func(operand *expression) *expression {
+	rest := convert.All(e.Operands, func(operand *expression) *expression {
 		return join(accessv1.Operator_AND, always, never, slices.DeleteFunc(slices.Clone(conjuncts(operand)), func(c *expression) bool { return contains(common, c) }))
 	})
 	return and(append(common, join(accessv1.Operator_OR, never, always, rest))...)

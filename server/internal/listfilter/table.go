@@ -14,6 +14,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
 
@@ -56,11 +57,8 @@ func ParseTable(req *accessv1.GetListFilterRequest) (*Table, error) {
 }
 
 // Subtrees returns, for each template, the lowest resource that has all that it can match.
-func (t *Table) Subtrees() (all []string) {
-	for _, template := range t.templates {
-		all = append(all, template.subtree("/"))
-	}
-	return all
+func (t *Table) Subtrees() []string {
+	return convert.All(t.templates, func(template *template) string { return template.subtree("/") })
 }
 
 func invalid(template, format string, values ...any) error {
@@ -236,7 +234,7 @@ func (t *Table) connectEdges(*accessv1.GetListFilterRequest) error {
 func (t *Table) narrow(req *accessv1.GetListFilterRequest) error {
 	below, err := index.ParseURI(cmp.Or(req.Below, "/"))
 	if err != nil {
-		return problem.InvalidResource(err)
+		return err
 	}
 	if t.below, t.narrowed = below, always; t.resource.path != nil {
 		if t.resource.within = below; below != "/" {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 )
 
 // A template says how a row's columns form a resource.
@@ -171,9 +172,5 @@ func (c *cover) expression(t *template) *expression {
 	if len(c.paths) > 0 {
 		return leaf(accessv1.Operator_UNDER, t.path, c.paths...)
 	}
-	var all []*expression
-	for _, s := range c.shapes {
-		all = append(all, in(t.columns(s.bound), s.values))
-	}
-	return or(all...)
+	return or(convert.All(c.shapes, func(s shape) *expression { return in(t.columns(s.bound), s.values) })...)
 }

@@ -2,12 +2,9 @@
 package problem
 
 import (
-	"errors"
-
 	"google.golang.org/grpc/codes"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -238,14 +235,6 @@ var (
 
 	Panicked = reason.New(codes.Internal, "INTERNAL", "internal error: this is a bug in remit; see this node's log for details")
 )
-
-// InvalidResource describes a text that is no resource.
-func InvalidResource(err error) error {
-	var wrong *index.URIError
-	errors.As(err, &wrong)
-	return reason.Error(codes.InvalidArgument, "INVALID_RESOURCE_URI", err.Error(),
-		map[string]string{"resource": wrong.URI, "problem": string(wrong.Problem), "value": wrong.Value})
-}
 
 // Identity providers, and people.
 var (

@@ -364,8 +364,7 @@ func (c Call) Reaches(r Reach) error {
 	}
 	if r == InProject {
 		// A request may leave the project out where that means those that it sees.
-		name := c.Request.(interface{ GetProjectName() string }).GetProjectName()
-		if name == "" || name == c.Caller.Project() {
+		if name := c.projectName(); name == "" || name == c.Caller.Project() {
 			return nil
 		}
 	}

@@ -59,7 +59,7 @@ var (
 	newRole = Target{Path: "/organisation/{org}", WithScopes: onScope, expand: func(c Call) []path {
 		if p, ok := c.usingScopes(); ok {
 			if scope := p.ScopeOf(c.Request.(interface{ GetName() string }).GetName()); scope != "" {
-				return c.onResource(p, scope)
+				return c.inProject(scope)
 			}
 		}
 		return at(c.root())
@@ -82,16 +82,12 @@ func (c Call) usingScopes() (*fsm.Project, bool) {
 	return p, ok && p.UsesScopes()
 }
 
-func (c Call) onResource(p *fsm.Project, uri string) []path {
-	return at(c.root() + belowProject(p.Name, uri))
-}
-
 // groupPath is where the admin permissions for the group of a request are held: on its scope, or below a kind if it has none.
 func (c Call) groupPath(kind string) []path {
 	name := c.Request.(interface{ GetName() string }).GetName()
 	if p, ok := c.usingScopes(); ok {
 		if scope := p.ScopeOfPrincipal(name); scope != "" {
-			return c.onResource(p, scope)
+			return c.inProject(scope)
 		}
 	}
 	return at(c.root() + kind + "/" + segment(name))
@@ -126,7 +122,7 @@ func (c Call) roles(idsOrNames ...string) []path {
 			name = role.Name
 		}
 		if scope := p.ScopeOf(name); scope != "" {
-			paths[i] = c.onResource(p, scope)[0]
+			paths[i] = c.inProject(scope)[0]
 		}
 	}
 	return paths
@@ -195,7 +191,7 @@ func (c Call) pathsOf(needed Right) []path {
 	}
 	var within []path // which a denial names too, so that nobody is advised to give a tenant's key the whole organisation
 	for _, uri := range needed.On.subtrees(c, p, needed.Permission) {
-		within = append(within, c.onResource(p, uri)...)
+		within = append(within, c.inProject(uri)...)
 	}
 	if len(within) == 0 {
 		return paths

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm"
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -21,11 +22,11 @@ var (
 	}}
 
 	projectInPath = Target{Path: "/organisation/{org}/project/{project}", expand: func(c Call) []path {
-		return at(c.root() + "/project/" + segment(c.Request.(interface{ GetProjectName() string }).GetProjectName()))
+		return at(c.root() + "/project/" + segment(c.projectName()))
 	}}
 
 	projectOrOrganisation = Target{Path: "/organisation/{org}/project/{project}", expand: func(c Call) []path {
-		if name := c.Request.(interface{ GetProjectName() string }).GetProjectName(); name != "" {
+		if name := c.projectName(); name != "" {
 			return at(c.root() + "/project/" + segment(name))
 		}
 		return at(c.root())
@@ -36,10 +37,7 @@ var (
 	}}
 
 	permissionAsked = Target{Path: "/organisation/{org}/permission/{permission}", When: "if specified", expand: func(c Call) []path {
-		if name := c.Request.(interface{ GetPermission() string }).GetPermission(); name != "" {
-			return c.each("/permission", []string{name}, permissionName)
-		}
-		return nil
+		return c.each("/permission", unlessEmpty(c.Request.(interface{ GetPermission() string }).GetPermission()), permissionName)
 	}}
 
 	// projectOfKey is where the right to end keys is needed to stop one.
@@ -55,17 +53,11 @@ var (
 	}}
 
 	roleAsked = Target{Path: "/organisation/{org}/role/{role}", When: "if specified", WithScopes: onScope, expand: func(c Call) []path {
-		if name := c.Request.(interface{ GetRole() string }).GetRole(); name != "" {
-			return c.roles(name)
-		}
-		return nil
+		return c.roles(unlessEmpty(c.Request.(interface{ GetRole() string }).GetRole())...)
 	}}
 
 	newPermissionName = Target{Path: "/organisation/{org}/permission/{new_name}", When: "when renaming", expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetName() string
-			GetNewName() string
-		})
+		r := c.Request.(*permissionsv1.UpdatePermissionRequest)
 		current := r.GetName()
 		if p, ok := c.named(); ok {
 			current, _ = permissionName(p, current)
@@ -101,10 +93,7 @@ var (
 	}}
 
 	newRoleName = Target{Path: "/organisation/{org}/role/{name}", When: "when renaming", WithScopes: "not for a scoped role", expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetId() string
-			GetName() string
-		})
+		r := c.Request.(*permissionsv1.UpdateRoleRequest)
 		current := ""
 		if _, role, ok := c.role(r.GetId()); ok {
 			current = role.Name
@@ -119,10 +108,7 @@ var (
 	}}
 
 	existingRole = Target{Path: "/organisation/{org}/role/{id}", When: "if a role with that name exists", WithScopes: onScope, expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetName() string
-			GetDescription() string
-		})
+		r := c.Request.(*permissionsv1.CreateRoleRequest)
 		// What is refused anyway must not tell whether there is such a role.
 		if fsm.ValidateRoleName(r.GetName(), fsm.MaxLevel) != nil || fsm.ValidateDescription(r.GetDescription()) != nil {
 			return nil
@@ -130,7 +116,7 @@ var (
 		if p, ok := c.named(); ok {
 			if role, ok := p.RoleNamed(r.GetName()); ok {
 				if scope := p.ScopeOf(role.Name); scope != "" {
-					return c.onResource(p, scope)
+					return c.inProject(scope)
 				}
 				root := c.root() + "/role/"
 				return []path{{root + role.ID.String(), root + segment(r.GetName())}}
@@ -169,8 +155,8 @@ var (
 	// resourceOrParent lets the owner of either end remove a link.
 	resourceOrParent = Target{Path: resource.Path, When: "or on the parent", expand: func(c Call) []path {
 		paths := resource.expand(c)
-		if p, ok := c.named(); ok && !c.holds("principal.assignment.delete", paths) {
-			parent := c.onResource(p, c.Request.(interface{ GetParentUri() string }).GetParentUri())
+		if _, ok := c.named(); ok && !c.holds("principal.assignment.delete", paths) {
+			parent := c.inProject(c.Request.(interface{ GetParentUri() string }).GetParentUri())
 			if c.holds("principal.assignment.delete", parent) {
 				return parent
 			}
@@ -246,42 +232,27 @@ var (
 
 	// exported is the organisation, unless the caller asks only for what ListHolders or ListLinks would show it, too.
 	exported = Target{Path: "/organisation/{org}", expand: func(c Call) []path {
-		r, ok := c.Request.(interface {
-			GetGrantsOnly() bool
-			GetLinksOnly() bool
-		})
-		if ok && (r.GetGrantsOnly() || r.GetLinksOnly()) && c.holds("principal.assignment.get", resource.expand(c)) {
+		r := c.Request.(*changesv1.ExportRequest)
+		if (r.GetGrantsOnly() || r.GetLinksOnly()) && c.holds("principal.assignment.get", resource.expand(c)) {
 			return nil
 		}
 		return at(c.root())
 	}}.or(askedResource)
 
 	allResources = Target{Path: "/organisation/{org}/project/{project}/resource", expand: func(c Call) []path {
-		return at(c.root() + belowProject(c.Request.(interface{ GetProjectName() string }).GetProjectName(), "/"))
+		return c.inProject("/")
 	}}
 
 	newResource = Target{Path: "/organisation/{org}/project/{project}/resource{new_resource_uri}", expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetProjectName() string
-			GetNewResourceUri() string
-		})
-		return at(c.root() + belowProject(r.GetProjectName(), r.GetNewResourceUri()))
+		return c.inProject(c.Request.(interface{ GetNewResourceUri() string }).GetNewResourceUri())
 	}}
 
 	scope = Target{Path: "/organisation/{org}/project/{project}/resource{scope}", expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetProjectName() string
-			GetScope() string
-		})
-		return at(c.root() + belowProject(r.GetProjectName(), r.GetScope()))
+		return c.inProject(c.Request.(interface{ GetScope() string }).GetScope())
 	}}
 
 	resource = Target{Path: "/organisation/{org}/project/{project}/resource{resource_uri}", expand: func(c Call) []path {
-		r := c.Request.(interface {
-			GetProjectName() string
-			GetResourceUri() string
-		})
-		return at(c.root() + belowProject(r.GetProjectName(), r.GetResourceUri()))
+		return c.inProject(c.Request.(interface{ GetResourceUri() string }).GetResourceUri())
 	}}
 )
 
@@ -341,9 +312,16 @@ func (c Call) rootOf(id string) string {
 	return "/organisation/" + segment(id)
 }
 
+func (c Call) projectName() string {
+	return c.Request.(interface{ GetProjectName() string }).GetProjectName()
+}
+
+// inProject is where a resource of the request's project stands.
+func (c Call) inProject(uri string) []path { return at(c.root() + belowProject(c.projectName(), uri)) }
+
 // named returns the project that a request names.
 func (c Call) named() (*fsm.Project, bool) {
-	return c.Caller.Organisation.Project(c.Request.(interface{ GetProjectName() string }).GetProjectName())
+	return c.Caller.Organisation.Project(c.projectName())
 }
 
 // each returns the kind's URI with each of the names, as the project resolves

@@ -7,6 +7,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -18,6 +19,7 @@ func StatusOf(err error) error {
 	}
 	var open *AttemptError
 	var rejected *fsm.Error
+	var invalid *index.URIError
 	switch {
 	case errors.As(err, &open):
 		return open.status()
@@ -27,6 +29,9 @@ func StatusOf(err error) error {
 			name = reason.OfCode(codes.Code(rejected.Code))
 		}
 		return reason.Error(codes.Code(rejected.Code), name, rejected.Error(), rejected.Metadata())
+	case errors.As(err, &invalid):
+		return reason.Error(codes.InvalidArgument, "INVALID_RESOURCE_URI", err.Error(),
+			map[string]string{"resource": invalid.URI, "problem": string(invalid.Problem), "value": invalid.Value})
 	}
 	return reason.Ensure(err)
 }

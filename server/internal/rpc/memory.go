@@ -64,12 +64,9 @@ func (w *memoryWatch) Mark() int64 { return MaxStateBytes(w.Least.Load()) }
 // watch looks at the memory of all members, until the context ends. Only the
 // leader does, since it alone authorizes by it.
 func (w *memoryWatch) watch(ctx context.Context) {
-	for {
+	for range wait.Every(ctx, memoryInterval) {
 		if err := w.Check(ctx); err != nil {
 			w.logger.Debug("the members' memory limits are not known yet", "reason", err)
-		}
-		if !wait.Sleep(ctx, memoryInterval) {
-			return
 		}
 	}
 }

@@ -24,7 +24,7 @@ type Operation struct {
 	// Replay rebuilds the response to a write that was applied before, from the request and the id of the record that it wrote.
 	// Without it, a repeated write goes to its handler, and the log recognises it.
 	Replay replayFunc
-	// Change is how the write is a part of a transaction, if it can be.
+	// Change is how the write is a part of a transaction, if it can be. It implies that the method runs AsWrite and needs a Project.
 	Change *ChangeSpec
 
 	// Prepare replaces namePrincipals, for a request that contains other requests.
@@ -113,10 +113,7 @@ func (all Operations) Of(method string) *Operation {
 // Add adds the declarations of a service. It panics unless each method has exactly one, which every test of a server would show.
 // A method that is served under two package names keeps its first declaration.
 func (all Operations) Add(service *grpc.ServiceDesc, declared Operations) {
-	var names []string
-	for _, m := range service.Methods {
-		names = append(names, m.MethodName)
-	}
+	names := convert.All(service.Methods, func(m grpc.MethodDesc) string { return m.MethodName })
 	for _, s := range service.Streams {
 		names = append(names, s.StreamName)
 	}
@@ -125,6 +122,9 @@ func (all Operations) Add(service *grpc.ServiceDesc, declared Operations) {
 	}
 	for name, op := range declared {
 		op.Method = "/" + service.ServiceName + "/" + name
+		if op.Change != nil {
+			op.Runs, op.Needs = AsWrite, Project
+		}
 		if all[rights.Method(op.Method)] == nil {
 			all[rights.Method(op.Method)] = op
 		}

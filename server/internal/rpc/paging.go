@@ -2,6 +2,7 @@ package rpc
 
 import (
 	"iter"
+	"slices"
 
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -29,6 +30,24 @@ func Map[T, U any](all iter.Seq[T], convert func(T) U) iter.Seq[U] {
 	return func(yield func(U) bool) {
 		all(func(t T) bool { return yield(convert(t)) })
 	}
+}
+
+// FlatMap yields, for each value of a sequence, the sequence that it expands to.
+func FlatMap[T, U any](all iter.Seq[T], expand func(T) iter.Seq[U]) iter.Seq[U] {
+	return func(yield func(U) bool) {
+		for t := range all {
+			for u := range expand(t) {
+				if !yield(u) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// Concat yields the values of one sequence after the other.
+func Concat[T any](all ...iter.Seq[T]) iter.Seq[T] {
+	return FlatMap(slices.Values(all), func(one iter.Seq[T]) iter.Seq[T] { return one })
 }
 
 // Page returns a page of a list: what is kept of the source, up to a limit in number

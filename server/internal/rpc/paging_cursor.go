@@ -101,29 +101,19 @@ func (l Listing) ParseCursor(state *fsm.State, cursor string) (string, error) {
 func (l Listing) mac(state *fsm.State, behind string) []byte {
 	h := hmac.New(sha256.New, state.Secret[:])
 	for _, part := range []string{"cursor", l.Call, string(l.Organisation[:]), string(l.Project[:]), l.About, behind} {
-		var n [8]byte
-		binary.BigEndian.PutUint64(n[:], uint64(len(part)))
-		h.Write(n[:])
+		h.Write(binary.BigEndian.AppendUint64(nil, uint64(len(part))))
 		h.Write([]byte(part))
 	}
 	return h.Sum(nil)[:macBytes]
 }
 
-// limitOf returns how many records a page has.
-func limitOf(p *paginationv1.PaginationRequest, highest int) (int, error) {
-	if p == nil || p.Limit == nil {
-		return defaultPage, nil
-	}
-	if n := int(*p.Limit); n >= 1 && n <= highest {
-		return n, nil
-	}
-	return 0, problem.LimitWrong.With(*p.Limit, highest)
-}
-
 // Page reads which page of the listing a request asks for.
 func (l Listing) Page(state *fsm.State, p *paginationv1.PaginationRequest, highest int) (limit int, behind string, err error) {
-	if limit, err = limitOf(p, highest); err != nil {
-		return 0, "", err
+	limit = defaultPage
+	if p != nil && p.Limit != nil {
+		if limit = int(*p.Limit); limit < 1 || limit > highest {
+			return 0, "", problem.LimitWrong.With(limit, highest)
+		}
 	}
 	behind, err = l.ParseCursor(state, p.GetCursor())
 	return limit, behind, err

@@ -11,6 +11,7 @@ import (
 
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 )
 
@@ -60,10 +61,7 @@ func (q quorum) lost() string {
 
 // names are the voters that are away, for people.
 func (q quorum) names() string {
-	names := make([]string, len(q.Away))
-	for i, m := range q.Away {
-		names[i] = fmt.Sprintf("%q (%s)", m.Name, m.Id)
-	}
+	names := convert.All(q.Away, func(m *clusterv1.Member) string { return fmt.Sprintf("%q (%s)", m.Name, m.Id) })
 	return strings.Join(names, ", ")
 }
 

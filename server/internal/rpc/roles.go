@@ -64,7 +64,7 @@ func RolePage(
 	match, isUsable := w.Search(search), w.Call.UsableRoles(v)
 	roles, next, err := Page(w, list, page, Source[*fsm.Role]{
 		After: func(name string) iter.Seq[*fsm.Role] { return v.Project.RolesIn(scope, name) },
-		Place: func(r *fsm.Role) string { return r.Name },
+		Place: convert.RoleName,
 		Keep:  func(r *fsm.Role) bool { return match(r.Name) && isUsable(r) },
 		Weigh: func(r *fsm.Role) int { return v.WeighRoles([]*fsm.Role{r}) },
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/remit-io/remit/server/internal/codec"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rights"
+	"github.com/remit-io/remit/server/internal/wait"
 )
 
 // An authorizedStream is a call whose requests come after the interceptor, so each is
@@ -82,17 +83,9 @@ func (s *authorizedStream) RecvMsg(m any) error {
 
 // receiveNext receives one of many requests, each of which is authorized by the caller's current admin permissions.
 func (s *authorizedStream) receiveNext(m any) error {
-	received := make(chan error, 1)
-	go func() { received <- codec.Receive(s.ServerStream.RecvMsg, m, MaxRequestBytes) }() // which ends with the call
-	quiet := time.NewTimer(maxQuiet)
-	defer quiet.Stop()
-	select {
-	case err := <-received:
-		if err != nil {
-			return err
-		}
-	case <-quiet.C:
-		return problem.ImportQuiet.With(maxQuiet)
+	receive := func() error { return codec.Receive(s.ServerStream.RecvMsg, m, MaxRequestBytes) } // which ends with the call
+	if err := wait.Within(maxQuiet, problem.ImportQuiet.With, receive); err != nil {
+		return err
 	}
 	now, err := s.call.At(s.pipeline.States.Store.State())
 	if err != nil {

@@ -23,8 +23,8 @@ const MaxBatch = 1000
 // BatchCheck decides many checks, each on its own.
 func (s *Service) BatchCheck(ctx context.Context, req *accessv1.BatchCheckRequest) (*accessv1.BatchCheckResponse, error) {
 	c := rpc.CallOf(ctx)
-	results, responses, token := make([]accessv1.Answer, len(req.Checks)), make([]*accessv1.Answer, len(req.Checks)), ""
-	err := s.decideAll(ctx, c, req.ProjectName, len(req.Checks), &token, func(i int) batchItem {
+	results, responses := make([]accessv1.Answer, len(req.Checks)), make([]*accessv1.Answer, len(req.Checks))
+	err := s.decideAll(ctx, c, req.ProjectName, len(req.Checks), func(i int) batchItem {
 		q := req.Checks[i]
 		who, err := c.Subject(q, q.GetGroups())
 		a := batchItem{who: who, err: err, permission: q.GetPermission(), uri: q.GetResourceUri()}
@@ -42,10 +42,7 @@ func (s *Service) BatchCheck(ctx context.Context, req *accessv1.BatchCheckReques
 		}
 		return nil
 	})
-	if err != nil {
-		return nil, err
-	}
-	return &accessv1.BatchCheckResponse{Results: responses, Token: token}, nil
+	return &accessv1.BatchCheckResponse{Results: responses, Token: s.TokenOf(c.State)}, err
 }
 
 func prepareBatch(c *rpc.Call) error {
@@ -61,12 +58,12 @@ func prepareBatch(c *rpc.Call) error {
 // Filter returns the resources on which a principal has a permission.
 func (s *Service) Filter(ctx context.Context, req *accessv1.FilterRequest) (*accessv1.FilterResponse, error) {
 	c := rpc.CallOf(ctx)
-	resp := &accessv1.FilterResponse{}
+	resp := &accessv1.FilterResponse{Token: s.TokenOf(c.State)}
 	who, err := c.Subject(req, req.Groups)
 	if err != nil {
 		return nil, err
 	}
-	err = s.decideAll(ctx, c, req.ProjectName, len(req.ResourceUris), &resp.Token, func(i int) batchItem {
+	err = s.decideAll(ctx, c, req.ProjectName, len(req.ResourceUris), func(i int) batchItem {
 		return batchItem{who: who, permission: req.Permission, uri: req.ResourceUris[i], sharesParents: true}
 	}, func(i int, allowed bool, err error) error {
 		if allowed {
@@ -74,10 +71,7 @@ func (s *Service) Filter(ctx context.Context, req *accessv1.FilterRequest) (*acc
 		}
 		return err
 	})
-	if err != nil {
-		return nil, err
-	}
-	return resp, nil
+	return resp, err
 }
 
 // batchItem is one of many checks. Its error is what is wrong with it.
@@ -89,10 +83,9 @@ type batchItem struct {
 	err             error
 }
 
-// decideAll decides checks at one state, whose token it returns. tell gets each result, or of what is wrong with
-// the check, and may end it all.
+// decideAll decides checks at the state of the call. tell gets each result, or what is wrong with the check, and may end it all.
 func (s *Service) decideAll(
-	ctx context.Context, c *rpc.Call, project string, count int, token *string,
+	ctx context.Context, c *rpc.Call, project string, count int,
 	question func(i int) batchItem, tell func(i int, allowed bool, err error) error,
 ) error {
 	if count == 0 || count > MaxBatch {
@@ -131,9 +124,7 @@ func (s *Service) decideAll(
 		if w.Err() != nil {
 			return w.Err()
 		}
-		if err == nil && a.permission == "" {
-			err = problem.PermissionNotNamed.With()
-		}
+		err = cmp.Or(err, requirePermission(a.permission))
 		if err == nil && !decision.Passed {
 			err = c.RequireGroups(a.who.Principal)
 		}
@@ -148,8 +139,14 @@ func (s *Service) decideAll(
 			d.Missing = []*permissionsv1.MissingPermission{{ResourceUri: a.uri, MissingPermissions: d.Permissions}}
 		}
 	}
-	*token = s.TokenOf(v.State)
 	rpc.AllDecided(ctx, decisions)
+	return nil
+}
+
+func requirePermission(name string) error {
+	if name == "" {
+		return problem.PermissionNotNamed.With()
+	}
 	return nil
 }
 

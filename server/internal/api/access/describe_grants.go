@@ -38,7 +38,7 @@ func (s *Service) DescribeGrants(ctx context.Context, req *accessv1.DescribeGran
 		on, err := g.GetGroup(), error(nil)
 		if on == "" {
 			if on, err = index.ParsePattern(g.GetResourceUri()); err != nil {
-				return nil, problem.InvalidResource(err)
+				return nil, err
 			}
 		} else if err := fsm.ValidateGroup(on, fsm.MaxLevel); err != nil {
 			return nil, err

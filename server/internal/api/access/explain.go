@@ -19,7 +19,6 @@ import (
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/events"
 	"github.com/remit-io/remit/server/internal/convert"
-	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 	"github.com/remit-io/remit/server/lookalike"
 )
@@ -39,17 +38,8 @@ const (
 func (s *Service) Explain(ctx context.Context, req *accessv1.ExplainRequest) (*accessv1.ExplainResponse, error) {
 	c, v, w := rpc.Reading(ctx)
 	who, err := subjectOfRequest(v, c, req, req.Groups)
-	if err != nil {
-		return nil, err
-	}
-	uri, err := index.ParseURI(req.ResourceUri)
-	if err != nil {
-		return nil, problem.InvalidResource(err)
-	}
-	if req.Permission == "" {
-		return nil, problem.PermissionNotNamed.With()
-	}
-	if err := rpc.ValidateNames([]string{req.Permission}); err != nil {
+	uri, uriErr := index.ParseURI(req.ResourceUri)
+	if err := cmp.Or(err, uriErr, requirePermission(req.Permission), rpc.ValidateNames([]string{req.Permission})); err != nil {
 		return nil, err
 	}
 	own, actor := who.Apart()

@@ -140,7 +140,7 @@ func (s *Service) groupPage(ctx context.Context, list rpc.Listing, scope string,
 		listed = v
 		from := rpc.Source[*fsm.Group]{
 			After: func(place string) iter.Seq[*fsm.Group] { return v.Project.GroupsIn(scope, place) },
-			Place: func(g *fsm.Group) string { return g.Name },
+			Place: convert.GroupName,
 			Weigh: func(g *fsm.Group) int { return len(g.Name) + len(g.Description) },
 		}
 		if member != "" {

@@ -11,7 +11,6 @@ import (
 	"github.com/remit-io/remit/fsm"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	"github.com/remit-io/remit/server/internal/listfilter"
-	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -22,11 +21,8 @@ const manyUses = 100
 func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilterRequest) (*accessv1.GetListFilterResponse, error) {
 	c, v, w := rpc.Reading(ctx)
 	who, err := subjectOfRequest(v, c, req, req.Groups)
-	if err != nil {
+	if err := cmp.Or(err, requirePermission(req.Permission)); err != nil {
 		return nil, err
-	}
-	if req.Permission == "" {
-		return nil, problem.PermissionNotNamed.With()
 	}
 	wanted, err := v.FindPermission(req.Permission)
 	if err != nil {

@@ -62,7 +62,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 	c, v := rpc.InProject(ctx)
 	uri, err := index.ParseURI(req.ResourceUri)
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	of := fsm.Subject{Principal: fsm.Everyone, WithoutGroups: !req.ExpandGroups, WithoutEveryone: true, Values: req.Values, OnConditions: req.IncludeConditional}
 	if of.Actor, err = c.Actor(req.ActorId); err != nil {
@@ -114,7 +114,7 @@ func (s *Service) ListHolders(ctx context.Context, req *accessv1.ListHoldersRequ
 			isExpanded := req.ExpandGroups && fsm.IsGroup(g.Principal) && hasMembers(v, g.Principal)
 			return !g.Again && !isExpanded && (req.IncludeBelow || g.InheritedOn != "" || index.Covers(g.Grant.Pattern, uri)) && actorMay(g.Principal)
 		}, func(after fsm.Grantee) iter.Seq[fsm.Grantee] {
-			return concat(v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after), v.Project.InheritedGrantees(inherited, after))
+			return rpc.Concat(v.Project.GranteesNear(uri, req.IncludeBelow, req.ExpandGroups, wanted, after), v.Project.InheritedGrantees(inherited, after))
 		})
 		if from = named.after(from); role != nil {
 			from.Keep = grantedRole(role, uri, from.Keep)
@@ -187,14 +187,11 @@ func hasMembers(v convert.View, group string) bool {
 func (s *Service) ListResources(ctx context.Context, req *accessv1.ListResourcesRequest) (*accessv1.ListResourcesResponse, error) {
 	c, v := rpc.InProject(ctx)
 	who, err := subjectOfRequest(v, c, req, req.Groups)
-	if err := cmp.Or(err, bothNeedOne(who, req.Permission)); err != nil {
+	below, uriErr := index.ParseURI(cmp.Or(req.Below, "/"))
+	if err := cmp.Or(err, bothNeedOne(who, req.Permission), uriErr); err != nil {
 		return nil, err
 	}
 	who.OnConditions = req.IncludeConditional
-	below, err := index.ParseURI(cmp.Or(req.Below, "/"))
-	if err != nil {
-		return nil, problem.InvalidResource(err)
-	}
 	if scope := v.Project.ScopeOfPrincipal(who.Principal); req.Below == "" && scope != "" {
 		below = c.Subtree(v.Project, scope) // links can lead from the group's grants into other tenants
 	}
@@ -256,12 +253,9 @@ func (s *Service) recordRows(v convert.View, rows []*row) {
 func (s *Service) ListHeldPermissions(ctx context.Context, req *accessv1.ListHeldPermissionsRequest) (*accessv1.ListHeldPermissionsResponse, error) {
 	c, v := rpc.InProject(ctx)
 	who, err := subjectOfRequest(v, c, req, req.Groups)
-	if err != nil {
+	uri, uriErr := index.ParseURI(req.ResourceUri)
+	if err := cmp.Or(err, uriErr); err != nil {
 		return nil, err
-	}
-	uri, err := index.ParseURI(req.ResourceUri)
-	if err != nil {
-		return nil, problem.InvalidResource(err)
 	}
 	list := rpc.ListingOf(v, "held permissions", rpc.DescribeSubject(who, uri))
 	permissions, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[checkedPermission], error) {
@@ -272,11 +266,8 @@ func (s *Service) ListHeldPermissions(ctx context.Context, req *accessv1.ListHel
 			Weigh: func(p checkedPermission) int { return len(p.name) },
 		}, nil
 	})
-	resp := &accessv1.ListHeldPermissionsResponse{Pagination: next, Token: token}
-	for _, p := range permissions {
-		resp.Permissions = append(resp.Permissions, p.name)
-	}
-	return resp, err
+	names := convert.All(permissions, func(p checkedPermission) string { return p.name })
+	return &accessv1.ListHeldPermissionsResponse{Permissions: names, Pagination: next, Token: token}, err
 }
 
 // ListChildResources returns a page of the resources directly below another.
@@ -284,7 +275,7 @@ func (s *Service) ListChildResources(ctx context.Context, req *accessv1.ListChil
 	c, v := rpc.InProject(ctx)
 	uri, err := index.ParseURI(req.ResourceUri)
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	uris, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, rpc.ListingOf(v, "child resources", uri+"\n"+req.GetSearch()), req, func(v convert.View) (rpc.Source[string], error) {
 		match := lookalike.Containing(req.GetSearch())
@@ -395,40 +386,18 @@ func holdersOf(
 func pairsAfter(
 	both *fsm.BothHolding, isAsked func(fsm.Grantee) bool, grantees func(after fsm.Grantee) iter.Seq[fsm.Grantee],
 ) func(place string) iter.Seq[*row] {
-	return func(place string) iter.Seq[*row] {
-		return func(yield func(*row) bool) {
-			pairs := func(r row) (goOn bool) {
-				if !isAsked(r.grantee) {
-					return yield(&r)
-				}
-				for pair := range both.PairsOf(r.pair()) {
-					if !yield(&row{grantee: r.grantee, acting: pair.Acting, actingOn: pair.ActingOn}) {
-						return false
-					}
-				}
-				return true
-			}
-			last := rowAt(place)
-			if last.pair().HasActing() && !pairs(last) {
-				return
-			}
-			for g := range grantees(last.grantee) {
-				if !pairs(row{grantee: g}) {
-					return
-				}
-			}
+	pairs := func(r row) iter.Seq[*row] {
+		if !isAsked(r.grantee) {
+			return slices.Values([]*row{&r})
 		}
+		return rpc.Map(both.PairsOf(r.pair()), func(p fsm.Pair) *row { return &row{grantee: r.grantee, acting: p.Acting, actingOn: p.ActingOn} })
 	}
-}
-
-// concat yields the values of one sequence after the other.
-func concat[T any](first, second iter.Seq[T]) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		for v := range first {
-			if !yield(v) {
-				return
-			}
+	return func(place string) iter.Seq[*row] {
+		last := rowAt(place)
+		later := rpc.FlatMap(grantees(last.grantee), func(g fsm.Grantee) iter.Seq[*row] { return pairs(row{grantee: g}) })
+		if last.pair().HasActing() {
+			return rpc.Concat(pairs(last), later)
 		}
-		second(yield)
+		return later
 	}
 }

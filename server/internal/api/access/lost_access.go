@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/remit-io/remit/fsm"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/internal/convert"
@@ -137,8 +135,7 @@ func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLate
 		}
 		has := l.isAllowed()
 		if had && !has {
-			lost, isLatest = proto.CloneOf(c.event), true
-			lost.Changes = []*historyv1.Change{c.change}
+			lost, isLatest = withOnly(c.event, c.change), true
 		}
 		had = has
 	}
@@ -150,34 +147,27 @@ func (l *lostAccess) replay(changes []linkChange) (lost *historyv1.Event, isLate
 
 // linkChangeOf reports whether a change concerns links, and how.
 func (l *lostAccess) linkChangeOf(change *historyv1.Change, permission string) (c linkChange, ok bool) {
-	links := func(on string, records ...[]*historyv1.NamedRecord) (all []link) {
-		for _, record := range slices.Concat(records...) {
-			all = append(all, link{record.Id, on})
-		}
-		return all
+	links := func(on string, records ...[]*historyv1.NamedRecord) []link {
+		return convert.All(slices.Concat(records...), func(r *historyv1.NamedRecord) link { return link{r.Id, on} })
 	}
 	deleted, onlyExpiry := change.Action == historyv1.Action_DELETED, change.Action == historyv1.Action_UPDATED
 	switch change.Type {
 	case historyv1.RecordType_GRANT:
-		if onlyExpiry || !l.ancestry.isCoveredBy(change.ResourceUri) {
-			return c, false
+		if !onlyExpiry && l.ancestry.isCoveredBy(change.ResourceUri) {
+			c.from, c.added = convert.PrincipalOf(change), links(change.ResourceUri, change.Permissions, change.Roles)
 		}
-		c.from, c.added = convert.PrincipalOf(change), links(change.ResourceUri, change.Permissions, change.Roles)
 	case historyv1.RecordType_MEMBERSHIP, historyv1.RecordType_PROVIDER_MEMBERSHIP:
-		if onlyExpiry {
-			return c, false
+		if !onlyExpiry {
+			c.from, c.added = change.PrincipalId, []link{{change.GetRecord().GetName(), ""}}
 		}
-		c.from, c.added = change.PrincipalId, []link{{change.GetRecord().GetName(), ""}}
 	case historyv1.RecordType_RESOURCE:
-		if !l.ancestry.isCoveredBy(change.ResourceUri) {
-			return c, false
+		if l.ancestry.isCoveredBy(change.ResourceUri) {
+			c.from, c.added = open, []link{{change.ResourceUri, ""}}
 		}
-		c.from, c.added = open, []link{{change.ResourceUri, ""}}
 	case historyv1.RecordType_LINK:
-		if !l.ancestry.isCoveredBy(change.ResourceUri) {
-			return c, false
+		if l.ancestry.isCoveredBy(change.ResourceUri) {
+			c.from, c.added = inherits, []link{{change.Record.GetParentUri(), change.ResourceUri}}
 		}
-		c.from, c.added = inherits, []link{{change.Record.GetParentUri(), change.ResourceUri}}
 	case historyv1.RecordType_ROLE:
 		wasMet, isMet := l.who.Meets(change.Before.GetConditions()), l.who.Meets(change.Record.GetConditions())
 		if c.from = change.Id; deleted {

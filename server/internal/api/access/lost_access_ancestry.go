@@ -59,23 +59,11 @@ func (a pastAncestry) above(q *fsm.HistoryQuery) *fsm.HistoryQuery {
 }
 
 // paths returns the resources and those above them, in order, without the root.
-func (a pastAncestry) paths() (all []string) {
-	for _, uri := range a {
-		all = slices.AppendSeq(all, towardsRoot(uri))
-	}
-	slices.Sort(all)
-	return slices.Compact(all)
+func (a pastAncestry) paths() []string {
+	return slices.Compact(slices.Sorted(rpc.FlatMap(slices.Values(a), towardsRoot)))
 }
 
 // grantsOf yields a principal's grants that apply to the resources by their paths, some of them repeatedly.
 func (a pastAncestry) grantsOf(p *fsm.Project, principal string) iter.Seq[fsm.Grant] {
-	return func(yield func(fsm.Grant) bool) {
-		for _, uri := range a {
-			for granted := range p.Reaching(principal, uri) {
-				if !yield(granted) {
-					return
-				}
-			}
-		}
-	}
+	return rpc.FlatMap(slices.Values(a), func(uri string) iter.Seq[fsm.Grant] { return p.Reaching(principal, uri) })
 }

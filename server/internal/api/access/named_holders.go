@@ -38,7 +38,7 @@ func (n *namedHolders) after(first rpc.Source[*row]) rpc.Source[*row] {
 			user, place, _ := strings.Cut(rest, namedMark)
 			return n.rows(user, place)
 		}
-		return concat(first.After(place), n.rows("", ""))
+		return rpc.Concat(first.After(place), n.rows("", ""))
 	}
 	both.Place = func(r *row) string {
 		if r.isNamed {

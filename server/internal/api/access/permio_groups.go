@@ -116,14 +116,11 @@ func pageOfGroups(
 	match := w.Search(search)
 	taken, next, err := rpc.Page(w, list, page, rpc.Source[*fsm.Group]{
 		After: after,
-		Place: func(g *fsm.Group) string { return g.Name },
+		Place: convert.GroupName,
 		Keep:  func(g *fsm.Group) bool { return match(shortName(g.Name)) },
 		Weigh: func(g *fsm.Group) int { return convert.FieldBytes + 3*len(g.Name) + len(g.Description) },
 	})
-	for _, g := range taken {
-		groups = append(groups, permioGroup(w.Call, v.Project.Name, g, ""))
-	}
-	return groups, next, err
+	return convert.All(taken, func(g *fsm.Group) *permiov1.Group { return permioGroup(w.Call, v.Project.Name, g, "") }), next, err
 }
 
 // ListGroupMembers returns a page of the direct members of a group.
@@ -134,11 +131,8 @@ func (p *Permio) ListGroupMembers(ctx context.Context, req *permiov1.ListGroupMe
 	}
 	members := rpc.Names(func(place string) iter.Seq[string] { return v.Project.Members(req.Name, place) }, nil)
 	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "permio members", req.Name), req.Pagination, members)
-	resp := &permiov1.ListGroupMembersResponse{Pagination: next, Token: p.service.TokenOf(v.State)}
-	for _, member := range taken {
-		resp.Members = append(resp.Members, &permiov1.GroupMember{PrincipalId: member})
-	}
-	return resp, err
+	messages := convert.All(taken, func(member string) *permiov1.GroupMember { return &permiov1.GroupMember{PrincipalId: member} })
+	return &permiov1.ListGroupMembersResponse{Members: messages, Pagination: next, Token: p.service.TokenOf(v.State)}, err
 }
 
 // AddGroupMembers adds principals other than groups to a group.
@@ -148,38 +142,26 @@ func (p *Permio) AddGroupMembers(ctx context.Context, req *permiov1.AddGroupMemb
 		return nil, problem.GroupNested.With(req.PrincipalIds[i])
 	}
 	result, token, err := p.service.Write(ctx, c, &fsm.AddMembers{Scope: v.Scope(), Group: req.Name, Members: req.PrincipalIds})
-	if err != nil {
-		return nil, err
-	}
 	added, existing := splitMembers(req.PrincipalIds, result.Changes, fsm.Granted)
-	return &permiov1.AddGroupMembersResponse{AddedPrincipalIds: added, ExistingPrincipalIds: existing, Token: token}, nil
+	return &permiov1.AddGroupMembersResponse{AddedPrincipalIds: added, ExistingPrincipalIds: existing, Token: token}, err
 }
 
 func replayAddMembers(c *rpc.Call, req *permiov1.AddGroupMembersRequest, _ fsm.ID, token string) (*permiov1.AddGroupMembersResponse, error) {
-	resp := &permiov1.AddGroupMembersResponse{Token: token}
-	if changes, known := changesAt(c.State, token); known {
-		resp.AddedPrincipalIds, resp.ExistingPrincipalIds = splitMembers(req.PrincipalIds, changes, fsm.Granted)
-	}
-	return resp, nil
+	added, existing := splitReplayed(c.State, token, req.PrincipalIds, fsm.Granted)
+	return &permiov1.AddGroupMembersResponse{AddedPrincipalIds: added, ExistingPrincipalIds: existing, Token: token}, nil
 }
 
 // RemoveGroupMembers removes principals from a group.
 func (p *Permio) RemoveGroupMembers(ctx context.Context, req *permiov1.RemoveGroupMembersRequest) (*permiov1.RemoveGroupMembersResponse, error) {
 	c, v := rpc.InProject(ctx)
 	result, token, err := p.service.Write(ctx, c, &fsm.RemoveMembers{Scope: v.Scope(), Group: req.Name, Members: req.PrincipalIds})
-	if err != nil {
-		return nil, err
-	}
 	removed, others := splitMembers(req.PrincipalIds, result.Changes, fsm.Revoked)
-	return &permiov1.RemoveGroupMembersResponse{RemovedPrincipalIds: removed, NotMemberPrincipalIds: others, Token: token}, nil
+	return &permiov1.RemoveGroupMembersResponse{RemovedPrincipalIds: removed, NotMemberPrincipalIds: others, Token: token}, err
 }
 
 func replayRemoveMembers(c *rpc.Call, req *permiov1.RemoveGroupMembersRequest, _ fsm.ID, token string) (*permiov1.RemoveGroupMembersResponse, error) {
-	resp := &permiov1.RemoveGroupMembersResponse{Token: token}
-	if changes, known := changesAt(c.State, token); known {
-		resp.RemovedPrincipalIds, resp.NotMemberPrincipalIds = splitMembers(req.PrincipalIds, changes, fsm.Revoked)
-	}
-	return resp, nil
+	removed, others := splitReplayed(c.State, token, req.PrincipalIds, fsm.Revoked)
+	return &permiov1.RemoveGroupMembersResponse{RemovedPrincipalIds: removed, NotMemberPrincipalIds: others, Token: token}, nil
 }
 
 func weighMembers(request any) rpc.Weight {
@@ -205,18 +187,18 @@ func splitMembers(principals []string, changes []fsm.Change, action fsm.Action) 
 	return changed, others
 }
 
-// changesAt returns what the write with a revision token changed, unless the history no longer reaches back to it.
-func changesAt(state *fsm.State, token string) (changes []fsm.Change, known bool) {
+// splitReplayed is splitMembers for the write with a revision token. It returns nothing if the history no longer reaches back to that.
+func splitReplayed(state *fsm.State, token string, principals []string, action fsm.Action) (changed, others []string) {
 	t, _ := tokens.Parse(token)
 	entries, known := state.HistoryAfter(t.Epoch, t.Revision-1)
 	if !known {
-		return nil, false
+		return nil, nil
 	}
 	for stored := range entries {
 		if entry := stored.Read(); entry.Revision == t.Revision {
-			changes = entry.Changes
+			return splitMembers(principals, entry.Changes, action)
 		}
 		break
 	}
-	return changes, true
+	return splitMembers(principals, nil, action)
 }

@@ -24,7 +24,7 @@ func (p *Permio) ListPrincipalsWithAccess(ctx context.Context, req *permiov1.Lis
 	c, v, w := rpc.Reading(ctx)
 	uri, err := index.ParseURI(req.ResourceUri)
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	actor := c.Caller.Actor()
 	if err := bothNeedOne(fsm.Subject{Actor: actor}, req.GetPermission()); err != nil {
@@ -49,9 +49,7 @@ func (p *Permio) ListPrincipalsWithAccess(ctx context.Context, req *permiov1.Lis
 	if err = cmp.Or(err, q.err); err != nil {
 		return nil, err
 	}
-	for _, e := range entries {
-		resp.Principals = append(resp.Principals, q.message(e))
-	}
+	resp.Principals = convert.All(entries, q.message)
 	if len(entries) == 1 && proto.Size(resp) > maxRowBytes {
 		return nil, problem.InheritedTooLarge.With(entries[0].holder(), uri)
 	}

@@ -21,15 +21,9 @@ import (
 func (p *Permio) ListAccess(ctx context.Context, req *permiov1.ListAccessRequest) (*permiov1.ListAccessResponse, error) {
 	c, v, w := rpc.Reading(ctx)
 	who, err := subjectOfRequest(v, c, &accessv1.ListResourcesRequest{PrincipalId: req.PrincipalId}, nil)
-	if err != nil {
+	under, uriErr := index.ParseURI(req.UnderUri)
+	if err := cmp.Or(err, uriErr, requirePermission(req.Permission)); err != nil {
 		return nil, err
-	}
-	under, err := index.ParseURI(req.UnderUri)
-	if err != nil {
-		return nil, problem.InvalidResource(err)
-	}
-	if req.Permission == "" {
-		return nil, problem.PermissionNotNamed.With()
 	}
 	resp := &permiov1.ListAccessResponse{Pagination: &paginationv1.PaginationResponse{}, Token: p.service.TokenOf(v.State)}
 	wanted, exists := v.Project.Permission(req.Permission)
@@ -44,10 +38,7 @@ func (p *Permio) ListAccess(ctx context.Context, req *permiov1.ListAccessRequest
 		if rows, resp.Pagination, err = q.page(list, req.Pagination); err != nil {
 			return nil, err
 		}
-		places = nil
-		for _, r := range rows {
-			places = append(places, r.message.ResourceUri)
-		}
+		places = convert.All(rows, func(r *row) string { return r.message.ResourceUri })
 		p.service.recordRows(v, rows)
 	} else if _, err := v.Project.CheckUsing(who, []string{under}, []string{req.Permission}, p.service.recordUse(v)); err != nil {
 		return nil, err

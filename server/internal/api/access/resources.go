@@ -27,7 +27,7 @@ func (s *Service) DescribeResources(ctx context.Context, req *accessv1.DescribeR
 	for _, text := range req.ResourceUris {
 		uri, err := index.ParseURI(text)
 		if err != nil {
-			return nil, problem.InvalidResource(err)
+			return nil, err
 		}
 		if c.Caller.ReadsGrantsOn(v.Project, uri) {
 			resp.Resources = append(resp.Resources, resourceMessage(v.Project, uri))
@@ -45,7 +45,7 @@ func (s *Service) ListLinks(ctx context.Context, req *accessv1.ListLinksRequest)
 	c, v := rpc.InProject(ctx)
 	uri, err := index.ParseURI(req.ResourceUri)
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	list := rpc.ListingOf(v, "links", fmt.Sprintf("%s\n%t %t", uri, req.Children, req.IncludeBelow))
 	links, next, token, err := rpc.VersionPage(ctx, s.versions, c, v, list, req, func(v convert.View) (rpc.Source[fsm.Link], error) {

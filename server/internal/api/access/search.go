@@ -41,15 +41,14 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 				}
 			}
 		}
-		resp.Groups = f.findGroups(v.Project, req.Search)
+		all, byScope := namesOf(v.Project.Groups, convert.GroupName), namesOf(v.Project.GroupsByScopePrefix, convert.GroupName)
+		resp.Groups = f.findScoped(fsm.GroupPrefix+req.Search, all, byScope)
 	}
 	if c.MaySee("role.list") {
-		resp.Roles = f.findRoles(v.Project, req.Search)
+		resp.Roles = f.findScoped(req.Search, namesOf(v.Project.Roles, convert.RoleName), namesOf(v.Project.RolesByScopePrefix, convert.RoleName))
 	}
 	if c.MaySee("permission.list") {
-		resp.Permissions = f.find(req.Search, func(after string) iter.Seq[string] {
-			return rpc.Map(v.Project.Permissions(after), func(p *fsm.Permission) string { return p.Name })
-		}, keepAll)
+		resp.Permissions = f.find(req.Search, namesOf(v.Project.Permissions, convert.PermissionName), keepAll)
 	}
 	f.findInSubtrees(v, req.Search, resp)
 	typed, isPath := parentOf(req.Search)
@@ -62,13 +61,8 @@ func (s *Service) Search(ctx context.Context, req *accessv1.SearchRequest) (*acc
 	}
 	resp.NamedResources = f.findNamed(v.Project, req.Search)
 	resp.More = f.more
-	for _, names := range [][]string{resp.Principals, resp.Groups, resp.Roles, resp.Permissions, resp.ResourceUris} {
-		for _, name := range names {
-			if lookalike.Are(name, req.Search) {
-				resp.LookAlikes = append(resp.LookAlikes, name)
-			}
-		}
-	}
+	names := slices.Concat(resp.Principals, resp.Groups, resp.Roles, resp.Permissions, resp.ResourceUris)
+	resp.LookAlikes = slices.DeleteFunc(names, func(name string) bool { return !lookalike.Are(name, req.Search) })
 	if plain := lookalike.Plain(req.Search); plain != req.Search {
 		resp.Plain = &plain
 	}
@@ -98,10 +92,11 @@ type finder struct {
 // all others.
 func (f *finder) find(text string, from func(after string) iter.Seq[string], keep func(name string) bool) (found []string) {
 	before := f.Used()
-	for _, after := range []string{justBefore(text), ""} {
-		if after == "" && text != "" && f.onlyPrefix {
-			break
-		}
+	starts := []string{justBefore(text)}
+	if text != "" && !f.onlyPrefix {
+		starts = append(starts, "")
+	}
+	for _, after := range starts {
 		for name := range from(after) {
 			if after != "" && !strings.HasPrefix(name, text) {
 				break
@@ -117,6 +112,13 @@ func (f *finder) find(text string, from func(after string) iter.Seq[string], kee
 		}
 	}
 	return found
+}
+
+func keepAll(string) bool { return true }
+
+// namesOf turns a list of records into one of their names.
+func namesOf[T any](list func(string) iter.Seq[T], name func(T) string) func(string) iter.Seq[string] {
+	return func(text string) iter.Seq[string] { return rpc.Map(list(text), name) }
 }
 
 // justBefore returns what comes before a text, and after all names that do. No name contains the byte 0xff.

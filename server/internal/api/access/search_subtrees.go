@@ -23,9 +23,7 @@ func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.Sear
 		return c.Caller.Subtrees(p, right)
 	}
 	if uris := subtrees("principal.list"); len(uris) > 0 {
-		resp.Groups = f.findIn(uris, keepAll, func(uri string) iter.Seq[string] {
-			return rpc.Map(p.GroupsIn(uri, ""), func(g *fsm.Group) string { return g.Name })
-		})
+		resp.Groups = f.findIn(uris, keepAll, func(uri string) iter.Seq[string] { return rpc.Map(p.GroupsIn(uri, ""), convert.GroupName) })
 		uris = slices.DeleteFunc(uris, func(uri string) bool { return !c.Caller.HoldsWithin(p, "principal.assignment.list", uri) })
 		resp.Principals = f.findIn(uris, func(name string) bool { return !fsm.IsGroup(name) && name != fsm.Everyone }, p.PrincipalsIn)
 	}
@@ -34,33 +32,15 @@ func (f *finder) findInSubtrees(v convert.View, text string, resp *accessv1.Sear
 		resp.Roles = f.findIn(append(uris, ""), func(name string) bool {
 			role, _ := p.RoleNamed(name)
 			return isUsable(role)
-		}, func(uri string) iter.Seq[string] {
-			return rpc.Map(p.RolesIn(uri, ""), func(r *fsm.Role) string { return r.Name })
-		})
+		}, func(uri string) iter.Seq[string] { return rpc.Map(p.RolesIn(uri, ""), convert.RoleName) })
 	}
 	if len(subtrees("permission.list")) > 0 {
-		resp.Permissions = f.find(text, func(after string) iter.Seq[string] {
-			return rpc.Map(p.Permissions(after), func(x *fsm.Permission) string { return x.Name })
-		}, c.UsablePermissions())
+		resp.Permissions = f.find(text, namesOf(p.Permissions, convert.PermissionName), c.UsablePermissions())
 	}
 }
 
 // findIn is find for the names in some subtrees, which come in no order.
 func (f *finder) findIn(uris []string, keep func(name string) bool, in func(uri string) iter.Seq[string]) []string {
-	isDone := false
-	return f.find("", func(string) iter.Seq[string] {
-		return func(yield func(string) bool) {
-			for _, uri := range uris {
-				if isDone || strings.Contains(uri, index.Wildcard) {
-					continue
-				}
-				for name := range in(uri) {
-					if !yield(name) {
-						return
-					}
-				}
-			}
-			isDone = true // find goes through its source twice
-		}
-	}, keep)
+	uris = slices.DeleteFunc(slices.Clone(uris), func(uri string) bool { return strings.Contains(uri, index.Wildcard) })
+	return f.find("", func(string) iter.Seq[string] { return rpc.FlatMap(slices.Values(uris), in) }, keep)
 }

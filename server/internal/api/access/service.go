@@ -44,29 +44,17 @@ func (s *Service) Operations() rpc.Operations {
 		"ListScopedGroups":      {Needs: rpc.Project},
 		"ListEndings":           {Needs: rpc.ProjectWork},
 
-		"SignReview": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
-		"SetRoleConditions": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replaySetRoleConditions),
-			Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions),
-		},
-		"StopPrincipal": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("stop_principal", s.StopPrincipal), Finish: s.confirmStop,
-		},
-		"StartPrincipal": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("start_principal", s.StartPrincipal)},
-		"CreateGroup": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateGroup), Change: rpc.AsChange("create_group", s.CreateGroup),
-		},
+		"SignReview":        {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken},
+		"SetRoleConditions": {Change: rpc.AsChange("set_role_conditions", s.SetRoleConditions), Replay: rpc.ReplayWith(replaySetRoleConditions)},
+		"StopPrincipal":     {Change: rpc.AsChange("stop_principal", s.StopPrincipal), Replay: rpc.ReplayToken, Finish: s.confirmStop},
+		"StartPrincipal":    {Change: rpc.AsChange("start_principal", s.StartPrincipal), Replay: rpc.ReplayToken},
+		"CreateGroup":       {Change: rpc.AsChange("create_group", s.CreateGroup), Replay: rpc.ReplayWith(replayCreateGroup)},
 		"CreateScopedRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateScopedRole), Weigh: rpc.WeighRole,
-			Change: rpc.AsChange("create_scoped_role", s.CreateScopedRole),
+			Change: rpc.AsChange("create_scoped_role", s.CreateScopedRole), Replay: rpc.ReplayWith(replayCreateScopedRole), Weigh: rpc.WeighRole,
 		},
-		"CreateScopedGroup": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateScopedGroup), Change: rpc.AsChange("create_scoped_group", s.CreateScopedGroup),
-		},
-		"DeleteGroup": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_group", s.DeleteGroup),
-		},
-		"AddGroupMembers":    {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("add_members", s.AddGroupMembers)},
-		"RemoveGroupMembers": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("remove_members", s.RemoveGroupMembers)},
+		"CreateScopedGroup":  {Change: rpc.AsChange("create_scoped_group", s.CreateScopedGroup), Replay: rpc.ReplayWith(replayCreateScopedGroup)},
+		"DeleteGroup":        {Change: rpc.AsChange("delete_group", s.DeleteGroup), Sweeps: true, Replay: rpc.ReplayToken},
+		"AddGroupMembers":    {Change: rpc.AsChange("add_members", s.AddGroupMembers), Replay: rpc.ReplayToken},
+		"RemoveGroupMembers": {Change: rpc.AsChange("remove_members", s.RemoveGroupMembers), Replay: rpc.ReplayToken},
 	}
 }

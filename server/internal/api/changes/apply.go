@@ -207,10 +207,11 @@ func (s *Service) commit(ctx context.Context, c *rpc.Call, t *transaction) (*cha
 	if t.grants != nil {
 		return s.writeGrants(ctx, c, t)
 	}
-	token, err := s.writeTransaction(ctx, c, t)
+	result, token, err := s.Write(ctx, c, t.body(c))
 	if err != nil {
 		return nil, err
 	}
+	t.applied(result, token)
 	return t.respond(ctx, token)
 }
 

@@ -23,7 +23,7 @@ func (s *Service) Export(ctx context.Context, req *changesv1.ExportRequest) (*ch
 	c, v := rpc.InProject(ctx)
 	below, err := index.ParseURI(cmp.Or(req.ResourceUri, "/"))
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	selection := &rows.Selection{NeededOnly: req.NeededOnly, LinksOnly: req.LinksOnly, Subtree: fsm.Subtree{URI: below}}
 	list, all := rpc.ListingOf(v, "export", below), selection.Of

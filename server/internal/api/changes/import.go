@@ -47,13 +47,12 @@ type importService struct {
 
 // Import makes changes of a stream of rows.
 func (s *importService) Import(stream grpc.ClientStreamingServer[changesv1.ImportRequest, changesv1.ImportResponse]) error {
-	i := &rowImport{importService: s, began: time.Now(), most: MaxChanges, knows: true}
-	ctx := metadata.NewOutgoingContext(stream.Context(), metadata.MD{})
+	i := &rowImport{importService: s, began: time.Now(), most: MaxChanges, next: 1, knows: true}
+	md := metadata.MD{}
 	for _, name := range carried {
-		for _, value := range metadata.ValueFromIncomingContext(ctx, name) {
-			ctx = metadata.AppendToOutgoingContext(ctx, name, value)
-		}
+		md.Append(name, metadata.ValueFromIncomingContext(stream.Context(), name)...)
 	}
+	ctx := metadata.NewOutgoingContext(stream.Context(), md)
 	for {
 		request, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -79,10 +78,7 @@ func (s *importService) Import(stream grpc.ClientStreamingServer[changesv1.Impor
 			return err
 		}
 	}
-	if i.call == nil { // nothing came at all
-		i.call = &changesv1.ApplyRequest{}
-	}
-	response := &changesv1.ImportResponse{Rows: i.done, Operation: i.call.Operation, Token: i.token}
+	response := &changesv1.ImportResponse{Rows: i.done, Operation: i.call.GetOperation(), Token: i.token}
 	if i.knows {
 		response.Changed = proto.Int32(i.changed)
 	}
@@ -119,7 +115,6 @@ func (i *rowImport) begin(request *changesv1.ImportRequest) error {
 		}
 		return nil
 	}
-	i.next = 1
 	i.call = &changesv1.ApplyRequest{
 		ProjectName: request.ProjectName, Reason: request.Reason, OnBehalfOf: request.OnBehalfOf, Operation: request.Operation,
 	}
@@ -174,7 +169,7 @@ func (i *rowImport) makePart(ctx context.Context) error {
 		}
 		return i.stopped(number, err)
 	}
-	i.count(response, len(part), of)
+	i.count(response, of)
 	i.done, i.token = i.done+int32(len(part)), response.Token
 	i.rows, i.names, i.bytes = append(i.rows[:0], i.rows[len(part):]...), 0, 0
 	for _, row := range i.rows {
@@ -213,10 +208,7 @@ func (i *rowImport) make(ctx context.Context, changes []*changesv1.Change) (*cha
 		case time.Since(failing) > importPatience:
 			return nil, err
 		}
-		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause {
-			return nil, err
-		}
-		if !wait.Sleep(ctx, pause) {
+		if deadline, ok := ctx.Deadline(); ok && time.Until(deadline) < pause || !wait.Sleep(ctx, pause) {
 			return nil, err
 		}
 	}
@@ -228,7 +220,7 @@ func isTooLarge(err error) bool {
 }
 
 // count counts the rows that changed something.
-func (i *rowImport) count(response *changesv1.ApplyResponse, rows int, of [][]int) {
+func (i *rowImport) count(response *changesv1.ApplyResponse, of [][]int) {
 	if len(response.Results) != len(of) { // they were too large for a response, or the call was repeated
 		i.knows = false
 		return

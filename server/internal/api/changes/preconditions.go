@@ -9,6 +9,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -104,9 +105,6 @@ func (s *Service) requireUnchanged(ctx context.Context, c *rpc.Call, t *transact
 }
 
 // commands returns what the parts write.
-func (t *transaction) commands() (all []fsm.Body) {
-	for _, p := range t.parts {
-		all = append(all, p.command.Body)
-	}
-	return all
+func (t *transaction) commands() []fsm.Body {
+	return convert.All(t.parts, func(p *part) fsm.Body { return p.command.Body })
 }

@@ -59,8 +59,8 @@ func (s *Service) tooLargeToUndo(ctx context.Context, c *rpc.Call, t *transactio
 	w := s.reader.Work(ctx, c)
 	defer w.Done()
 	var unfinished []fsm.Body
-	for i := 0; t.more && i < len(t.parts); i++ {
-		unfinished = append(unfinished, t.parts[i].command.Body)
+	if t.more {
+		unfinished = t.commands()
 	}
 	bytes, groups := t.dryRun.UndoSize(unfinished, w.Budget)
 	told, limit := &changesv1.TooLargeToUndo{Groups: groups}, c.State.HistoryLimits().Bytes

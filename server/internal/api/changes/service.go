@@ -55,32 +55,23 @@ func (s *Service) Operations() rpc.Operations {
 			Runs: rpc.AsWrite, Prepare: prepareSequence, Class: func(any) ratelimit.Class { return ratelimit.Bulk }, Bulk: true,
 			Weigh: ofAllChanges(s.weighApply), Share: ofAllChanges(s.shareOfApply), Patterns: ofAllChanges(rpc.PatternsOf(patternsOfApply)),
 		},
-		"RemovePrincipal": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipal), Change: rpc.AsChange("remove_principal", s.RemovePrincipal),
-		},
+		"RemovePrincipal": {Change: rpc.AsChange("remove_principal", s.RemovePrincipal), Replay: rpc.ReplayWith(replayRemovePrincipal)},
 		"RemovePrincipalFromResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayRemovePrincipalFromResource),
-			Change: rpc.AsChange("remove_principal_from_resource", s.RemovePrincipalFromResource),
+			Change: rpc.AsChange("remove_principal_from_resource", s.RemovePrincipalFromResource), Replay: rpc.ReplayWith(replayRemovePrincipalFromResource),
 		},
-		"RemoveResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayWith(replayRemoveResource), Change: rpc.AsChange("remove_resource", s.RemoveResource),
-		},
-		"CloseResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("close_resource", s.CloseResource)},
-		"OpenResource":  {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("open_resource", s.OpenResource)},
-		"LinkResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayLinkResource), Change: rpc.AsChange("link_resource", s.LinkResource),
-		},
-		"UnlinkResource": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("unlink_resource", s.UnlinkResource)},
-		"SetDisplayName": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_display_name", s.SetDisplayName)},
-		"SetCursor":      {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("set_cursor", s.SetCursor)},
+		"RemoveResource": {Change: rpc.AsChange("remove_resource", s.RemoveResource), Sweeps: true, Replay: rpc.ReplayWith(replayRemoveResource)},
+		"CloseResource":  {Change: rpc.AsChange("close_resource", s.CloseResource), Replay: rpc.ReplayToken},
+		"OpenResource":   {Change: rpc.AsChange("open_resource", s.OpenResource), Replay: rpc.ReplayToken},
+		"LinkResource":   {Change: rpc.AsChange("link_resource", s.LinkResource), Replay: rpc.ReplayWith(replayLinkResource)},
+		"UnlinkResource": {Change: rpc.AsChange("unlink_resource", s.UnlinkResource), Replay: rpc.ReplayToken},
+		"SetDisplayName": {Change: rpc.AsChange("set_display_name", s.SetDisplayName), Replay: rpc.ReplayToken},
+		"SetCursor":      {Change: rpc.AsChange("set_cursor", s.SetCursor), Replay: rpc.ReplayToken},
 		"Undo": {
 			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUndo),
 			Weigh: func(any) rpc.Weight { return rpc.Weight{Changes: MaxChanges, IsLarge: true} },
 		},
-		"Undelete": {Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("undelete", s.Undelete)},
-		"Import":   {Runs: rpc.InParts},
-		"MoveResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayMoveResource), Change: rpc.AsChange("move_resource", s.MoveResource),
-		},
+		"Undelete":     {Change: rpc.AsChange("undelete", s.Undelete), Replay: rpc.ReplayToken},
+		"Import":       {Runs: rpc.InParts},
+		"MoveResource": {Change: rpc.AsChange("move_resource", s.MoveResource), Replay: rpc.ReplayWith(replayMoveResource)},
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -90,15 +91,6 @@ func changesNames(body fsm.Body) bool {
 	return true
 }
 
-// writeTransaction writes the parts.
-func (s *Service) writeTransaction(ctx context.Context, c *rpc.Call, t *transaction) (token string, err error) {
-	result, token, err := s.Write(ctx, c, t.body(c))
-	if err == nil {
-		t.applied(result, token)
-	}
-	return token, err
-}
-
 func (t *transaction) isAlone() bool { return len(t.parts) == 1 && t.unchanged == nil }
 
 // body returns what a call writes: one part as if it had come alone, several as a transaction.
@@ -108,10 +100,7 @@ func (t *transaction) body(c *rpc.Call) fsm.Body {
 		c.Requires, c.Until = only.Envelope.Requires, only.Envelope.Until
 		return only.Body
 	}
-	transaction := &fsm.Transaction{}
-	for _, p := range t.parts {
-		transaction.Parts = append(transaction.Parts, p.command)
-	}
+	transaction := &fsm.Transaction{Parts: convert.All(t.parts, func(p *part) *fsm.Command { return p.command })}
 	if t.unchanged != nil {
 		transaction.Parts = append(transaction.Parts, &fsm.Command{Body: t.unchanged})
 	}

@@ -38,10 +38,7 @@ func (s *Service) Join(req *clusterv1.JoinRequest, stream grpc.ServerStreamingSe
 		reached = response
 		steps.step(step)
 	})
-	if err := s.cluster.Join(ctx, req.Address, add, steps.step); err != nil {
-		return err
-	}
-	return steps.err()
+	return cmp.Or(s.cluster.Join(ctx, req.Address, add, steps.step), steps.err())
 }
 
 // An AddFunc asks the cluster at a connection to take a node in. It reports whether the node is what it wants to be.
@@ -110,10 +107,7 @@ func (s *Service) Leave(req *clusterv1.LeaveRequest, stream grpc.ServerStreaming
 			steps.step("the node was removed: delete its data directory before restarting it")
 		}
 	}
-	if err != nil {
-		return err
-	}
-	return steps.err()
+	return cmp.Or(err, steps.err())
 }
 
 // removeAtLeader removes a member from any node. The member may have led until a

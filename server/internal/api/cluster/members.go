@@ -12,6 +12,7 @@ import (
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	nodev1 "github.com/remit-io/remit/proto/node/v1"
 	"github.com/remit-io/remit/proto/reason"
+	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
@@ -141,10 +142,7 @@ func (s *Service) member(ctx context.Context, node string) (*clusterv1.Member, e
 	case len(named) == 0:
 		return nil, problem.MemberNotFound.With(node)
 	case len(named) > 1:
-		ids := make([]string, len(named))
-		for i, m := range named {
-			ids[i] = m.Id
-		}
+		ids := convert.All(named, (*clusterv1.Member).GetId)
 		return nil, problem.MemberAmbiguous.With(len(named), node, strings.Join(ids, " or "))
 	}
 	return named[0], nil

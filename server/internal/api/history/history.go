@@ -12,7 +12,6 @@ import (
 	"github.com/remit-io/remit/index"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	"github.com/remit-io/remit/server/events"
-	"github.com/remit-io/remit/server/internal/problem"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -40,7 +39,7 @@ func filterOf(r eventFilter) (*events.Filter, error) {
 	if uri := r.GetResourceUri(); uri != "" {
 		var err error
 		if f.Resource, err = index.ParseURI(uri); err != nil {
-			return nil, problem.InvalidResource(err)
+			return nil, err
 		}
 	}
 	return f, nil

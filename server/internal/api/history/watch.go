@@ -79,7 +79,8 @@ type watcher struct {
 	filter    *events.Filter
 	ancestors events.WatchedAncestors
 	place     rpc.HistoryPosition
-	quiet     bool // there were changes the last time, and none for it
+	quiet     bool   // there were changes the last time, and none for it
+	release   func() // its slot
 }
 
 func (s *Service) watch(ctx context.Context, c *rpc.Call, r watchRequest) (*watcher, error) {
@@ -114,7 +115,8 @@ func (s *Service) watch(ctx context.Context, c *rpc.Call, r watchRequest) (*watc
 	case r.GetFromOldest():
 		f.place.Epoch, f.place.Revision = c.State.HistoryStart()
 	}
-	return f, nil
+	f.release, err = s.Watchers.Take(c.Caller)
+	return f, err
 }
 
 // next returns the events since the last time. The caller's admin permissions are those of now.
@@ -195,11 +197,7 @@ func (s *Service) WatchEvents(req *historyv1.WatchEventsRequest, stream grpc.Ser
 	if err != nil {
 		return err
 	}
-	done, err := s.Watchers.Take(c.Caller)
-	if err != nil {
-		return err
-	}
-	defer done()
+	defer f.release()
 	ends := rpc.ConnectionOf(ctx).Ends()
 	for sent := (time.Time{}); ctx.Err() == nil && (ends.IsZero() || time.Now().Before(ends)); {
 		all, err := f.next(ctx)
@@ -226,11 +224,7 @@ func (s *Service) PollEvents(ctx context.Context, req *historyv1.PollEventsReque
 	if err != nil {
 		return nil, err
 	}
-	done, err := s.Watchers.Take(c.Caller)
-	if err != nil {
-		return nil, err
-	}
-	defer done()
+	defer f.release()
 	end := time.Now().Add(pollTime)
 	if deadline, ok := ctx.Deadline(); ok && deadline.Before(end) {
 		end = deadline.Add(-rpc.ResponseMargin)

@@ -186,14 +186,10 @@ func (s *Service) WhoAmI(ctx context.Context, req *organisationv1.WhoAmIRequest)
 	}
 	resp.Rights = slices.Sorted(maps.Keys(rights))
 	for _, a := range taken {
-		granted := &organisationv1.Assignment{ResourceUri: a.URI, Until: convert.Until(builtIn.Project.GrantEnd(a))}
-		for _, p := range a.Permissions {
-			granted.Permissions = append(granted.Permissions, p.Name)
-		}
-		for _, r := range a.Roles {
-			granted.Roles = append(granted.Roles, r.Name)
-		}
-		resp.Assignments = append(resp.Assignments, granted)
+		resp.Assignments = append(resp.Assignments, &organisationv1.Assignment{
+			ResourceUri: a.URI, Until: convert.Until(builtIn.Project.GrantEnd(a)),
+			Permissions: convert.All(a.Permissions, convert.PermissionName), Roles: convert.All(a.Roles, convert.RoleName),
+		})
 	}
 	return resp, w.Err()
 }

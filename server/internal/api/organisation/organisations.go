@@ -71,11 +71,7 @@ func (s *Service) ListOrganisations(ctx context.Context, req *organisationv1.Lis
 		Keep:  func(o *fsm.Organisation) bool { return match(o.Name) },
 		Weigh: func(o *fsm.Organisation) int { return convert.FieldBytes + len(o.Name) },
 	})
-	resp := &organisationv1.ListOrganisationsResponse{Pagination: next, Token: s.TokenOf(c.State)}
-	for _, o := range taken {
-		resp.Organisations = append(resp.Organisations, organisationMessage(o))
-	}
-	return resp, err
+	return &organisationv1.ListOrganisationsResponse{Organisations: convert.All(taken, organisationMessage), Pagination: next, Token: s.TokenOf(c.State)}, err
 }
 
 // UpdateOrganisation renames the caller's organisation.

@@ -51,11 +51,8 @@ func (s *Service) GetProjectsForOrganisation(ctx context.Context, req *organisat
 		Keep:  func(p *fsm.Project) bool { return match(p.Name) },
 		Weigh: func(p *fsm.Project) int { return convert.FieldBytes + len(p.Name) },
 	})
-	resp := &organisationv1.GetProjectsForOrganisationResponse{Pagination: next, Token: s.TokenOf(c.State)}
-	for _, p := range taken {
-		resp.Projects = append(resp.Projects, projectMessage(c.Caller.Organisation.ID, p))
-	}
-	return resp, err
+	projects := convert.All(taken, func(p *fsm.Project) *organisationv1.Project { return projectMessage(c.Caller.Organisation.ID, p) })
+	return &organisationv1.GetProjectsForOrganisationResponse{Projects: projects, Pagination: next, Token: s.TokenOf(c.State)}, err
 }
 
 // DeleteProject deletes a project with all that belongs to it.

@@ -40,15 +40,8 @@ func (s *Service) Operations() rpc.Operations {
 		"UpdateRateLimits":   {Runs: rpc.AsWrite, Replay: rpc.ReplayToken},
 		"CreateProject":      {Runs: rpc.AsWrite, Replay: rpc.ReplayWith(replayCreateProject)},
 		"DeleteProject":      {Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, ExplicitProject: true},
-		"CreateAPIKey": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateAPIKey), Change: rpc.AsChange("create_key", s.CreateAPIKey).OnlyAlone(),
-			Prepare: nameRole,
-		},
-		"CreateActorKey": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateActorKey), Change: rpc.AsChange("create_actor_key", s.CreateActorKey).OnlyAlone(),
-		},
-		"InvalidateAPIKey": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("invalidate_key", s.InvalidateAPIKey),
-		},
+		"CreateAPIKey":       {Change: rpc.AsChange("create_key", s.CreateAPIKey).OnlyAlone(), Replay: rpc.ReplayWith(replayCreateAPIKey), Prepare: nameRole},
+		"CreateActorKey":     {Change: rpc.AsChange("create_actor_key", s.CreateActorKey).OnlyAlone(), Replay: rpc.ReplayWith(replayCreateActorKey)},
+		"InvalidateAPIKey":   {Change: rpc.AsChange("invalidate_key", s.InvalidateAPIKey), Sweeps: true, Replay: rpc.ReplayToken},
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"iter"
+	"slices"
 	"strings"
 	"time"
 
@@ -66,29 +67,20 @@ func (s *Service) RevokeUserPermissionsAndRolesOnResource(ctx context.Context, r
 // resource and, if asked, what comes from above.
 func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req *permissionsv1.GetUserPermissionsAndRolesOnResourceRequest) (*permissionsv1.GetUserPermissionsAndRolesOnResourceResponse, error) {
 	c, v, w := rpc.Reading(ctx)
-	if err := (&fsm.Subject{Principal: req.UserId}).Validate(); err != nil {
-		return nil, err
-	}
-	uri, err := index.ParsePattern(req.ResourceUri)
+	uri, err := parseGrant(req.UserId, req.ResourceUri)
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	resp := &permissionsv1.GetUserPermissionsAndRolesOnResourceResponse{
 		ProjectName: v.Project.Name, ResourceUri: c.ShowPattern(req.ResourceUri), Token: s.TokenOf(v.State),
 	}
 	resp.UserId, _ = convert.Named(req.UserId)
 	here := v.Project.Grant(req.UserId, uri)
-	for _, p := range here.Permissions {
-		resp.Permissions = append(resp.Permissions, p.Name)
-	}
-	for _, r := range here.Roles {
-		resp.Roles = append(resp.Roles, r.ID.String())
-	}
+	resp.Permissions = convert.All(here.Permissions, convert.PermissionName)
+	resp.Roles = convert.All(here.Roles, func(r *fsm.Role) string { return r.ID.String() })
 	resp.Until = v.Expiries(here)
 	if req.IncludeLookAlikes {
-		for _, other := range rpc.LookAlikes(v, w, c, uri) {
-			resp.LookAlikes = append(resp.LookAlikes, c.ShowPattern(other))
-		}
+		resp.LookAlikes = convert.All(rpc.LookAlikes(v, w, c, uri), c.ShowPattern)
 	}
 	if !req.IncludeInherited {
 		return resp, w.Err()
@@ -114,6 +106,12 @@ func (s *Service) GetUserPermissionsAndRolesOnResource(ctx context.Context, req 
 	return resp, w.Err()
 }
 
+// parseGrant validates the principal and the resource that a request names, and returns the resource in its canonical form.
+func parseGrant(principal, pattern string) (uri string, err error) {
+	uri, err = index.ParsePattern(pattern)
+	return uri, cmp.Or((&fsm.Subject{Principal: principal}).Validate(), err)
+}
+
 // ListPrincipals returns a page of those who have a grant, by id.
 func (s *Service) ListPrincipals(ctx context.Context, req *permissionsv1.ListPrincipalsRequest) (*permissionsv1.ListPrincipalsResponse, error) {
 	_, v, w := rpc.Reading(ctx)
@@ -127,12 +125,9 @@ func (s *Service) ListPrincipals(ctx context.Context, req *permissionsv1.ListPri
 // by URI, in one project or, without its name, in each that the key may see.
 func (s *Service) GetAllAssignmentsForPrincipal(ctx context.Context, req *permissionsv1.GetAllAssignmentsForPrincipalRequest) (*permissionsv1.GetAllAssignmentsForPrincipalResponse, error) {
 	c := rpc.CallOf(ctx)
-	if err := (&fsm.Subject{Principal: req.PrincipalId}).Validate(); err != nil {
-		return nil, err
-	}
-	below, err := index.ParsePattern(cmp.Or(req.Below, "/"))
+	below, err := parseGrant(req.PrincipalId, cmp.Or(req.Below, "/"))
 	if err != nil {
-		return nil, problem.InvalidResource(err)
+		return nil, err
 	}
 	w := s.Work(ctx, c)
 	defer w.Done()
@@ -212,23 +207,12 @@ func locate(v convert.View, w *rpc.Work, principal, below, behind string) iter.S
 // place. An empty one begins each project, so that a page can end between two
 // where the principal holds nothing.
 func grantsIn(c *rpc.Call, w *rpc.Work, principal, below, behind string) iter.Seq[located] {
-	return func(yield func(located) bool) {
-		name, _, _ := strings.Cut(behind, "\n")
-		in := func(p *fsm.Project, after string) bool {
-			for l := range locate(c.View(p), w, principal, below, after) {
-				if !yield(l) {
-					return false
-				}
-			}
-			return true
-		}
-		if p, ok := c.Caller.Organisation.Project(name); ok && !in(p, behind) {
-			return
-		}
-		for p := range c.Caller.Organisation.Projects(name) {
-			if !yield(located{in: c.View(p)}) || !in(p, "") {
-				return
-			}
-		}
+	name, _, _ := strings.Cut(behind, "\n")
+	later := rpc.FlatMap(c.Caller.Organisation.Projects(name), func(p *fsm.Project) iter.Seq[located] {
+		return rpc.Concat(slices.Values([]located{{in: c.View(p)}}), locate(c.View(p), w, principal, below, ""))
+	})
+	if p, ok := c.Caller.Organisation.Project(name); ok {
+		return rpc.Concat(locate(c.View(p), w, principal, below, behind), later)
 	}
+	return later
 }

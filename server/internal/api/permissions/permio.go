@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/fsm"
-	"github.com/remit-io/remit/index"
 	permiov1 "github.com/remit-io/remit/proto/permio/permissions/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -59,11 +58,7 @@ func (s *Service) existingPermission(c *rpc.Call, v convert.View, req *permissio
 		return nil, fsm.Denied("permission.get", fsm.ManagementURI(v.Organisation, "permission", req.Name))
 	}
 	c.Idle = true
-	p := v.PermissionMessage(permission)
-	return &permissionsv1.CreatePermissionResponse{
-		Id: p.Id, OrganisationId: p.OrganisationId, Name: p.Name, Description: p.Description, ProjectName: p.ProjectName, Sensitive: p.Sensitive,
-		Token: s.TokenOf(c.State),
-	}, nil
+	return withFields(v.PermissionMessage(permission), &permissionsv1.CreatePermissionResponse{Token: s.TokenOf(c.State)}), nil
 }
 
 // keepOmitted completes an SDK's request to create a role that exists: an empty description or list of permissions keeps the current one.
@@ -87,9 +82,7 @@ func keepOmitted(c *rpc.Call, v convert.View, req *permissionsv1.CreateRoleReque
 		complete.Description = role.Description
 	}
 	if len(req.Permissions) == 0 {
-		for _, p := range v.Project.RolePermissions(role) {
-			complete.Permissions = append(complete.Permissions, p.Name)
-		}
+		complete.Permissions = convert.All(v.Project.RolePermissions(role), convert.PermissionName)
 		if complete.Description == role.Description && req.IncludedRoles == nil {
 			unchanged = role
 		}
@@ -138,11 +131,8 @@ func withoutUnknown(c *rpc.Call, v convert.View, req *permissionsv1.RevokeUserPe
 
 // revokeNothing answers a revocation that names nothing that exists.
 func (s *Service) revokeNothing(c *rpc.Call, req *permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest) (*permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse, error) {
-	if err := (&fsm.Subject{Principal: req.UserId}).Validate(); err != nil {
+	if _, err := parseGrant(req.UserId, req.ResourceUri); err != nil {
 		return nil, err
-	}
-	if _, err := index.ParsePattern(req.ResourceUri); err != nil {
-		return nil, problem.InvalidResource(err)
 	}
 	c.Idle = true
 	return &permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse{

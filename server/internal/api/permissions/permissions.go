@@ -4,11 +4,22 @@ import (
 	"cmp"
 	"context"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/remit-io/remit/fsm"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/server/internal/convert"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
+
+// withFields copies a permission or role into a response. The published API repeats their fields in each response instead of nesting them.
+func withFields[R proto.Message](record proto.Message, response R) R {
+	to := response.ProtoReflect()
+	for field, value := range record.ProtoReflect().Range {
+		to.Set(to.Descriptor().Fields().ByName(field.Name()), value)
+	}
+	return response
+}
 
 // CreatePermission creates a permission, or describes an existing one anew.
 func (s *Service) CreatePermission(ctx context.Context, req *permissionsv1.CreatePermissionRequest) (*permissionsv1.CreatePermissionResponse, error) {
@@ -20,10 +31,7 @@ func (s *Service) CreatePermission(ctx context.Context, req *permissionsv1.Creat
 	if err != nil {
 		return nil, err
 	}
-	p := v.PermissionMessage(result.Permission)
-	return &permissionsv1.CreatePermissionResponse{
-		Id: p.Id, OrganisationId: p.OrganisationId, Name: p.Name, Description: p.Description, ProjectName: p.ProjectName, Sensitive: p.Sensitive, Token: token,
-	}, nil
+	return withFields(v.PermissionMessage(result.Permission), &permissionsv1.CreatePermissionResponse{Token: token}), nil
 }
 
 func replayCreatePermission(c *rpc.Call, req *permissionsv1.CreatePermissionRequest, id fsm.ID, token string) (*permissionsv1.CreatePermissionResponse, error) {
@@ -40,10 +48,7 @@ func (s *Service) GetPermission(ctx context.Context, req *permissionsv1.GetPermi
 	if err != nil {
 		return nil, err
 	}
-	p := v.PermissionMessage(permission)
-	resp := &permissionsv1.GetPermissionResponse{
-		Id: p.Id, OrganisationId: p.OrganisationId, Name: p.Name, Description: p.Description, ProjectName: p.ProjectName, Sensitive: p.Sensitive, Token: s.TokenOf(v.State),
-	}
+	resp := withFields(v.PermissionMessage(permission), &permissionsv1.GetPermissionResponse{Token: s.TokenOf(v.State)})
 	if req.CountGrants {
 		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, "", func(p *fsm.Project) int { return p.PermissionGrants(permission) })
 	}
@@ -61,10 +66,7 @@ func (s *Service) UpdatePermission(ctx context.Context, req *permissionsv1.Updat
 	if err != nil {
 		return nil, err
 	}
-	p := v.PermissionMessage(result.Permission)
-	return &permissionsv1.UpdatePermissionResponse{
-		Id: p.Id, OrganisationId: p.OrganisationId, Name: p.Name, Description: p.Description, ProjectName: p.ProjectName, Sensitive: p.Sensitive, Token: token,
-	}, nil
+	return withFields(v.PermissionMessage(result.Permission), &permissionsv1.UpdatePermissionResponse{Token: token}), nil
 }
 
 func replayUpdatePermission(c *rpc.Call, req *permissionsv1.UpdatePermissionRequest, id fsm.ID, token string) (*permissionsv1.UpdatePermissionResponse, error) {
@@ -107,7 +109,7 @@ func (s *Service) ListPermissions(ctx context.Context, req *permissionsv1.ListPe
 	match, isUsable := w.Search(req.GetSearch()), c.UsablePermissions()
 	taken, next, err := rpc.Page(w, rpc.ListingOf(v, "permissions", req.GetSearch()), req.Pagination, rpc.Source[*fsm.Permission]{
 		After: v.Project.Permissions,
-		Place: func(p *fsm.Permission) string { return p.Name },
+		Place: convert.PermissionName,
 		Keep:  func(p *fsm.Permission) bool { return match(p.Name) && isUsable(p.Name) },
 		Weigh: func(p *fsm.Permission) int { return convert.WeighPermissions([]*fsm.Permission{p}) },
 	})

@@ -18,7 +18,7 @@ func (s *Service) CreateRole(ctx context.Context, req *permissionsv1.CreateRoleR
 	}
 	if unchanged != nil {
 		c.Idle = true
-		return createdRole(v.RoleMessage(unchanged), s.TokenOf(c.State)), nil
+		return withFields(v.RoleMessage(unchanged), &permissionsv1.CreateRoleResponse{Token: s.TokenOf(c.State)}), nil
 	}
 	permissions, includes, err := v.RoleContent(req)
 	if err != nil {
@@ -30,21 +30,14 @@ func (s *Service) CreateRole(ctx context.Context, req *permissionsv1.CreateRoleR
 	if err != nil {
 		return nil, err
 	}
-	return createdRole(v.WrittenRole(result), token), nil
-}
-
-func createdRole(r *permissionsv1.Role, token string) *permissionsv1.CreateRoleResponse {
-	return &permissionsv1.CreateRoleResponse{
-		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: token,
-	}
+	return withFields(v.WrittenRole(result), &permissionsv1.CreateRoleResponse{Token: token}), nil
 }
 
 func replayCreateRole(c *rpc.Call, req *permissionsv1.CreateRoleRequest, id fsm.ID, token string) (*permissionsv1.CreateRoleResponse, error) {
 	if v, ok := c.VisibleProject(req.ProjectName); ok {
 		req, _, _ = keepOmitted(c, v, req) // a caller who may no longer read the role gets what it sent
 	}
-	return createdRole(c.ReplayedRole(req, id, req.Name), token), nil
+	return withFields(c.ReplayedRole(req, id, req.Name), &permissionsv1.CreateRoleResponse{Token: token}), nil
 }
 
 // GetRole returns a role with its permissions.
@@ -54,11 +47,7 @@ func (s *Service) GetRole(ctx context.Context, req *permissionsv1.GetRoleRequest
 	if err != nil {
 		return nil, err
 	}
-	r := v.RoleMessage(role)
-	resp := &permissionsv1.GetRoleResponse{
-		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: s.TokenOf(v.State),
-	}
+	resp := withFields(v.RoleMessage(role), &permissionsv1.GetRoleResponse{Token: s.TokenOf(v.State)})
 	if req.CountGrants {
 		resp.Grants, resp.MoreGrants, err = s.CountGrants(ctx, c, v, v.Project.ScopeOf(role.Name), func(p *fsm.Project) int { return p.RoleGrants(role) })
 	}
@@ -83,18 +72,11 @@ func (s *Service) UpdateRole(ctx context.Context, req *permissionsv1.UpdateRoleR
 	if err != nil {
 		return nil, err
 	}
-	return updatedRole(v.WrittenRole(result), token), nil
-}
-
-func updatedRole(r *permissionsv1.Role, token string) *permissionsv1.UpdateRoleResponse {
-	return &permissionsv1.UpdateRoleResponse{
-		Id: r.Id, OrganisationId: r.OrganisationId, Name: r.Name, Description: r.Description,
-		Permissions: r.Permissions, IncludedRoles: r.IncludedRoles, ProjectName: r.ProjectName, Conditions: r.Conditions, Scope: r.Scope, Token: token,
-	}
+	return withFields(v.WrittenRole(result), &permissionsv1.UpdateRoleResponse{Token: token}), nil
 }
 
 func replayUpdateRole(c *rpc.Call, req *permissionsv1.UpdateRoleRequest, id fsm.ID, token string) (*permissionsv1.UpdateRoleResponse, error) {
-	return updatedRole(c.ReplayedRole(req, id, roleNameOf(c, req, id)), token), nil
+	return withFields(c.ReplayedRole(req, id, roleNameOf(c, req, id)), &permissionsv1.UpdateRoleResponse{Token: token}), nil
 }
 
 // DeleteRole deletes a role, and revokes it wherever it was granted. One that does not exist is no

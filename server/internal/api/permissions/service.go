@@ -33,31 +33,17 @@ func (s *Service) Operations() rpc.Operations {
 		"GetAllAssignmentsForPrincipal":        {Patterns: patternsOf},
 		"Check":                                {Class: rpc.AsChecks(func(r *permissionsv1.CheckPermissionRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
 
-		"CreatePermission": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreatePermission), Change: rpc.AsChange("create_permission", s.CreatePermission),
-		},
-		"UpdatePermission": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUpdatePermission), Change: rpc.AsChange("update_permission", s.UpdatePermission),
-		},
-		"DeletePermission": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_permission", s.DeletePermission),
-		},
-		"CreateRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayCreateRole), Change: rpc.AsChange("create_role", s.CreateRole), Weigh: rpc.WeighRole,
-		},
-		"UpdateRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayWith(replayUpdateRole), Change: rpc.AsChange("update_role", s.UpdateRole), Weigh: rpc.WeighRole,
-		},
-		"DeleteRole": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Sweeps: true, Replay: rpc.ReplayToken, Change: rpc.AsChange("delete_role", s.DeleteRole),
-		},
+		"CreatePermission": {Change: rpc.AsChange("create_permission", s.CreatePermission), Replay: rpc.ReplayWith(replayCreatePermission)},
+		"UpdatePermission": {Change: rpc.AsChange("update_permission", s.UpdatePermission), Replay: rpc.ReplayWith(replayUpdatePermission)},
+		"DeletePermission": {Change: rpc.AsChange("delete_permission", s.DeletePermission), Sweeps: true, Replay: rpc.ReplayToken},
+		"CreateRole":       {Change: rpc.AsChange("create_role", s.CreateRole), Replay: rpc.ReplayWith(replayCreateRole), Weigh: rpc.WeighRole},
+		"UpdateRole":       {Change: rpc.AsChange("update_role", s.UpdateRole), Replay: rpc.ReplayWith(replayUpdateRole), Weigh: rpc.WeighRole},
+		"DeleteRole":       {Change: rpc.AsChange("delete_role", s.DeleteRole), Sweeps: true, Replay: rpc.ReplayToken},
 		"GrantUserPermissionsAndRolesOnResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("grant", s.GrantUserPermissionsAndRolesOnResource),
-			Patterns: patternsOf,
+			Change: rpc.AsChange("grant", s.GrantUserPermissionsAndRolesOnResource), Replay: rpc.ReplayToken, Patterns: patternsOf,
 		},
 		"RevokeUserPermissionsAndRolesOnResource": {
-			Runs: rpc.AsWrite, Needs: rpc.Project, Replay: rpc.ReplayToken, Change: rpc.AsChange("revoke", s.RevokeUserPermissionsAndRolesOnResource),
-			Patterns: patternsOf,
+			Change: rpc.AsChange("revoke", s.RevokeUserPermissionsAndRolesOnResource), Replay: rpc.ReplayToken, Patterns: patternsOf,
 		},
 	}
 }

@@ -162,16 +162,7 @@ func (f *feed) delta(ctx context.Context, c *rpc.Call) (*fsm.Delta, error) {
 
 // send gives up on a replica that does not read. gRPC unblocks Send only when the handler returns.
 func (f *feed) send(resp *replicav1.FollowResponse) error {
-	sent := make(chan error, 1)
-	go func() { sent <- f.stream.Send(resp) }()
-	timeout := time.NewTimer(sendTimeout)
-	defer timeout.Stop()
-	select {
-	case err := <-sent:
-		return err
-	case <-timeout.C:
-		return problem.ReplicaTooSlow.With(sendTimeout)
-	}
+	return wait.Within(sendTimeout, problem.ReplicaTooSlow.With, func() error { return f.stream.Send(resp) })
 }
 
 // A transfer sends the chunks of an update but the last. Each after the first is encoded in a turn of the fair queue.

@@ -56,25 +56,12 @@ func (s *Service) GetMismatches(ctx context.Context, req *usagev1.GetMismatchesR
 	v.Project = v.Project.WithBudget(w.Budget)
 	open, resolved, isCut := StillDiffering(v, w, &sum)
 	resp.Resolved = resolved
-	bytes := 0
-	hasRoom := func(m proto.Message) bool {
-		bytes += proto.Size(m)
-		return bytes <= convert.MaxPageBytes
-	}
 	if req.Each {
-		for _, d := range open {
-			if m := checkMessage(d.Mismatch); hasRoom(m) {
-				resp.Checks = append(resp.Checks, m)
-			}
-		}
+		resp.Checks, resp.More = convert.Fitting(open, difference.message)
 	} else {
-		for _, m := range causes(open) {
-			if hasRoom(m) {
-				resp.Mismatches = append(resp.Mismatches, m)
-			}
-		}
+		resp.Mismatches, resp.More = convert.Fitting(causes(open), func(m *usagev1.Mismatch) *usagev1.Mismatch { return m })
 	}
-	resp.More = isCut || bytes > convert.MaxPageBytes
+	resp.More = resp.More || isCut
 	return resp, w.Err()
 }
 
@@ -100,11 +87,8 @@ func checkMessage(m *comparison.Mismatch) *usagev1.ComparedCheck {
 	}
 }
 
-func parentsOf(m *comparison.Mismatch) (all []fsm.Link) {
-	for _, link := range m.Parents {
-		all = append(all, fsm.Link(link))
-	}
-	return all
+func parentsOf(m *comparison.Mismatch) []fsm.Link {
+	return convert.All(m.Parents, func(link comparison.Link) fsm.Link { return fsm.Link(link) })
 }
 
 // summaryOf reads the response of another node.
@@ -138,6 +122,8 @@ type difference struct {
 	cause       string // those with the same cause have the same explanation
 	explanation *usagev1.Mismatch
 }
+
+func (d difference) message() *usagev1.ComparedCheck { return checkMessage(d.Mismatch) }
 
 // StillDiffering returns them, the most frequent first, and how many others agree since access has changed. It ends early
 // if there is too much to look at.
@@ -271,15 +257,13 @@ func towards(place, uri string) string {
 // addChecks adds the checks of a cause, of which the most frequent come first.
 func addChecks(m *usagev1.Mismatch, checks []difference) {
 	principals, last := map[string]bool{}, time.Time{}
-	for i, d := range checks {
+	for _, d := range checks {
 		m.Count += d.Count
 		principals[d.Principal] = true
 		if d.Last.After(last) {
 			last = d.Last
 		}
-		if i < MaxExamples {
-			m.Examples = append(m.Examples, checkMessage(d.Mismatch))
-		}
 	}
+	m.Examples = convert.All(checks[:min(len(checks), MaxExamples)], difference.message)
 	m.Principals, m.LastTime = int64(len(principals)), timestamppb.New(last)
 }

@@ -147,22 +147,12 @@ func (s *Service) unusedElsewhere(ctx context.Context, v convert.View, days int3
 // grantsAfter yields the grants after a place, which is a principal and a resource.
 func grantsAfter(p *fsm.Project, place string) iter.Seq[*usagev1.UnusedGrant] {
 	principal, uri, _ := strings.Cut(place, "\x00")
-	return func(yield func(*usagev1.UnusedGrant) bool) {
-		of := func(principal, after string) bool {
-			for a := range p.Grants(principal, after) {
-				if !yield(convert.UnusedGrant(principal, a.URI)) {
-					return false
-				}
-			}
-			return true
-		}
-		if principal != "" && !of(principal, uri) {
-			return
-		}
-		for next := range p.AllPrincipals(principal) {
-			if !of(next, "") {
-				return
-			}
-		}
+	of := func(principal, after string) iter.Seq[*usagev1.UnusedGrant] {
+		return rpc.Map(p.Grants(principal, after), func(g fsm.Grant) *usagev1.UnusedGrant { return convert.UnusedGrant(principal, g.URI) })
 	}
+	later := rpc.FlatMap(p.AllPrincipals(principal), func(next string) iter.Seq[*usagev1.UnusedGrant] { return of(next, "") })
+	if principal != "" {
+		return rpc.Concat(of(principal, uri), later)
+	}
+	return later
 }
