@@ -59,7 +59,7 @@ func afterEachStep(t *testing.T, before, after records, outside string, visit fu
 
 // A cycle would show as a resource that is its own ancestor, which neither side has.
 func TestOrderAllowsNothingExtra(t *testing.T) {
-	for seed := range uint64(1500) {
+	for seed := range uint64(5000) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		draw := func() records {
 			all, folders := records{}, random.Perm(6)
