@@ -33,27 +33,11 @@ func leftOut(uri string, closed []string) (all []string) {
 	return all
 }
 
-// withExceptions adds a column to a list if some of its rows, which are about these resources, do not count in closed ones.
-func withExceptions(c *api.Connection, l *api.List, uris, closed []string) {
-	column, isNeeded := make([]string, len(uris)), false
-	for i, uri := range uris {
-		var names []string
-		for _, out := range leftOut(uri, closed) {
-			names = append(names, c.Shown(out))
-		}
-		isNeeded = isNeeded || len(names) > 0
-		if column[i] = cli.CellList(names[:min(len(names), shownClosed)]); len(names) > shownClosed {
-			column[i] += ", …"
-		} else if len(names) == 0 {
-			column[i] = cli.Cell("")
-		}
+// exceptCell names the closed resources in which a row about a resource does not count.
+func exceptCell(c *api.Connection, uri string, closed []string) string {
+	names := cli.Map(leftOut(uri, closed), c.Shown)
+	if len(names) > shownClosed {
+		return cli.CellList(names[:shownClosed]) + ", …"
 	}
-	if !isNeeded {
-		return
-	}
-	at := slices.Index(l.Header, "RESOURCE") + 1
-	l.Header = slices.Insert(slices.Clone(l.Header), at, "EXCEPT")
-	for i := range l.Rows {
-		l.Rows[i] = slices.Insert(l.Rows[i], at, column[i])
-	}
+	return cli.CellList(names)
 }

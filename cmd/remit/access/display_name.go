@@ -95,11 +95,10 @@ whose grants you are allowed to read.`,
 				defer cmd.PrintErrln("note: more resources may match: use a longer text, or search one subtree with --on")
 			}
 			return c.Print(cmd, &accessv1.DescribeResourcesResponse{Resources: all.GetNamedResources(), Token: all.GetToken()}, func() error {
-				l := api.List{Header: []string{"RESOURCE", "NAME", "PARENTS"}, Nothing: fmt.Sprintf("Found no display name that contains %s.", cli.Name(args[0]))}
-				for _, r := range all.GetNamedResources() {
-					l.Rows = append(l.Rows, []string{cli.Cell(r.GetResourceUri()), nameCell(r.GetDisplayName()), cli.CellList(r.GetParentUris())})
-				}
-				return (&api.Paging{}).Print(cmd, l)
+				return api.Table[*accessv1.Resource]{
+					Header: []string{"RESOURCE", "NAME", "PARENTS"}, Row: resourceRow,
+					Nothing: fmt.Sprintf("Found no display name that contains %s.", cli.Name(args[0])),
+				}.Print(cmd, all.GetNamedResources())
 			})
 		})),
 	}
@@ -108,13 +107,14 @@ whose grants you are allowed to read.`,
 	return cmd
 }
 
-// nameCell shortens a display name, since the longest one sets the width of every row. "resource show" and JSON have all of it.
-func nameCell(name string) string {
+// resourceRow shortens the display name, since the longest one sets the width of every row. "resource show" and JSON have all of it.
+func resourceRow(r *accessv1.Resource) []string {
 	const most = 256
+	name := r.GetDisplayName()
 	if runes := []rune(name); len(runes) > most {
 		name = string(runes[:most]) + "…"
 	}
-	return cli.Cell(name)
+	return []string{cli.Cell(r.GetResourceUri()), cli.Cell(name), cli.CellList(r.GetParentUris())}
 }
 
 // searchWithin returns the search string for a display name in a subtree, which may be empty.

@@ -27,20 +27,20 @@ func listEndings(
 		return err
 	}
 	return c.Print(cmd, all, func() error {
-		l := api.List{
-			Header:  []string{"UNTIL", "PRINCIPAL", "WHAT"},
-			Nothing: fmt.Sprintf("Nothing in project %s expires before %s.", cli.Name(c.Project), &by),
-		}
 		var commands []string
 		until := twiceAsFar(time.Until(by.Time))
-		for _, e := range together(all.GetEndings()) {
-			what, extend := e.describe(c, until)
-			l.Rows = append(l.Rows, []string{cli.Until(e.GetUntil()), cli.Principal(e, cli.Cell), what})
-			if extend != "" {
-				commands = append(commands, extend)
-			}
+		table := api.Table[*ending]{
+			Header:  []string{"UNTIL", "PRINCIPAL", "WHAT"},
+			Nothing: fmt.Sprintf("Nothing in project %s expires before %s.", cli.Name(c.Project), &by),
+			Row: func(e *ending) []string {
+				what, extend := e.describe(c, until)
+				if extend != "" {
+					commands = append(commands, extend)
+				}
+				return []string{cli.Until(e.GetUntil()), cli.Principal(e, cli.Cell), what}
+			},
 		}
-		if err := list.Print(cmd, l); err != nil || len(commands) == 0 {
+		if err := table.Print(cmd, together(all.GetEndings())); err != nil || len(commands) == 0 {
 			return err
 		}
 		commands = commands[:min(len(commands), shownExtensions)]

@@ -95,6 +95,12 @@ An empty --project lists grants in all projects that your key can read.`,
 	return cmd
 }
 
+var grantHeader = []string{"RESOURCE", "ROLES", "PERMISSIONS", "[UNTIL]"}
+
+func grantRow(r *rights) []string {
+	return []string{cli.Cell(string(r.on)), cli.CellList(r.roles), cli.CellList(r.permissions), r.until()}
+}
+
 func allGrants(c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, who *subject, below string, list *api.Listing) error {
 	all, err := api.Collect(cmd.Context(), list, client.GetAllAssignmentsForPrincipal, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
 		ProjectName: c.Project,
@@ -107,30 +113,24 @@ func allGrants(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permi
 	}
 	all.Assignments = within(all.Assignments, below)
 	return c.Print(cmd, all, func() error {
-		l := api.List{
-			Header:  []string{"RESOURCE", "ROLES", "PERMISSIONS"},
-			Nothing: fmt.Sprintf("%s has no grants.", who),
+		table := api.Table[*permissionsv1.Assignment]{
+			Header: grantHeader, Nothing: fmt.Sprintf("%s has no grants.", who),
+			Row: func(a *permissionsv1.Assignment) []string { return grantRow(granted(a)) },
 		}
 		if below != "" {
-			l.Nothing = fmt.Sprintf("%s has no grants on %s or below it. Inherited grants are not listed: %s shows effective access.",
+			table.Nothing = fmt.Sprintf("%s has no grants on %s or below it. Inherited grants are not listed: %s shows effective access.",
 				who, cli.Name(below), c.Command("where", who.names(), who.flags()...))
 		}
 		if c.Project == "" {
-			l.Header = append([]string{"PROJECT"}, l.Header...)
-		}
-		for _, a := range all.GetAssignments() {
-			roles, permissions := cli.CellList(cli.Names(a.GetRoles())), cli.CellList(cli.Names(a.GetPermissions()))
-			l.Until = append(l.Until, granted(a).until())
-			row := []string{cli.Cell(a.GetResourceUri()), roles, permissions}
-			if c.Project == "" {
-				row = append([]string{a.GetProjectName()}, row...)
+			table.Header = append([]string{"PROJECT"}, grantHeader...)
+			table.Row = func(a *permissionsv1.Assignment) []string {
+				return append([]string{a.GetProjectName()}, grantRow(granted(a))...)
 			}
-			l.Rows = append(l.Rows, row)
 		}
-		if len(l.Rows) == 0 {
+		if len(all.GetAssignments()) == 0 {
 			defer namecheck.HintAtAlike(c, cmd, who.principal, below)
 		}
-		return list.Print(cmd, l)
+		return table.Print(cmd, all.GetAssignments())
 	})
 }
 
@@ -152,21 +152,14 @@ func grantsOn(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permis
 		if err != nil {
 			return err
 		}
-		l := api.List{Header: []string{"RESOURCE", "ROLES", "PERMISSIONS"}}
-		for _, r := range bySource(held, roles) {
-			l.Rows = append(l.Rows, []string{cli.Cell(string(r.on)), cli.CellList(r.roles), cli.CellList(r.permissions)})
-			l.Until = append(l.Until, r.until())
+		all, where := bySource(held, roles), "on exactly "+cli.Name(uri)
+		if inherited {
+			where = "on " + cli.Name(uri) + " or its ancestors"
 		}
-		if len(l.Rows) == 0 {
-			where := "on exactly " + cli.Name(uri)
-			if inherited {
-				where = "on " + cli.Name(uri) + " or its ancestors"
-			}
-			fmt.Fprintf(cmd.ErrOrStderr(), "%s has no grants %s.\n", who, where)
-			namecheck.HintAtAlike(c, cmd, who.principal, uri)
-			return nil
+		if len(all) == 0 {
+			defer namecheck.HintAtAlike(c, cmd, who.principal, uri)
 		}
-		return (&api.Paging{}).Print(cmd, l)
+		return api.Table[*rights]{Header: grantHeader, Row: grantRow, Nothing: fmt.Sprintf("%s has no grants %s.", who, where)}.Print(cmd, all)
 	})
 }
 

@@ -94,10 +94,7 @@ func printMismatches(c *api.Connection, cmd *cobra.Command, answer *usagev1.GetM
 		header = append(header, "PARENTS")
 	}
 	for _, check := range answer.GetChecks() {
-		var resources []string
-		for _, uri := range check.GetResourceUris() {
-			resources = append(resources, c.Shown(uri))
-		}
+		resources := cli.Map(check.GetResourceUris(), c.Shown)
 		row := []string{strconv.FormatInt(check.GetCount(), 10), cli.Principal(check, cli.Cell), cli.CellList(check.GetPermissions()),
 			cli.CellList(resources), word(check.GetExpected()), cli.Instant(check.GetLastTime())}
 		if hasParents {

@@ -20,19 +20,9 @@ func NewPrincipalsCommand(c *api.Connection) *cobra.Command {
   remit principals --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListPrincipals, &permissionsv1.ListPrincipalsRequest{ProjectName: c.Project})
-			if err != nil {
-				return err
-			}
-			l := api.List{
-				Header: []string{"PRINCIPAL"},
-				Nothing: "No grants yet. Create one: " +
-					c.Command("grant", []string{"usr_123"}, "--role", "document_editor", "--on", "/project/456"),
-			}
-			for _, principal := range all.GetPrincipals() {
-				l.Rows = append(l.Rows, []string{cli.Cell(principal)})
-			}
-			return list.Show(c, cmd, all, l)
+			request := &permissionsv1.ListPrincipalsRequest{ProjectName: c.Project}
+			return api.List(c, cmd, &list, client.ListPrincipals, request, api.Principals(
+				"No grants yet. Create one: "+c.Command("grant", []string{"usr_123"}, "--role", "document_editor", "--on", "/project/456")))
 		}),
 	}
 	c.AddFlags(cmd)

@@ -9,7 +9,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/namecheck"
-	"github.com/remit-io/remit/cmd/remit/internal/sources"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
 
@@ -83,19 +82,17 @@ supplies a link that remit does not store.` + listFilterText,
 			}
 			all.ClosedResources = cli.Distinct(all.ClosedResources)
 			return c.Print(cmd, all, func() error {
-				l := api.List{Header: []string{"RESOURCE", "THROUGH"}, Nothing: fmt.Sprintf("%s on %s or below it.",
-					asked.lacks(anyIfNone(permission)), cli.Name(cmp.Or(string(below), "/")))}
-				for _, h := range all.GetHolders() {
-					l.Rows = append(l.Rows, []string{cli.Cell(c.Shown(h.GetResourceUri())), sources.Through(c, h)})
-				}
-				withExceptions(c, &l, all.GetResourceUris(), all.GetClosedResources())
 				if all.GetRedacted() {
 					cmd.PrintErrln("note: THROUGH omits access through " + api.Unreadable + ". No resource is omitted.")
 				}
-				if len(l.Rows) == 0 {
+				if len(all.GetHolders()) == 0 {
 					defer namecheck.HintAtAlike(c, cmd, asked.principal, string(below))
 				}
-				return list.Print(cmd, l)
+				return api.Table[*accessv1.Holder]{
+					Header:  []string{"RESOURCE", "[EXCEPT]", "THROUGH"},
+					Nothing: fmt.Sprintf("%s on %s or below it.", asked.lacks(anyIfNone(permission)), cli.Name(cmp.Or(string(below), "/"))),
+					Row:     func(h *accessv1.Holder) []string { return holderRow(c, h, all.GetClosedResources()) },
+				}.Print(cmd, all.GetHolders())
 			})
 		}),
 	}

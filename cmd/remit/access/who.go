@@ -65,25 +65,20 @@ Requires permission to read grants, which the viewer admin role has.` + parentTe
 				cmd.PrintErrln("note: others may have access through " + api.Unreadable + ".")
 			}
 			return c.Print(cmd, all, func() error {
-				l := api.List{
-					Header:  []string{"PRINCIPAL", "RESOURCE", "THROUGH"},
-					Nothing: fmt.Sprintf("%s has %s on %s.", nobody, anyIfNone(request.Permission), cli.Name(string(on))),
-				}
+				nothing := fmt.Sprintf("%s has %s on %s.", nobody, anyIfNone(request.Permission), cli.Name(string(on)))
 				if !request.IncludeBelow {
-					l.Nothing += " Use --below to include the resources below it."
+					nothing += " Use --below to include the resources below it."
 				}
-				var uris []string
-				for _, h := range all.GetHolders() {
-					uris = append(uris, h.GetResourceUri())
-					who, where := cli.Principal(h, cli.Cell), cli.Cell(c.Shown(h.GetResourceUri()))
-					l.Rows = append(l.Rows, []string{who, where, sources.Through(c, h)})
-				}
-				withExceptions(c, &l, uris, all.GetClosedResources())
 				noteUnresolved(c, cmd, all.GetUnresolvedGroups())
-				if len(l.Rows) == 0 {
+				if len(all.GetHolders()) == 0 {
 					defer namecheck.HintAtAlike(c, cmd, string(on))
 				}
-				return list.Print(cmd, l)
+				return api.Table[*accessv1.Holder]{
+					Header: []string{"PRINCIPAL", "RESOURCE", "[EXCEPT]", "THROUGH"}, Nothing: nothing,
+					Row: func(h *accessv1.Holder) []string {
+						return append([]string{cli.Principal(h, cli.Cell)}, holderRow(c, h, all.GetClosedResources())...)
+					},
+				}.Print(cmd, all.GetHolders())
 			})
 		}),
 	}
@@ -133,4 +128,9 @@ func anyIfNone(permission string) string {
 		return "any permission"
 	}
 	return cli.Name(permission)
+}
+
+// holderRow has the cells RESOURCE, EXCEPT and THROUGH.
+func holderRow(c *api.Connection, h *accessv1.Holder, closed []string) []string {
+	return []string{cli.Cell(c.Shown(h.GetResourceUri())), exceptCell(c, h.GetResourceUri(), closed), sources.Through(c, h)}
 }

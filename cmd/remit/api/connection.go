@@ -209,6 +209,18 @@ func (c *Connection) Print(cmd *cobra.Command, answer proto.Message, asTable fun
 	return nil
 }
 
+// A Method is a unary method of a gRPC client.
+type Method[Q, R any] = func(context.Context, Q, ...grpc.CallOption) (R, error)
+
+// Send makes a call, and prints its response as JSON or with the function given.
+func Send[Q any, R proto.Message](c *Connection, cmd *cobra.Command, call Method[Q, R], request Q, print func(*cobra.Command, R) error) error {
+	response, err := call(cmd.Context(), request)
+	if err != nil {
+		return err
+	}
+	return c.Print(cmd, response, func() error { return print(cmd, response) })
+}
+
 // Say is Print with one line in place of a table.
 func (c *Connection) Say(cmd *cobra.Command, response proto.Message, format string, args ...any) error {
 	return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, []string{fmt.Sprintf(format, args...)}) })

@@ -2,11 +2,9 @@ package api
 
 import (
 	"context"
-	"fmt"
 	"math"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
@@ -31,14 +29,6 @@ func (l *Listing) AddFlags(cmd *cobra.Command) {
 	}
 }
 
-// Show prints a response as JSON, or its table.
-func (l *Listing) Show(c *Connection, cmd *cobra.Command, response proto.Message, table List) error {
-	if l.search != "" {
-		table.Nothing = fmt.Sprintf("No %s contains %q.", l.Searched, l.search)
-	}
-	return c.Print(cmd, response, func() error { return l.Print(cmd, table) })
-}
-
 // A page is the response of a call that lists. Its first field has the rows.
 type page interface {
 	proto.Message
@@ -48,7 +38,7 @@ type page interface {
 // Collect reads the part of a list that the flags ask for, and sets their fields in the request. The response has the repeated fields
 // of all pages, the token of the last one, and the cursor of the next. It is redacted if any page is.
 // After an error, it has the pages before it.
-func Collect[Q proto.Message, R page](ctx context.Context, l *Listing, call func(context.Context, Q, ...grpc.CallOption) (R, error), request Q) (R, error) {
+func Collect[Q proto.Message, R page](ctx context.Context, l *Listing, call Method[Q, R], request Q) (R, error) {
 	if l.Consistency != 0 {
 		setField(request, "consistency", protoreflect.ValueOfEnum(l.Consistency.Number()))
 		setField(request, "token", protoreflect.ValueOfString(l.Token))
@@ -92,5 +82,23 @@ func appendPage(all, page protoreflect.Message) int {
 		}
 		return true
 	})
-	return page.Get(page.Descriptor().Fields().Get(0)).List().Len()
+	return rowsOf(page).Len()
+}
+
+// Items returns the rows of a page. T is string, or a message type or an interface that it implements.
+func Items[T any](response page) []T {
+	rows := rowsOf(response.ProtoReflect())
+	items := make([]T, rows.Len())
+	for i := range items {
+		item := rows.Get(i).Interface()
+		if message, ok := item.(protoreflect.Message); ok {
+			item = message.Interface()
+		}
+		items[i] = item.(T)
+	}
+	return items
+}
+
+func rowsOf(page protoreflect.Message) protoreflect.List {
+	return page.Get(page.Descriptor().Fields().Get(0)).List()
 }

@@ -2,9 +2,7 @@ package api
 
 import (
 	"cmp"
-	"fmt"
 	"math"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -110,45 +108,6 @@ func EachPage(ask func(*paginationv1.PaginationRequest) (*paginationv1.Paginatio
 		return 0, next, err
 	})
 	return err
-}
-
-// List is a table, or a text if it is empty.
-type List struct {
-	Header []string
-	Rows   [][]string
-	// Until says for each row when it ends by itself. It is a column of its own if one does.
-	Until []string
-	// Nothing is the text.
-	Nothing string
-}
-
-// withUntil has the column of the ends among the others, if there are any.
-func (l List) withUntil() List {
-	if !slices.ContainsFunc(l.Until, func(end string) bool { return end != "" }) {
-		return l
-	}
-	l.Header = append(slices.Clone(l.Header), "UNTIL")
-	l.Rows = slices.Clone(l.Rows)
-	for i := range l.Rows {
-		l.Rows[i] = append(slices.Clone(l.Rows[i]), l.Until[i])
-	}
-	return l
-}
-
-// Print prints the rows. If there are none, it says so on stderr, so that no pipe gets it.
-func (p *Paging) Print(cmd *cobra.Command, l List) error {
-	switch {
-	case len(l.Rows) == 0 && p.Cursor != "":
-		fmt.Fprintln(cmd.ErrOrStderr(), "No more results.")
-	case len(l.Rows) == 0:
-		fmt.Fprintln(cmd.ErrOrStderr(), l.Nothing)
-	default:
-		l = l.withUntil()
-		if err := cli.WriteTable(cmd.OutOrStdout(), l.Header, l.Rows); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Given is the value of an optional field. An empty text means that it is not set.

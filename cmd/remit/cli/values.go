@@ -99,14 +99,16 @@ func WriteLines(cmd *cobra.Command, lines []string) error {
 	return nil
 }
 
-// Names returns the names of permissions or roles.
-func Names[T interface{ GetName() string }](things []T) []string {
-	var names []string
-	for _, thing := range things {
-		names = append(names, thing.GetName())
+// Map returns the result of a function for each item, or nil if there are none.
+func Map[T, U any](items []T, f func(T) U) (results []U) {
+	for _, item := range items {
+		results = append(results, f(item))
 	}
-	return names
+	return results
 }
+
+// Names returns the names of permissions or roles.
+func Names[T interface{ GetName() string }](things []T) []string { return Map(things, T.GetName) }
 
 // Count is a number with the thing that it counts, whose plural has an s.
 func Count(n int, thing string) string {

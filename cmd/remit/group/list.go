@@ -30,17 +30,21 @@ func newListCommand(c *api.Connection) *cobra.Command {
 		Args: cli.ExactArgs(),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, _ []string) error {
 			if scope != "" {
-				return listScoped(c, cmd, client, &list, scope, member)
+				nothing := fmt.Sprintf("No groups are scoped on %s or below it. Create one: %s",
+					cli.Name(string(scope)), c.Command("group create", []string{"engineering"}, "--scope", scope.Example()))
+				if member != "" {
+					nothing = fmt.Sprintf("%s is not in any group that is scoped on %s or below it.", cli.Name(member), cli.Name(string(scope)))
+				}
+				request := &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: string(scope), Member: member}
+				return api.List(c, cmd, &list, client.ListScopedGroups, request, groupTable(nothing))
 			}
 			c.TenantFlag = "--scope"
-			all, err := api.Collect(cmd.Context(), &list, client.ListGroups, &accessv1.ListGroupsRequest{
-				ProjectName: c.Project, Member: member,
-			})
+			all, err := api.Collect(cmd.Context(), &list, client.ListGroups, &accessv1.ListGroupsRequest{ProjectName: c.Project, Member: member})
 			if err != nil {
 				return err
 			}
 			if member != "" {
-				return list.Show(c, cmd, all, groupTable(all.GetGroups(), cli.Name(member)+" is not in any group."))
+				return groupTable(cli.Name(member)+" is not in any group.").Show(c, cmd, &list, all, all.GetGroups())
 			}
 			nothing, note := list.NoteScoped(c, cmd, "group", func(ctx context.Context, scope string) (bool, error) {
 				first, err := api.Collect(ctx, api.First(1), client.ListScopedGroups, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope})
@@ -48,7 +52,7 @@ func newListCommand(c *api.Connection) *cobra.Command {
 			})
 			defer note()
 			nothing = cmp.Or(nothing, "No groups yet. Create one: "+c.Command("group create", []string{"engineering"}))
-			return list.Show(c, cmd, all, groupTable(all.GetGroups(), nothing))
+			return groupTable(nothing).Show(c, cmd, &list, all, all.GetGroups())
 		}),
 	}
 	cmd.Flags().StringVar(&member, "member", "", "list only groups that this `principal` belongs to")
@@ -57,26 +61,9 @@ func newListCommand(c *api.Connection) *cobra.Command {
 	return cmd
 }
 
-func listScoped(c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, list *api.Listing, scope api.ScopeFlag, member string) error {
-	all, err := api.Collect(cmd.Context(), list, client.ListScopedGroups, &accessv1.ListScopedGroupsRequest{
-		ProjectName: c.Project, Scope: string(scope), Member: member,
-	})
-	if err != nil {
-		return err
+func groupTable(nothing string) api.Table[*accessv1.Group] {
+	row := func(g *accessv1.Group) []string {
+		return []string{cli.Cell(g.GetName()), g.GetDescription(), cli.Until(g.GetUntil())}
 	}
-	nothing := fmt.Sprintf("No groups are scoped on %s or below it. Create one: %s",
-		cli.Name(string(scope)), c.Command("group create", []string{"engineering"}, "--scope", scope.Example()))
-	if member != "" {
-		nothing = fmt.Sprintf("%s is not in any group that is scoped on %s or below it.", cli.Name(member), cli.Name(string(scope)))
-	}
-	return list.Show(c, cmd, all, groupTable(all.GetGroups(), nothing))
-}
-
-func groupTable(groups []*accessv1.Group, nothing string) api.List {
-	l := api.List{Header: []string{"GROUP", "DESCRIPTION"}, Nothing: nothing}
-	for _, g := range groups {
-		l.Until = append(l.Until, cli.Until(g.GetUntil()))
-		l.Rows = append(l.Rows, []string{cli.Cell(g.GetName()), g.GetDescription()})
-	}
-	return l
+	return api.Table[*accessv1.Group]{Header: []string{"GROUP", "DESCRIPTION", "[UNTIL]"}, Row: row, Nothing: nothing}
 }

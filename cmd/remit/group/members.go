@@ -217,22 +217,14 @@ principal once.`,
   remit group members staff --nested`,
 		Args: cli.ExactArgs("GROUP"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListGroupMembers, &accessv1.ListGroupMembersRequest{
-				ProjectName: c.Project, Name: cli.GroupName(args[0]), Recursive: nested,
+			request := &accessv1.ListGroupMembersRequest{ProjectName: c.Project, Name: cli.GroupName(args[0]), Recursive: nested}
+			return api.List(c, cmd, &list, client.ListGroupMembers, request, api.Table[*accessv1.Membership]{
+				Header:  []string{"MEMBER", "GROUP", "[UNTIL]"},
+				Nothing: fmt.Sprintf("%s has no members. Add some: %s", cli.Name(request.Name), c.Command("group add", []string{args[0], "usr_123"})),
+				Row: func(m *accessv1.Membership) []string {
+					return []string{cli.Cell(m.GetPrincipalId()), cli.Cell(m.GetGroup()), cli.Until(m.GetUntil())}
+				},
 			})
-			if err != nil {
-				return err
-			}
-			l := api.List{
-				Header: []string{"MEMBER", "GROUP"},
-				Nothing: fmt.Sprintf("%s has no members. Add some: %s",
-					cli.Name(cli.GroupName(args[0])), c.Command("group add", []string{args[0], "usr_123"})),
-			}
-			for _, m := range all.GetMembers() {
-				l.Until = append(l.Until, cli.Until(m.GetUntil()))
-				l.Rows = append(l.Rows, []string{cli.Cell(m.GetPrincipalId()), cli.Cell(m.GetGroup())})
-			}
-			return list.Show(c, cmd, all, l)
 		}),
 	}
 	cmd.Flags().BoolVar(&nested, "nested", false, "include members of nested groups")

@@ -96,7 +96,7 @@ can see who made a change and why.`,
 			if cli.MistakenForEveryone(q.principal) != "" {
 				defer cmd.PrintErrln("hint: use --on to find grants to everyone on a resource")
 			}
-			return q.part.Print(cmd, api.List{Nothing: "No matching changes in " + where + "."})
+			return api.Table[any]{Nothing: "No matching changes in " + where + "."}.Print(cmd, nil)
 		})
 	})
 	c.AddFlags(cmd)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -30,22 +29,16 @@ owner or auditor admin role.`,
   remit history refused --addr 127.0.0.1:7611`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunHistory(func(cmd *cobra.Command, client historyv1.HistoryServiceClient, _ []string) error {
-			refused, err := client.ListRefusals(cmd.Context(), &historyv1.ListRefusalsRequest{ProjectName: c.Project})
-			if err != nil {
-				return err
-			}
-			return c.Print(cmd, refused, func() error {
-				l := api.List{
+			request := &historyv1.ListRefusalsRequest{ProjectName: c.Project}
+			return api.Send(c, cmd, client.ListRefusals, request, func(cmd *cobra.Command, refused *historyv1.ListRefusalsResponse) error {
+				return api.Table[*historyv1.Refusal]{
 					Header:  []string{"LAST", "TIMES", "KEY", "ADDRESS", "CALL", "WHY"},
 					Nothing: fmt.Sprintf("%s has rejected no requests since it started.", c.Addr),
-				}
-				for _, r := range refused.GetRefusals() {
-					l.Rows = append(l.Rows, []string{
-						cli.Instant(r.GetLastTime()), strconv.FormatInt(r.GetCount(), 10), cli.Cell(cmp.Or(r.GetKeyName(), r.GetKeyId())),
-						r.GetAddress(), r.GetCall(), whyRefused(r),
-					})
-				}
-				return (&api.Paging{}).Print(cmd, l)
+					Row: func(r *historyv1.Refusal) []string {
+						key := cli.Cell(cmp.Or(r.GetKeyName(), r.GetKeyId()))
+						return []string{cli.Instant(r.GetLastTime()), fmt.Sprint(r.GetCount()), key, r.GetAddress(), r.GetCall(), whyRefused(r)}
+					},
+				}.Print(cmd, refused.GetRefusals())
 			})
 		}),
 	}

@@ -140,13 +140,7 @@ func listStopped(c *api.Connection, cmd *cobra.Command, client accessv1.AccessSe
 		return err
 	}
 	all.Pagination = nil // it is the whole list
-	return c.Print(cmd, all, func() error {
-		l := api.List{Header: []string{"PRINCIPAL"}, Nothing: "No stopped principals in project " + cli.Name(c.Project) + "."}
-		for _, principal := range all.PrincipalIds {
-			l.Rows = append(l.Rows, []string{cli.Cell(principal)})
-		}
-		return new(api.Paging).Print(cmd, l)
-	})
+	return api.Principals("No stopped principals in project "+cli.Name(c.Project)+".").Show(c, cmd, api.All(), all, all.PrincipalIds)
 }
 
 // A suspect is who is stopped or started.

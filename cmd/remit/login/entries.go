@@ -66,13 +66,11 @@ func listing(c *api.Connection, kind identityv1.EntryKind, cmd *cobra.Command) *
 		if next.GetNextCursor() != "" {
 			defer cmd.PrintErrf("More results are available. To continue, add: --cursor %s\n", next.GetNextCursor())
 		}
-		return c.Print(cmd, all, func() error {
-			l := tableOf(kind, all.GetEntries())
-			if l.Nothing = cli.Name(args[0]) + " has not provisioned any " + cmd.Name() + "."; name != "" {
-				l.Nothing = cli.Name(args[0]) + " has not provisioned any " + cmd.Name() + " named " + cli.Name(name) + "."
-			}
-			return part.Print(cmd, l)
-		})
+		nothing := cli.Name(args[0]) + " has not provisioned any " + cmd.Name()
+		if name != "" {
+			nothing += " named " + cli.Name(name)
+		}
+		return c.Print(cmd, all, func() error { return tableOf(kind, nothing+".").Print(cmd, all.GetEntries()) })
 	})
 	cmd.Flags().StringVar(&name, "name", "", "show only the entry with this `name` at the provider (case-insensitive)")
 	part.AddFlags(cmd)
@@ -80,17 +78,13 @@ func listing(c *api.Connection, kind identityv1.EntryKind, cmd *cobra.Command) *
 	return cmd
 }
 
-func tableOf(kind identityv1.EntryKind, entries []*identityv1.Entry) api.List {
-	l := api.List{Header: []string{"PRINCIPAL", "NAME", "EXTERNAL ID"}}
+func tableOf(kind identityv1.EntryKind, nothing string) api.Table[*identityv1.Entry] {
+	header := []string{"PRINCIPAL", "NAME", "EXTERNAL ID"}
 	if kind == identityv1.EntryKind_USER {
-		l.Header = append(l.Header, "STATE")
+		header = append(header, "STATE")
 	}
-	for _, e := range entries {
-		row := []string{cli.Cell(e.GetPrincipalId()), cli.Cell(e.GetName()), cli.Cell(e.GetExternalId()), "active"}
-		if e.GetDeactivated() {
-			row[3] = "deactivated"
-		}
-		l.Rows = append(l.Rows, row[:len(l.Header)])
-	}
-	return l
+	return api.Table[*identityv1.Entry]{Header: header, Nothing: nothing, Row: func(e *identityv1.Entry) []string {
+		state := map[bool]string{false: "active", true: "deactivated"}[e.GetDeactivated()]
+		return []string{cli.Cell(e.GetPrincipalId()), cli.Cell(e.GetName()), cli.Cell(e.GetExternalId()), state}
+	}}
 }

@@ -267,32 +267,26 @@ remit admin key list.`,
   remit key list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunOrganisation(api.OfProject(c, func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project})
-			if err != nil {
-				return err
-			}
-			l := api.List{
-				Header:  []string{"NAME", "KIND", "STATE", "CREATED", "ID"},
+			return api.List(c, cmd, &list, client.ListAPIKeys, &organisationv1.ListAPIKeysRequest{ProjectName: c.Project}, api.Table[*organisationv1.APIKey]{
+				Header:  []string{"NAME", "KIND", "STATE", "CREATED", "ID", "[UNTIL]"},
 				Nothing: "No keys yet. Create one: " + c.Command("key create", []string{"my-app"}),
-			}
-			for _, key := range all.GetApiKeys() {
-				l.Until = append(l.Until, cli.Until(key.GetUntil()))
-				state := "valid"
-				if key.GetInvalidated() {
-					state = "invalidated"
-				}
-				kind := kindOf(key)
-				if key.GetActorId() != "" {
-					kind += " of " + cli.Name(key.GetActorId())
-				}
-				l.Rows = append(l.Rows, []string{cli.Cell(key.GetName()), kind, state,
-					cli.Instant(key.GetCreatedAt()), key.GetId()})
-			}
-			return list.Show(c, cmd, all, l)
+				Row:     keyRow,
+			})
 		})),
 	}
 	list.AddFlags(cmd)
 	return cmd
+}
+
+func keyRow(key *organisationv1.APIKey) []string {
+	kind, state := kindOf(key), "valid"
+	if key.GetActorId() != "" {
+		kind += " of " + cli.Name(key.GetActorId())
+	}
+	if key.GetInvalidated() {
+		state = "invalidated"
+	}
+	return []string{cli.Cell(key.GetName()), kind, state, cli.Instant(key.GetCreatedAt()), key.GetId(), cli.Until(key.GetUntil())}
 }
 
 func newKeyInvalidateCommand(c *api.Connection) *cobra.Command {

@@ -38,7 +38,10 @@ organisation that your key belongs to.`,
 		newDeleteCommand(c))
 }
 
-func printOrganisation(cmd *cobra.Command, o *organisationv1.Organisation) error {
+func printOrganisation[R interface {
+	GetOrganisation() *organisationv1.Organisation
+}](cmd *cobra.Command, response R) error {
+	o := response.GetOrganisation()
 	return cli.WriteFields(cmd.OutOrStdout(),
 		cli.Named("Name", o.GetName()),
 		cli.Line("Created", cli.Instant(o.GetCreatedAt())),
@@ -88,18 +91,13 @@ func newListCommand(c *api.Connection) *cobra.Command {
   remit organisation list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListOrganisations, &organisationv1.ListOrganisationsRequest{})
-			if err != nil {
-				return err
-			}
-			l := api.List{
+			return api.List(c, cmd, &list, client.ListOrganisations, &organisationv1.ListOrganisationsRequest{}, api.Table[*organisationv1.Organisation]{
 				Header:  []string{"NAME", "CREATED", "ID"},
 				Nothing: "No organisations yet. Create one: " + cli.Command("organisation create", []string{"acme"}),
-			}
-			for _, o := range all.GetOrganisations() {
-				l.Rows = append(l.Rows, []string{cli.Cell(o.GetName()), cli.Instant(o.GetCreatedAt()), o.GetId()})
-			}
-			return list.Show(c, cmd, all, l)
+				Row: func(o *organisationv1.Organisation) []string {
+					return []string{cli.Cell(o.GetName()), cli.Instant(o.GetCreatedAt()), o.GetId()}
+				},
+			})
 		}),
 	}
 	list.AddFlags(cmd)
@@ -117,11 +115,8 @@ func newGetCommand(c *api.Connection) *cobra.Command {
   remit organisation get -o json --consistent`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
-			got, err := client.GetOrganisation(cmd.Context(), &organisationv1.GetOrganisationRequest{Consistency: fresh.OfOrganisation(), Token: fresh.Token})
-			if err != nil {
-				return err
-			}
-			return c.Print(cmd, got, func() error { return printOrganisation(cmd, got.GetOrganisation()) })
+			request := &organisationv1.GetOrganisationRequest{Consistency: fresh.OfOrganisation(), Token: fresh.Token}
+			return api.Send(c, cmd, client.GetOrganisation, request, printOrganisation)
 		}),
 	}
 	fresh.AddFlags(cmd)
@@ -137,11 +132,7 @@ func newRenameCommand(c *api.Connection) *cobra.Command {
   remit organisation rename "Acme Ltd"`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
-			updated, err := client.UpdateOrganisation(cmd.Context(), &organisationv1.UpdateOrganisationRequest{Name: args[0]})
-			if err != nil {
-				return err
-			}
-			return c.Print(cmd, updated, func() error { return printOrganisation(cmd, updated.GetOrganisation()) })
+			return api.Send(c, cmd, client.UpdateOrganisation, &organisationv1.UpdateOrganisationRequest{Name: args[0]}, printOrganisation)
 		}),
 	}
 	c.AddReasonFlags(cmd)

@@ -30,7 +30,10 @@ Every organisation also has a built-in project named remit, which you manage wit
 		newProjectDeleteCommand(c))
 }
 
-func printProject(cmd *cobra.Command, p *organisationv1.Project) error {
+func printProject[R interface {
+	GetProject() *organisationv1.Project
+}](cmd *cobra.Command, response R) error {
+	p := response.GetProject()
 	return cli.WriteFields(cmd.OutOrStdout(),
 		cli.Line("Name", p.GetName()),
 		cli.Line("Created", cli.Instant(p.GetCreatedAt())),
@@ -49,13 +52,7 @@ hyphen.`,
   remit project create staging -o json`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
-			created, err := client.CreateProject(cmd.Context(), &organisationv1.CreateProjectRequest{Name: args[0]})
-			if err != nil {
-				return err
-			}
-			return c.Print(cmd, created, func() error {
-				return printProject(cmd, created.GetProject())
-			})
+			return api.Send(c, cmd, client.CreateProject, &organisationv1.CreateProjectRequest{Name: args[0]}, printProject)
 		}),
 	}
 	c.AddReasonFlags(cmd)
@@ -73,15 +70,8 @@ func newProjectGetCommand(c *api.Connection) *cobra.Command {
   remit project get staging -o json --consistent`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, args []string) error {
-			got, err := client.GetProject(cmd.Context(), &organisationv1.GetProjectRequest{
-				ProjectName: args[0],
-				Consistency: fresh.OfOrganisation(),
-				Token:       fresh.Token,
-			})
-			if err != nil {
-				return err
-			}
-			return c.Print(cmd, got, func() error { return printProject(cmd, got.GetProject()) })
+			request := &organisationv1.GetProjectRequest{ProjectName: args[0], Consistency: fresh.OfOrganisation(), Token: fresh.Token}
+			return api.Send(c, cmd, client.GetProject, request, printProject)
 		}),
 	}
 	fresh.AddFlags(cmd)
@@ -99,18 +89,12 @@ func newProjectListCommand(c *api.Connection) *cobra.Command {
   remit project list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.GetProjectsForOrganisation, &organisationv1.GetProjectsForOrganisationRequest{})
-			if err != nil {
-				return err
-			}
-			l := api.List{
+			request := &organisationv1.GetProjectsForOrganisationRequest{}
+			return api.List(c, cmd, &list, client.GetProjectsForOrganisation, request, api.Table[*organisationv1.Project]{
 				Header:  []string{"NAME", "CREATED"},
 				Nothing: "No projects. Create one: " + cli.Command("project create", []string{"staging"}),
-			}
-			for _, p := range all.GetProjects() {
-				l.Rows = append(l.Rows, []string{p.GetName(), cli.Instant(p.GetCreatedAt())})
-			}
-			return list.Show(c, cmd, all, l)
+				Row:     func(p *organisationv1.Project) []string { return []string{p.GetName(), cli.Instant(p.GetCreatedAt())} },
+			})
 		}),
 	}
 	list.AddFlags(cmd)

@@ -2,7 +2,6 @@ package organisation
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -51,8 +50,7 @@ on the day it was created or moved, or its principal was renamed.`,
 		if err != nil {
 			return err
 		}
-		slices.Sort(all.MissingNodes)
-		all.MissingNodes = slices.Compact(all.MissingNodes)
+		all.MissingNodes = cli.Distinct(all.MissingNodes)
 		warnOfMissing(cmd, all.GetMissingNodes())
 		listed := len(all.GetGrants()) > 0 // both warnings are about grants that may be listed wrongly
 		if asked := time.Now().UTC().AddDate(0, 0, 1-int(days)).Format(time.DateOnly); listed && all.GetUnusedSince() > asked {
@@ -62,12 +60,13 @@ on the day it was created or moved, or its principal was renamed.`,
 			cmd.PrintErrln("warning: a node could not track all grants that checks used, so some of these may be in use")
 		}
 		return c.Print(cmd, all, func() error {
-			l := api.List{Header: []string{"PRINCIPAL", "RESOURCE", "LAST NEEDED"}, Nothing: "No grants are known to be unused since " + all.GetUnusedSince() + "."}
-			for _, g := range all.GetGrants() {
-				l.Rows = append(l.Rows, []string{cli.Principal(g, cli.Cell), cli.Cell(g.GetResourceUri()),
-					cmp.Or(g.GetLastNeeded(), "unknown")})
-			}
-			return part.Print(cmd, l)
+			return api.Table[*usagev1.UnusedGrant]{
+				Header:  []string{"PRINCIPAL", "RESOURCE", "LAST NEEDED"},
+				Nothing: "No grants are known to be unused since " + all.GetUnusedSince() + ".",
+				Row: func(g *usagev1.UnusedGrant) []string {
+					return []string{cli.Principal(g, cli.Cell), cli.Cell(g.GetResourceUri()), cmp.Or(g.GetLastNeeded(), "unknown")}
+				},
+			}.Print(cmd, all.GetGrants())
 		})
 	})
 	return cmd

@@ -49,7 +49,7 @@ command. If you have signed in with remit login, it shows your user and groups.`
 				return err
 			}
 			me.Pagination = pagination
-			return c.Print(cmd, me, func() error { return printCaller(cmd, me, &part) })
+			return c.Print(cmd, me, func() error { return printCaller(cmd, me) })
 		}),
 	}
 	c.AddNodeFlags(cmd)
@@ -66,7 +66,7 @@ var reaches = map[string]string{
 }
 
 // printCaller prints which key or person calls, and then what it was granted.
-func printCaller(cmd *cobra.Command, me *organisationv1.WhoAmIResponse, part *api.Paging) error {
+func printCaller(cmd *cobra.Command, me *organisationv1.WhoAmIResponse) error {
 	kind := kindOf(&organisationv1.APIKey{ProjectName: me.GetProjectName(), Operator: me.GetOperator()})
 	reach := reaches[kind]
 	if kind == projectKey {
@@ -100,20 +100,16 @@ func printCaller(cmd *cobra.Command, me *organisationv1.WhoAmIResponse, part *ap
 	if err := cli.WriteFields(cmd.OutOrStdout(), fields...); err != nil {
 		return err
 	}
-	l := api.List{
-		Header:  []string{"RESOURCE", "ROLES", "PERMISSIONS"},
+	if len(me.GetAssignments()) > 0 {
+		fmt.Fprintln(cmd.OutOrStdout(), "\nAdmin permissions:")
+	}
+	return api.Table[*organisationv1.Assignment]{
+		Header:  []string{"RESOURCE", "ROLES", "PERMISSIONS", "[UNTIL]"},
 		Nothing: nothing,
-	}
-	for _, a := range me.GetAssignments() {
-		l.Until = append(l.Until, cli.Until(a.GetUntil()))
-		l.Rows = append(l.Rows, []string{cli.Cell(a.GetResourceUri()), cli.CellList(a.GetRoles()),
-			strings.Join(a.GetPermissions(), ", ")})
-	}
-	if len(l.Rows) > 0 {
-		fmt.Fprintln(cmd.OutOrStdout())
-		fmt.Fprintln(cmd.OutOrStdout(), "Admin permissions:")
-	}
-	return part.Print(cmd, l)
+		Row: func(a *organisationv1.Assignment) []string {
+			return []string{cli.Cell(a.GetResourceUri()), cli.CellList(a.GetRoles()), strings.Join(a.GetPermissions(), ", "), cli.Until(a.GetUntil())}
+		},
+	}.Print(cmd, me.GetAssignments())
 }
 
 // inLines puts a few names into each line.

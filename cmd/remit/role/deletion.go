@@ -16,6 +16,7 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 
+	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -30,6 +31,55 @@ type deletion struct {
 	grants string
 	// holders are the roles that have the permission, or the principals that have the role.
 	holders sample
+}
+
+// A target has the calls that differ between the deletion of a role and that of a permission.
+type target struct {
+	change  *changesv1.Change
+	get     func(count bool) (grantCount, error) // count asks how many grants have it
+	holders func(found grantCount) sample
+	delete  func() (deleted, error)
+}
+
+// deleted is the response to a deletion.
+type deleted interface {
+	proto.Message
+	GetToken() string
+}
+
+// newDeletion completes the command that deletes a role or permission.
+func newDeletion(c *api.Connection, kind string, cmd *cobra.Command, targetOf func(*cobra.Command, permissionsv1.PermissionsServiceClient, string) target) *cobra.Command {
+	d := &deletion{kind: kind}
+	cmd.RunE = c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
+		t, name := targetOf(cmd, client, args[0]), cli.Name(args[0])
+		if done, err := d.preview.Try(c, cmd, t.change); done || err != nil {
+			return err
+		}
+		if c.Output != cli.AsJSON || !d.Yes { // otherwise nothing would show what it finds
+			if err := d.look(cmd, t); err != nil {
+				return err
+			}
+		}
+		if err := d.confirm(cmd, name); err != nil {
+			return err
+		}
+		response, err := t.delete()
+		if err != nil {
+			return err
+		}
+		if d.sight == absent && kind == "role" {
+			defer api.HintAtFullName(c, cmd, "ROLE", args[0])
+		}
+		defer d.preview.HintAtUndo(c, cmd, response.GetToken())
+		if d.sight != absent && !d.Yes && !d.asks(cmd) {
+			cmd.PrintErrf("confirmation skipped (no terminal): %s\n", d.done(name))
+		}
+		return c.Say(cmd, response, "%s", d.done(name))
+	})
+	c.AddReasonFlags(cmd)
+	d.preview.AddFlag(cmd)
+	d.AddFlag(cmd)
+	return cmd
 }
 
 // A sight is what a look-up found.
@@ -72,33 +122,36 @@ func (s *sample) String() string {
 // A grantCount is an answer about a role or permission that says how many grants have
 // it. A node of an older version does not say.
 type grantCount interface {
+	proto.Message
 	GetGrants() int64
 	GetMoreGrants() bool
 }
 
-// look asks for what is to be deleted, and without the count where that is too much for
-// the node. That the key may not look is no error: a deletion needs no right but its own.
-func (d *deletion) look(ask func(count bool) (answer grantCount, counted bool, err error)) error {
-	answer, counted, err := ask(true)
+// look reads what is to be deleted, without the count if that is too much for the node. A denial is no error: a deletion requires only
+// its own admin permission.
+func (d *deletion) look(cmd *cobra.Command, t target) error {
+	found, err := t.get(true)
 	if status.Code(err) == codes.ResourceExhausted {
-		answer, counted, err = ask(false)
+		found, err = t.get(false)
 	}
-	if api.IsDenied(err) {
+	switch {
+	case api.IsDenied(err):
 		return nil
-	}
-	found, err := cli.Exists(err)
-	if err != nil {
+	case status.Code(err) == codes.NotFound:
+		d.sight = absent
+		return nil
+	case err != nil:
 		return err
 	}
-	d.sight = absent
-	if found {
-		d.sight = present
-	}
-	if counted {
-		d.grants = cli.Count(int(answer.GetGrants()), "grant")
-		if answer.GetMoreGrants() {
+	d.sight = present
+	if m := found.ProtoReflect(); m.Has(m.Descriptor().Fields().ByName("grants")) {
+		d.grants = cli.Count(int(found.GetGrants()), "grant")
+		if found.GetMoreGrants() {
 			d.grants = "more than " + d.grants
 		}
+	}
+	if d.kind == "permission" || d.asks(cmd) { // only the question names the holders of a role
+		d.holders = t.holders(found)
 	}
 	return nil
 }
@@ -155,8 +208,7 @@ func principalsWith(c *api.Connection, cmd *cobra.Command, role *permissionsv1.G
 			principals = append(principals, h.GetPrincipalId())
 		}
 	}
-	slices.Sort(principals)
-	for _, principal := range slices.Compact(principals) {
+	for _, principal := range cli.Distinct(principals) {
 		found.add(principal)
 	}
 	found.more = found.more || answer.GetPagination().GetNextCursor() != ""
@@ -171,11 +223,7 @@ func (d *deletion) confirm(cmd *cobra.Command, name string) error {
 	if d.sight == absent || !d.asks(cmd) {
 		return nil
 	}
-	name = cli.Name(name)
-	deed := fmt.Sprintf("deletes role %s and removes it from %s", name, cmp.Or(d.grants, "all grants"))
-	if d.kind == "permission" {
-		deed = fmt.Sprintf("deletes permission %s and removes it from %s", name, cmp.Or(d.grants, "all grants"))
-	}
+	deed := fmt.Sprintf("deletes %s %s and removes it from %s", d.kind, name, cmp.Or(d.grants, "all grants"))
 	switch {
 	case len(d.holders.names) == 0:
 	case d.kind == "permission":
@@ -189,17 +237,8 @@ func (d *deletion) confirm(cmd *cobra.Command, name string) error {
 	return d.Agree(cmd, "This "+deed+".", "this "+deed)
 }
 
-// print prints the answer to the deletion. If nobody agreed to it, stderr says what it did.
-func (d *deletion) print(c *api.Connection, cmd *cobra.Command, answer proto.Message, name string) error {
-	if d.sight != absent && !d.Yes && !d.asks(cmd) {
-		fmt.Fprintf(cmd.ErrOrStderr(), "confirmation skipped (no terminal): %s\n", d.done(name))
-	}
-	return c.Say(cmd, answer, "%s", d.done(name))
-}
-
 // done says what the deletion did.
 func (d *deletion) done(name string) string {
-	name = cli.Name(name)
 	switch {
 	case d.sight == absent:
 		return fmt.Sprintf("%s %s does not exist: nothing changed", d.kind, name)

@@ -39,11 +39,8 @@ scoped roles.`,
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
 			listScoped := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles
 			if scope != "" {
-				all, err := api.Collect(cmd.Context(), &list, listScoped, &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: string(scope)})
-				if err != nil {
-					return err
-				}
-				return list.Show(c, cmd, all, roleTable(all.GetRoles(), fmt.Sprintf("No roles are scoped on %s or below it. Create one: %s",
+				request := &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: string(scope)}
+				return api.List(c, cmd, &list, listScoped, request, roleTable(fmt.Sprintf("No roles are scoped on %s or below it. Create one: %s",
 					cli.Name(string(scope)), c.Command("role create", []string{"reviewer"}, "--scope", scope.Example()))))
 			}
 			c.TenantFlag = "--scope"
@@ -56,8 +53,8 @@ scoped roles.`,
 				return len(first.GetRoles()) > 0, err
 			})
 			defer note()
-			return list.Show(c, cmd, all, roleTable(all.GetRoles(), cmp.Or(nothing,
-				"No roles yet. Create one: "+c.Command("role create", []string{"document_editor"}, "--permission", "document.read"))))
+			nothing = cmp.Or(nothing, "No roles yet. Create one: "+c.Command("role create", []string{"document_editor"}, "--permission", "document.read"))
+			return roleTable(nothing).Show(c, cmd, &list, all, all.GetRoles())
 		}),
 	}
 	list.AddFlags(cmd)
@@ -65,26 +62,21 @@ scoped roles.`,
 	return cmd
 }
 
-func roleTable(roles []*permissionsv1.Role, nothing string) api.List {
-	l := api.List{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"}, Nothing: nothing}
-	for _, r := range roles {
-		permissions := firstNames(r.GetPermissions())
-		if n := len(r.GetIncludedRoles().GetConditionalPermissions()); n > 0 {
-			permissions = strings.TrimSpace(fmt.Sprintf("%s (+%d conditional)", permissions, n))
-		}
-		if conditions := r.GetConditions(); len(conditions) > 0 {
-			permissions += " if " + strings.Join(conditions, " and ")
-		}
-		l.Rows = append(l.Rows, []string{cli.Cell(r.GetName()), permissions, r.GetDescription()})
-	}
-	return l
+func roleTable(nothing string) api.Table[*permissionsv1.Role] {
+	return api.Table[*permissionsv1.Role]{Header: []string{"NAME", "PERMISSIONS", "DESCRIPTION"}, Row: roleRow, Nothing: nothing}
 }
 
-// firstNames names the first permissions and says how many more there are.
-func firstNames(permissions []*permissionsv1.Permission) string {
-	if len(permissions) <= shownPermissions {
-		return strings.Join(cli.Names(permissions), ", ")
+func roleRow(r *permissionsv1.Role) []string {
+	names := cli.Names(r.GetPermissions())
+	permissions := strings.Join(names[:min(len(names), shownPermissions)], ", ")
+	if len(names) > shownPermissions {
+		permissions += fmt.Sprintf(" and %d more", len(names)-shownPermissions)
 	}
-	return fmt.Sprintf("%s and %d more",
-		strings.Join(cli.Names(permissions[:shownPermissions]), ", "), len(permissions)-shownPermissions)
+	if n := len(r.GetIncludedRoles().GetConditionalPermissions()); n > 0 {
+		permissions = strings.TrimSpace(fmt.Sprintf("%s (+%d conditional)", permissions, n))
+	}
+	if conditions := r.GetConditions(); len(conditions) > 0 {
+		permissions += " if " + strings.Join(conditions, " and ")
+	}
+	return []string{cli.Cell(r.GetName()), permissions, r.GetDescription()}
 }

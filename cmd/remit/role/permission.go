@@ -3,10 +3,8 @@ package role
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -39,7 +37,6 @@ to roles or grant them directly.`,
 
 // permissionAnswer is an answer with one permission.
 type permissionAnswer interface {
-	proto.Message
 	GetId() string
 	GetName() string
 	GetDescription() string
@@ -47,19 +44,17 @@ type permissionAnswer interface {
 	GetSensitive() bool
 }
 
-func printPermission(c *api.Connection, cmd *cobra.Command, p permissionAnswer) error {
-	return c.Print(cmd, p, func() error {
-		fields := []cli.Field{
-			cli.Line("Name", p.GetName()),
-			cli.Line("Description", p.GetDescription()),
-			cli.Line("Project", p.GetProjectName()),
-			cli.Line("ID", p.GetId()),
-		}
-		if p.GetSensitive() {
-			fields = append(fields, cli.Line("Sensitive", "yes"))
-		}
-		return cli.WriteFields(cmd.OutOrStdout(), fields...)
-	})
+func printPermission[P permissionAnswer](cmd *cobra.Command, p P) error {
+	fields := []cli.Field{
+		cli.Line("Name", p.GetName()),
+		cli.Line("Description", p.GetDescription()),
+		cli.Line("Project", p.GetProjectName()),
+		cli.Line("ID", p.GetId()),
+	}
+	if p.GetSensitive() {
+		fields = append(fields, cli.Line("Sensitive", "yes"))
+	}
+	return cli.WriteFields(cmd.OutOrStdout(), fields...)
 }
 
 // currentPermission reads a permission with every earlier change. Count asks how many grants have it.
@@ -135,11 +130,7 @@ colons and hyphens.`,
 			if done, err := preview.Only(c, cmd, &changesv1.Change{Change: &changesv1.Change_CreatePermission{CreatePermission: request}}); done || err != nil {
 				return err
 			}
-			created, err := client.CreatePermission(cmd.Context(), request)
-			if err != nil {
-				return err
-			}
-			return printPermission(c, cmd, created)
+			return api.Send(c, cmd, client.CreatePermission, request, printPermission)
 		}),
 	}
 	c.AddReasonFlags(cmd)
@@ -162,16 +153,8 @@ func NewPermissionGetCommand(c *api.Connection) *cobra.Command {
   remit permission get document.read -o json --consistent`,
 		Args: cli.ExactArgs("NAME"),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
-			got, err := client.GetPermission(cmd.Context(), &permissionsv1.GetPermissionRequest{
-				ProjectName: c.Project,
-				Name:        args[0],
-				Consistency: fresh.Consistency,
-				Token:       fresh.Token,
-			})
-			if err != nil {
-				return err
-			}
-			return printPermission(c, cmd, got)
+			request := &permissionsv1.GetPermissionRequest{ProjectName: c.Project, Name: args[0], Consistency: fresh.Consistency, Token: fresh.Token}
+			return api.Send(c, cmd, client.GetPermission, request, printPermission)
 		}),
 	}
 	fresh.AddFlags(cmd)
@@ -221,11 +204,7 @@ unchanged. A renamed permission stays in its roles and grants.`,
 			if done, err := preview.Only(c, cmd, &changesv1.Change{Change: &changesv1.Change_UpdatePermission{UpdatePermission: request}}); done || err != nil {
 				return err
 			}
-			updated, err := client.UpdatePermission(cmd.Context(), request)
-			if err != nil {
-				return err
-			}
-			return printPermission(c, cmd, updated)
+			return api.Send(c, cmd, client.UpdatePermission, request, printPermission)
 		}),
 	}
 	c.AddReasonFlags(cmd)
@@ -245,8 +224,7 @@ func changeOrRename(kind, name, rename string) string {
 }
 
 func newPermissionDeleteCommand(c *api.Connection) *cobra.Command {
-	deletion := deletion{kind: "permission"}
-	cmd := &cobra.Command{
+	return newDeletion(c, "permission", &cobra.Command{
 		Use:   "delete NAME",
 		Short: "Delete a permission and remove it from all roles and grants",
 		Long: `Deletes a permission and immediately removes it from all roles and grants. Deleting a permission
@@ -258,41 +236,15 @@ asks for confirmation.`,
 		Example: `  remit permission delete document.read
   remit permission delete document.read --yes -o json`,
 		Args: cli.ExactArgs("NAME"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
-			if done, err := deletion.preview.Try(c, cmd, &changesv1.Change{Change: &changesv1.Change_DeletePermission{DeletePermission: &permissionsv1.DeletePermissionRequest{Name: args[0]}}}); done || err != nil {
-				return err
-			}
-			// JSON is the answer alone.
-			if c.Output != cli.AsJSON || !deletion.Yes {
-				err := deletion.look(func(count bool) (grantCount, bool, error) {
-					found, err := currentPermission(c, cmd, client, args[0], count)
-					return found, found != nil && found.Grants != nil, err
-				})
-				if err != nil {
-					return err
-				}
-				if deletion.sight == present {
-					deletion.holders = rolesWith(c, cmd, client, args[0])
-				}
-			}
-			if err := deletion.confirm(cmd, args[0]); err != nil {
-				return err
-			}
-			deleted, err := client.DeletePermission(cmd.Context(), &permissionsv1.DeletePermissionRequest{
-				ProjectName: c.Project,
-				Name:        args[0],
-			})
-			if err != nil {
-				return err
-			}
-			defer deletion.preview.HintAtUndo(c, cmd, deleted.GetToken())
-			return deletion.print(c, cmd, deleted, args[0])
-		}),
-	}
-	c.AddReasonFlags(cmd)
-	deletion.preview.AddFlag(cmd)
-	deletion.AddFlag(cmd)
-	return cmd
+	}, func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string) target {
+		request := &permissionsv1.DeletePermissionRequest{ProjectName: c.Project, Name: name}
+		return target{
+			change:  &changesv1.Change{Change: &changesv1.Change_DeletePermission{DeletePermission: request}},
+			get:     func(count bool) (grantCount, error) { return currentPermission(c, cmd, client, name, count) },
+			holders: func(grantCount) sample { return rolesWith(c, cmd, client, name) },
+			delete:  func() (deleted, error) { return client.DeletePermission(cmd.Context(), request) },
+		}
+	})
 }
 
 // NewPermissionListCommand returns the command that lists permissions.
@@ -307,24 +259,14 @@ func NewPermissionListCommand(c *api.Connection) *cobra.Command {
   remit permission list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
-			all, err := api.Collect(cmd.Context(), &list, client.ListPermissions, &permissionsv1.ListPermissionsRequest{ProjectName: c.Project})
-			if err != nil {
-				return err
-			}
-			l := api.List{
-				Header:  []string{"NAME", "DESCRIPTION"},
+			request := &permissionsv1.ListPermissionsRequest{ProjectName: c.Project}
+			return api.List(c, cmd, &list, client.ListPermissions, request, api.Table[*permissionsv1.Permission]{
+				Header:  []string{"NAME", "DESCRIPTION", "[SENSITIVE]"},
 				Nothing: "No permissions yet. Create one: " + c.Command("permission create", []string{"document.read"}),
-			}
-			for _, p := range all.GetPermissions() {
-				l.Rows = append(l.Rows, []string{p.GetName(), p.GetDescription()})
-			}
-			if slices.ContainsFunc(all.GetPermissions(), (*permissionsv1.Permission).GetSensitive) {
-				l.Header = append(l.Header, "SENSITIVE")
-				for i, p := range all.GetPermissions() {
-					l.Rows[i] = append(l.Rows[i], yesIf(p.GetSensitive()))
-				}
-			}
-			return list.Show(c, cmd, all, l)
+				Row: func(p *permissionsv1.Permission) []string {
+					return []string{p.GetName(), p.GetDescription(), yesIf(p.GetSensitive())}
+				},
+			})
 		}),
 	}
 	list.AddFlags(cmd)

@@ -302,8 +302,7 @@ func NewGetCommand(c *api.Connection) *cobra.Command {
 }
 
 func newDeleteCommand(c *api.Connection) *cobra.Command {
-	deletion := deletion{kind: "role"}
-	cmd := &cobra.Command{
+	cmd := newDeletion(c, "role", &cobra.Command{
 		Use:   "delete ROLE",
 		Short: "Delete a role and remove it from all grants",
 		Long: `Deletes a role and immediately removes it from all grants. Deleting a role that does not exist is
@@ -314,49 +313,19 @@ and asks for confirmation.`,
 		Example: `  remit role delete document_editor
   remit role delete 6f1f4b0e-3c1a-4a65-9d2c-0c7f0f6f2d11 --yes`,
 		Args: cli.ExactArgs("ROLE"),
-		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
-			if done, err := deletion.preview.Try(c, cmd, &changesv1.Change{Change: &changesv1.Change_DeleteRole{DeleteRole: &permissionsv1.DeleteRoleRequest{Id: args[0]}}}); done || err != nil {
-				return err
-			}
-			// JSON is the answer alone.
-			if c.Output != cli.AsJSON || !deletion.Yes {
-				var found *permissionsv1.GetRoleResponse
-				err := deletion.look(func(count bool) (_ grantCount, _ bool, err error) {
-					found, err = client.GetRole(cmd.Context(), &permissionsv1.GetRoleRequest{
-						ProjectName: c.Project,
-						Id:          args[0],
-						CountGrants: count,
-						Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
-					})
-					return found, found != nil && found.Grants != nil, err
+	}, func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, name string) target {
+		request := &permissionsv1.DeleteRoleRequest{ProjectName: c.Project, Id: name}
+		return target{
+			change: &changesv1.Change{Change: &changesv1.Change_DeleteRole{DeleteRole: request}},
+			get: func(count bool) (grantCount, error) {
+				return client.GetRole(cmd.Context(), &permissionsv1.GetRoleRequest{
+					ProjectName: c.Project, Id: name, CountGrants: count, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 				})
-				if err != nil {
-					return err
-				}
-				if deletion.sight == present && deletion.asks(cmd) {
-					deletion.holders = principalsWith(c, cmd, found)
-				}
-			}
-			if err := deletion.confirm(cmd, args[0]); err != nil {
-				return err
-			}
-			deleted, err := client.DeleteRole(cmd.Context(), &permissionsv1.DeleteRoleRequest{
-				ProjectName: c.Project,
-				Id:          args[0],
-			})
-			if err != nil {
-				return err
-			}
-			if deletion.sight == absent {
-				defer api.HintAtFullName(c, cmd, "ROLE", args[0])
-			}
-			defer deletion.preview.HintAtUndo(c, cmd, deleted.GetToken())
-			return deletion.print(c, cmd, deleted, args[0])
-		}),
-	}
-	c.AddReasonFlags(cmd)
-	deletion.preview.AddFlag(cmd)
-	deletion.AddFlag(cmd)
+			},
+			holders: func(role grantCount) sample { return principalsWith(c, cmd, role.(*permissionsv1.GetRoleResponse)) },
+			delete:  func() (deleted, error) { return client.DeleteRole(cmd.Context(), request) },
+		}
+	})
 	new(api.ScopeFlag).AddForArgument(c, cmd, "role")
 	return cmd
 }
