@@ -10,7 +10,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 func newClosedCommand(c *api.Connection) *cobra.Command {
@@ -33,11 +32,7 @@ principal's access.`,
 			if err != nil {
 				return err
 			}
-			all := make([]any, len(closed))
-			for i, uri := range closed {
-				all[i] = uri
-			}
-			answer, err := structpb.NewStruct(map[string]any{"closed_resources": all})
+			answer, err := structpb.NewStruct(map[string]any{"closed_resources": cli.Map(closed, func(uri string) any { return uri })})
 			if err != nil {
 				return err
 			}
@@ -45,11 +40,7 @@ principal's access.`,
 				if len(closed) == 0 {
 					return cli.WriteLines(cmd, []string{"No closed resources."})
 				}
-				names := make([]string, len(closed))
-				for i, uri := range closed {
-					names[i] = cli.Name(uri)
-				}
-				return cli.WriteLines(cmd, names)
+				return cli.WriteLines(cmd, cli.Map(closed, cli.Name))
 			})
 		})),
 	}
@@ -64,7 +55,7 @@ const exportPage = 1000
 func closedBelow(ctx context.Context, c *api.Connection, client changesv1.ChangesServiceClient, uri string) (closed []string, err error) {
 	request := &changesv1.ExportRequest{
 		ProjectName: c.Project, ResourceUri: uri, ClosedOnly: true, WithDefinitions: true,
-		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(exportPage))},
+		Pagination: api.Page(exportPage),
 	}
 	for {
 		page, err := client.Export(ctx, request)

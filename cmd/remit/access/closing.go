@@ -181,7 +181,7 @@ func (cl *closing) nothingToKeep(name string) error {
 		Hint:    "check the name; --dry-run shows who would lose access",
 	}
 	there, _ := cl.c.Access().ListHolders(cl.cmd.Context(), &accessv1.ListHoldersRequest{
-		ProjectName: cl.c.Project, ResourceUri: cl.uri, AcceptClosedResources: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
+		ProjectName: cl.c.Project, ResourceUri: cl.uri, AcceptClosedResources: true, Pagination: api.Page(1),
 	})
 	var meant []string
 	if strings.HasPrefix(name, fsm.GroupPrefix) {

@@ -2,14 +2,12 @@ package access
 
 import (
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -22,12 +20,12 @@ func noteOtherProjects(c *api.Connection, cmd *cobra.Command, client permissions
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	found, err := organisationv1.NewOrganisationServiceClient(c.Node()).GetProjectsForOrganisation(ctx, &organisationv1.GetProjectsForOrganisationRequest{
-		Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
+		Pagination: api.Page(api.MaxPage),
 	})
 	if err != nil {
 		return
 	}
-	more, one := found.GetPagination().GetNextCursor() != "", &paginationv1.PaginationRequest{Limit: proto.Int32(1)}
+	more, one := found.GetPagination().GetNextCursor() != "", api.Page(1)
 	for _, project := range cli.Names(found.GetProjects()) {
 		if project == c.Project || project == api.AdminProject {
 			continue

@@ -131,10 +131,7 @@ func denialLines(ctx context.Context, c *api.Connection, who *subject, asked *ac
 			return append(lines, "similar principals with grants: "+strings.Join(similar, ", "))
 		}
 	case accessv1.DenialReason_HELD_ELSEWHERE:
-		var held []string
-		for _, uri := range d.GetHeldOn() {
-			held = append(held, c.Shown(uri))
-		}
+		held := cli.Map(d.GetHeldOn(), c.Shown)
 		lines = append(lines, fmt.Sprintf("%s has %s on %s", principal, permission, cli.NameList(held)))
 		if d.GetHeldConditionally() { // which remit where would not list
 			lines[0] += ", but only through a role with conditions"

@@ -160,10 +160,11 @@ usr_123, the command prints a warning, except with -o json.`,
 				Permissions: r.permissions,
 				Roles:       r.roles,
 			}
-			if done, err := preview.Only(c, cmd, &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_Grant{Grant: request}}); done || err != nil {
+			change := &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_Grant{Grant: request}}
+			if done, err := preview.Only(c, cmd, change); done || err != nil {
 				return err
 			}
-			granted, err := grantUntil(c, cmd, client, until, request)
+			granted, err := api.Change(c, cmd, change, client.GrantUserPermissionsAndRolesOnResource, request, (*changesv1.Result).GetGrant)
 			if err != nil {
 				return err
 			}
@@ -176,8 +177,7 @@ usr_123, the command prints a warning, except with -o json.`,
 				case !changed:
 					done = "%s already has %s: nothing changed"
 				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), done+"\n", &who, &r)
-				return err
+				return cli.Printf(cmd, done+"\n", &who, &r)
 			})
 		}),
 	}
@@ -188,16 +188,4 @@ usr_123, the command prints a warning, except with -o json.`,
 	until.AddFlag(cmd, "until", "when the grant expires")
 	preview.AddFlag(cmd)
 	return cmd
-}
-
-// grantUntil grants. Without an end, it is the call that all nodes know.
-func grantUntil(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, until cli.End,
-	request *permissionsv1.GrantUserPermissionsAndRolesOnResourceRequest,
-) (*permissionsv1.GrantUserPermissionsAndRolesOnResourceResponse, error) {
-	if until.IsZero() {
-		return client.GrantUserPermissionsAndRolesOnResource(cmd.Context(), request)
-	}
-	result, err := c.ApplyUntil(cmd, until, &changesv1.Change{Change: &changesv1.Change_Grant{Grant: request}})
-	return result.GetGrant(), err
 }

@@ -1,7 +1,6 @@
 package access
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -47,7 +46,7 @@ confirmation if anyone would lose access.`,
 				}
 				return err
 			}
-			linked, err := link(c, cmd, client, change)
+			linked, err := api.Change(c, cmd, change, client.LinkResource, request, (*changesv1.Result).GetLinkResource)
 			if err != nil {
 				return err
 			}
@@ -108,7 +107,7 @@ In a terminal, the command asks for confirmation if anyone would lose access.`,
 				}
 				return nil
 			}
-			unlinked, err := unlink(c, cmd, client, change)
+			unlinked, err := api.Change(c, cmd, change, client.UnlinkResource, change.GetUnlinkResource(), (*changesv1.Result).GetUnlinkResource)
 			if err != nil {
 				return err
 			}
@@ -154,25 +153,5 @@ func (f *linkFlags) review(c *api.Connection, cmd *cobra.Command, change *change
 	if !unlinks || f.confirm.Yes {
 		return f.preview.Only(c, cmd, change)
 	}
-	if done, err := f.preview.Try(c, cmd, change); done || err != nil {
-		return done, err
-	}
-	return false, f.preview.Agree(cmd, &f.confirm)
-}
-
-// link uses a transaction only for --everywhere, since the plain call gets a clearer error from an older node. So does unlink.
-func link(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServiceClient, change *changesv1.Change) (*changesv1.LinkResourceResponse, error) {
-	if !c.Everywhere {
-		return client.LinkResource(cmd.Context(), change.GetLinkResource())
-	}
-	result, err := c.ApplyUntil(cmd, cli.End{}, change)
-	return cmp.Or(result.GetLinkResource(), &changesv1.LinkResourceResponse{}), err
-}
-
-func unlink(c *api.Connection, cmd *cobra.Command, client changesv1.ChangesServiceClient, change *changesv1.Change) (*changesv1.UnlinkResourceResponse, error) {
-	if !c.Everywhere {
-		return client.UnlinkResource(cmd.Context(), change.GetUnlinkResource())
-	}
-	result, err := c.ApplyUntil(cmd, cli.End{}, change)
-	return cmp.Or(result.GetUnlinkResource(), &changesv1.UnlinkResourceResponse{}), err
+	return f.preview.Confirm(c, cmd, &f.confirm, change)
 }

@@ -8,7 +8,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 func warnOfClosedLink(cmd *cobra.Command, uri string) {
@@ -21,7 +20,7 @@ func warnOfPublicParent(c *api.Connection, cmd *cobra.Command, child, parent str
 	defer cancel()
 	public, _ := c.Access().ListResources(ctx, &accessv1.ListResourcesRequest{
 		ProjectName: c.Project, Everyone: true, Below: parent, AcceptClosedResources: true, AcceptPagedClosedResources: true,
-		Pagination: &paginationv1.PaginationRequest{Limit: new(int32(1))},
+		Pagination: api.Page(1),
 	})
 	if slices.Contains(public.GetResourceUris(), parent) {
 		cmd.PrintErrf("warning: %s is public, so this link makes %s public too, including to anonymous users\n", cli.Name(parent), cli.Name(child))

@@ -92,7 +92,7 @@ extend access, grant it again with a later --until.`,
 					return err
 				}
 			}
-			revoked, err := revokeAt(c, cmd, client, at, request)
+			revoked, err := api.Change(c, cmd, revocation(request, at), client.RevokeUserPermissionsAndRolesOnResource, request, (*changesv1.Result).GetRevoke)
 			if err != nil {
 				return err
 			}
@@ -115,18 +115,6 @@ extend access, grant it again with a later --until.`,
 	preview.AddFlag(cmd)
 	confirm.AddFlag(cmd)
 	return cmd
-}
-
-// revokeAt revokes now, with the call that all nodes know, or at a time.
-func revokeAt(
-	c *api.Connection, cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, at cli.End,
-	request *permissionsv1.RevokeUserPermissionsAndRolesOnResourceRequest,
-) (*permissionsv1.RevokeUserPermissionsAndRolesOnResourceResponse, error) {
-	if at.IsZero() && !c.Everywhere {
-		return client.RevokeUserPermissionsAndRolesOnResource(cmd.Context(), request)
-	}
-	result, err := c.ApplyUntil(cmd, at, revocation(request, at))
-	return result.GetRevoke(), err
 }
 
 // revocation is a revoke as one of the changes of a call.

@@ -198,17 +198,7 @@ func summary(all []*permissionsv1.Assignment) string {
 	if len(all) > sources.MaxShown {
 		return fmt.Sprintf("grants on %d resources", len(all))
 	}
-	var each []string
-	for _, a := range all {
-		each = append(each, granted(a).String())
-	}
-	return strings.Join(each, "; ")
+	return strings.Join(cli.Map(cli.Map(all, granted), (*rights).String), "; ")
 }
 
-func ids[T interface{ GetId() string }](things []T) []string {
-	var ids []string
-	for _, thing := range things {
-		ids = append(ids, thing.GetId())
-	}
-	return ids
-}
+func ids[T interface{ GetId() string }](things []T) []string { return cli.Map(things, T.GetId) }

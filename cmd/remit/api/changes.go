@@ -7,8 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-
-	"github.com/remit-io/remit/cmd/remit/cli"
+	"google.golang.org/protobuf/proto"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	"github.com/remit-io/remit/proto/reason"
@@ -29,17 +28,21 @@ func (c *Connection) AddEverywhereFlag(cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&c.Everywhere, "everywhere", false, "wait until no node can still allow the removed access; an unreachable node takes its staleness bound, ten seconds by default")
 }
 
-// ApplyUntil makes one change that ends by itself, or that holds until then if it takes something away. Nodes that do not know ends
-// refuse the call: in the call that they know, they would ignore the end.
-func (c *Connection) ApplyUntil(cmd *cobra.Command, until cli.End, change *changesv1.Change) (*changesv1.Result, error) {
-	change.Until = until.InRequest()
+// Change makes one change with its own call, which all nodes know. If the change has an expiry, or the command waits for all nodes, it
+// uses a transaction, and result picks the response: an older node rejects that, whereas it would ignore the expiry in the plain call.
+func Change[Q any, R proto.Message](
+	c *Connection, cmd *cobra.Command, change *changesv1.Change, call Method[Q, R], request Q, result func(*changesv1.Result) R,
+) (R, error) {
+	if change.Until == nil && !c.Everywhere {
+		return call(cmd.Context(), request)
+	}
 	applied, err := changesv1.NewChangesServiceClient(c.node).Apply(cmd.Context(), &changesv1.ApplyRequest{
 		ProjectName: c.Project, Changes: []*changesv1.Change{change}, Everywhere: c.Everywhere,
 	})
-	if err != nil || len(applied.GetResults()) == 0 {
-		return &changesv1.Result{}, err
+	if len(applied.GetResults()) == 0 { // as in the response to a retry
+		return (*new(R)).ProtoReflect().New().Interface().(R), err
 	}
-	return applied.GetResults()[0], nil
+	return result(applied.Results[0]), err
 }
 
 // Together makes a few changes: all of them or, if one fails, none.

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"net/url"
 	"regexp"
@@ -96,9 +95,8 @@ func (c *Connection) asGranted(resource string, request any) (granted, hint stri
 
 // ExplainLook explains why a command reads something first, if the key may not read it.
 func ExplainLook(err error, why string) error {
-	var failed *cli.Failure
-	if IsDenied(err) && errors.As(err, &failed) {
-		failed.Hint = strings.TrimPrefix(failed.Hint+"\n"+why, "\n")
+	if IsDenied(err) {
+		return cli.AddHint(err, why)
 	}
 	return err
 }

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/proto"
-
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 
@@ -160,7 +158,7 @@ const (
 // DifferencePage is the page of differences that a dry run asks for.
 func (c *Connection) DifferencePage() *paginationv1.PaginationRequest {
 	if c.Output == cli.AsJSON {
-		return &paginationv1.PaginationRequest{Limit: proto.Int32(mostDifferences)}
+		return Page(mostDifferences)
 	}
-	return &paginationv1.PaginationRequest{Limit: proto.Int32(shownDifferences)}
+	return Page(shownDifferences)
 }

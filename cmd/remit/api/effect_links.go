@@ -34,7 +34,7 @@ func (c *Connection) NoteLinked(cmd *cobra.Command, e *changesv1.Effect) {
 	defer cancel()
 	for _, pattern := range patterns {
 		plain, _, _ := strings.Cut(pattern+"/", "/"+index.Wildcard+"/")
-		found, err := Collect(ctx, First(MaxPage), accessv1.NewAccessServiceClient(c.node).ListLinks, &accessv1.ListLinksRequest{
+		found, err := Collect(ctx, First(MaxPage), c.Access().ListLinks, &accessv1.ListLinksRequest{
 			ProjectName: c.Project, ResourceUri: "/" + strings.Trim(plain, "/"), Children: true, IncludeBelow: true,
 		})
 		if err != nil {

@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"iter"
 	"slices"
@@ -47,13 +46,8 @@ func inParts[T any](cmd *cobra.Command, p Parts, all int, parts iter.Seq2[int, [
 			if done == 0 {
 				return 0, err
 			}
-			stopped := &cli.Failure{Message: err.Error(), Cause: err}
-			if failed, ok := errors.AsType[*cli.Failure](err); ok && failed.Hint != "" {
-				stopped.Hint = failed.Hint + "\n"
-			}
-			stopped.Hint += fmt.Sprintf("%s %d of %d %s before the error: %s", p.Done, done, all, p.Things,
-				cmp.Or(p.Again, "run the same command again to continue"))
-			return done, stopped
+			again := cmp.Or(p.Again, "run the same command again to continue")
+			return done, cli.Hinted(err, fmt.Sprintf("%s %d of %d %s before the error: %s", p.Done, done, all, p.Things, again))
 		}
 		done += things
 	}

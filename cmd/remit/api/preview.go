@@ -89,6 +89,14 @@ func (p *Preview) Try(c *Connection, cmd *cobra.Command, changes ...*changesv1.C
 	})
 }
 
+// Confirm is Try, followed by Agree unless the command is done.
+func (p *Preview) Confirm(c *Connection, cmd *cobra.Command, confirm *cli.Confirmation, changes ...*changesv1.Change) (done bool, err error) {
+	if done, err = p.Try(c, cmd, changes...); done || err != nil {
+		return done, err
+	}
+	return false, p.Agree(cmd, confirm)
+}
+
 // IsUnknown reports whether nobody could say who gains and who loses access.
 func (p *Preview) IsUnknown() bool { return p.effect == nil }
 

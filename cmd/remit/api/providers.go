@@ -6,11 +6,9 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // ofProvider is how the people and groups of a provider begin.
@@ -27,9 +25,7 @@ func (c *Connection) ProviderOf(ctx context.Context, principal string) (string, 
 		return provider, nil
 	}
 	if c.organisation == "" {
-		me, err := organisationv1.NewOrganisationServiceClient(c.node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{
-			Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
-		})
+		me, err := organisationv1.NewOrganisationServiceClient(c.node).WhoAmI(ctx, &organisationv1.WhoAmIRequest{Pagination: Page(1)})
 		if err != nil {
 			return "", err
 		}

@@ -21,6 +21,11 @@ import (
 // MaxPage is the largest page that the API returns.
 const MaxPage = 100
 
+// Page is the request for a first page of at most so many rows.
+func Page(rows int32) *paginationv1.PaginationRequest {
+	return &paginationv1.PaginationRequest{Limit: &rows}
+}
+
 // Freshness says how fresh the response to a read has to be. Its fields are those of a request, once the command runs.
 type Freshness struct {
 	Consistency permissionsv1.Consistency

@@ -6,13 +6,10 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 const (
@@ -58,9 +55,7 @@ func (s *Scope) choose(cmd *cobra.Command, node grpc.ClientConnInterface) error 
 	if s.principal != "" || !s.Admin && (s.projectFlag == nil || s.projectFlag.Changed || s.AllProjects) {
 		return nil
 	}
-	me, err := organisationv1.NewOrganisationServiceClient(node).WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{
-		Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
-	})
+	me, err := organisationv1.NewOrganisationServiceClient(node).WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{Pagination: Page(1)})
 	if err != nil {
 		return err
 	}

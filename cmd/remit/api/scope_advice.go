@@ -18,7 +18,6 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 	"github.com/remit-io/remit/proto/reason"
 )
@@ -118,7 +117,7 @@ func (c *Connection) adviseTenant(ctx context.Context, node grpc.ClientConnInter
 // awaitsScopes reports whether the caller could read a resource if its project used scopes. The list and the export require the same
 // admin permissions there, but the export accepts them only with scopes.
 func (c *Connection) awaitsScopes(ctx context.Context, node grpc.ClientConnInterface, scope string) bool {
-	one := &paginationv1.PaginationRequest{Limit: new(int32(1))}
+	one := Page(1)
 	_, err := accessv1.NewAccessServiceClient(node).ListScopedGroups(ctx, &accessv1.ListScopedGroupsRequest{ProjectName: c.Project, Scope: scope, Pagination: one})
 	if err != nil {
 		return false
@@ -132,10 +131,7 @@ func (c *Connection) awaitsScopes(ctx context.Context, node grpc.ClientConnInter
 // DidYouMean asks whether one of these roles or groups was meant.
 func DidYouMean(names []string) string {
 	const shown = 3
-	var words []string
-	for _, name := range names[:min(len(names), shown)] {
-		words = append(words, cli.ShellWord(name))
-	}
+	words := cli.Map(names[:min(len(names), shown)], cli.ShellWord)
 	if len(names) > shown {
 		words = append(words, "the one in another scope")
 	}

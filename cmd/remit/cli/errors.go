@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -20,6 +21,25 @@ type Failure struct {
 func (f *Failure) Error() string { return f.Message }
 
 func (f *Failure) Unwrap() error { return f.Cause }
+
+// SetHint replaces the hint of an error that is a Failure. It returns the error.
+func SetHint(err error, hint string) error {
+	if failed, ok := errors.AsType[*Failure](err); ok {
+		failed.Hint = hint
+	}
+	return err
+}
+
+// AddHint is SetHint, but keeps the lines that the hint has.
+func AddHint(err error, hint string) error { return SetHint(err, Hinted(err, hint).Hint) }
+
+// Hinted wraps any error in a new Failure, with one more line in its hint.
+func Hinted(err error, hint string) *Failure {
+	if failed, ok := errors.AsType[*Failure](err); ok && failed.Hint != "" {
+		hint = failed.Hint + "\n" + hint
+	}
+	return &Failure{Message: err.Error(), Hint: hint, Cause: err}
+}
 
 // Exists says whether something exists, by the error of the call that asked for it.
 func Exists(err error) (bool, error) {

@@ -74,13 +74,10 @@ func Apart(name, other string) string {
 func inQuotes(text string) string { return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'" }
 
 // ShellWords are several words, with spaces between them.
-func ShellWords(texts []string) string {
-	words := make([]string, len(texts))
-	for i, text := range texts {
-		words[i] = ShellWord(text)
-	}
-	return strings.Join(words, " ")
-}
+func ShellWords(texts []string) string { return strings.Join(Map(texts, ShellWord), " ") }
+
+// Conditions are those of a role, as --if takes them.
+func Conditions(conditions []string) string { return strings.Join(Map(conditions, ShellWord), " and ") }
 
 // ShellPath is ShellWord for the path of a file, which no program takes for a flag.
 func ShellPath(path string) string {
@@ -155,11 +152,7 @@ func CellList(names []string) string {
 }
 
 func join(names []string, show func(string) string) string {
-	shown := make([]string, len(names))
-	for i, name := range names {
-		shown[i] = show(name)
-	}
-	return strings.Join(shown, ", ")
+	return strings.Join(Map(names, show), ", ")
 }
 
 // looksQuoted is how shell words begin that are no plain ones.

@@ -115,11 +115,7 @@ func numbersIn(message protoreflect.MessageDescriptor, indent string, around ...
 func WriteTable(w io.Writer, header []string, rows [][]string) error {
 	lines := [][]string{header}
 	for _, row := range rows {
-		cells := make([]string, len(row))
-		for i, text := range row {
-			cells[i] = cell(text)
-		}
-		lines = append(lines, cells)
+		lines = append(lines, Map(row, cell))
 	}
 	return writeAligned(w, lines)
 }
@@ -172,13 +168,7 @@ type Field struct {
 func Line(label string, values ...string) Field { return Field{label, values} }
 
 // Named is a Field with these names.
-func Named(label string, names ...string) Field {
-	shown := make([]string, len(names))
-	for i, name := range names {
-		shown[i] = Cell(name)
-	}
-	return Field{label, shown}
-}
+func Named(label string, names ...string) Field { return Field{label, Map(names, Cell)} }
 
 // WriteFields prints fields, with each value on its own line.
 func WriteFields(w io.Writer, fields ...Field) error {

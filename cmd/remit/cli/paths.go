@@ -20,6 +20,13 @@ func MarkFiles(flags *pflag.FlagSet, names ...string) {
 	}
 }
 
+// MarkDirectory is MarkFiles for the flag of a directory.
+func MarkDirectory(cmd *cobra.Command, name string) {
+	if err := cmd.MarkFlagDirname(name); err != nil {
+		panic(err) // the caller has defined the flag
+	}
+}
+
 // isPath reports whether a flag is marked as that of a file or folder.
 func isPath(flag *pflag.Flag) bool {
 	_, file := flag.Annotations[cobra.BashCompFilenameExt]

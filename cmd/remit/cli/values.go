@@ -99,6 +99,12 @@ func WriteLines(cmd *cobra.Command, lines []string) error {
 	return nil
 }
 
+// Printf prints to standard output.
+func Printf(cmd *cobra.Command, format string, args ...any) error {
+	_, err := fmt.Fprintf(cmd.OutOrStdout(), format, args...)
+	return err
+}
+
 // Map returns the result of a function for each item, or nil if there are none.
 func Map[T, U any](items []T, f func(T) U) (results []U) {
 	for _, item := range items {

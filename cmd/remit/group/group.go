@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -16,7 +15,6 @@ import (
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -189,7 +187,7 @@ func firstMembers(c *api.Connection, cmd *cobra.Command, client accessv1.AccessS
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
 	answer, err := client.ListGroupMembers(ctx, &accessv1.ListGroupMembersRequest{
-		ProjectName: c.Project, Name: group, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(shown)},
+		ProjectName: c.Project, Name: group, Pagination: api.Page(shown),
 	})
 	if err != nil {
 		return nil

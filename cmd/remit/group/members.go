@@ -84,24 +84,15 @@ func addMembers(
 	all := &accessv1.AddGroupMembersResponse{Added: new(int32)}
 	how := api.Parts{Done: "added", Things: "members", Most: maxCallMembers, Again: again}
 	_, err := api.InParts(cmd, how, members, func(part []string) error {
-		added, err := addUntil(c, cmd, client, until, &accessv1.AddGroupMembersRequest{ProjectName: c.Project, Name: group, Members: part})
+		request := &accessv1.AddGroupMembersRequest{ProjectName: c.Project, Name: group, Members: part}
+		change := &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_AddMembers{AddMembers: request}}
+		added, err := api.Change(c, cmd, change, client.AddGroupMembers, request, (*changesv1.Result).GetAddMembers)
 		if err == nil {
 			all.Added, all.Token, all.Until = sum(all.Added, added.Added), added.Token, added.Until
 		}
 		return err
 	})
 	return all, err
-}
-
-// addUntil adds members. Without an end, it is the call that all nodes know.
-func addUntil(
-	c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, until cli.End, request *accessv1.AddGroupMembersRequest,
-) (*accessv1.AddGroupMembersResponse, error) {
-	if until.IsZero() {
-		return client.AddGroupMembers(cmd.Context(), request)
-	}
-	result, err := c.ApplyUntil(cmd, until, &changesv1.Change{Change: &changesv1.Change_AddMembers{AddMembers: request}})
-	return result.GetAddMembers(), err
 }
 
 // sum adds a number to a sum; nil is one that nobody knows.
@@ -138,17 +129,16 @@ extend a membership, add the member again with a later --until.`,
 					RemoveMembers: &accessv1.RemoveGroupMembersRequest{Name: group, Members: part},
 				}})
 			}
-			if done, err := preview.Try(c, cmd, changes...); done || err != nil {
-				return err
-			}
-			if err := preview.Agree(cmd, &confirm); err != nil {
+			if done, err := preview.Confirm(c, cmd, &confirm, changes...); done || err != nil {
 				return err
 			}
 			all := &accessv1.RemoveGroupMembersResponse{Removed: new(int32)}
 			var tokens []string
 			how := api.Parts{Done: "removed", Things: "members", Most: maxCallMembers}
 			_, err := api.InParts(cmd, how, args[1:], func(part []string) error {
-				removed, err := removeAt(c, cmd, client, at, &accessv1.RemoveGroupMembersRequest{ProjectName: c.Project, Name: group, Members: part})
+				request := &accessv1.RemoveGroupMembersRequest{ProjectName: c.Project, Name: group, Members: part}
+				change := &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_RemoveMembers{RemoveMembers: request}}
+				removed, err := api.Change(c, cmd, change, client.RemoveGroupMembers, request, (*changesv1.Result).GetRemoveMembers)
 				if err == nil {
 					all.Removed, all.Token, all.Until = sum(all.Removed, removed.Removed), removed.Token, removed.Until
 					tokens = append(tokens, removed.Token)
@@ -178,17 +168,6 @@ extend a membership, add the member again with a later --until.`,
 	at.AddFlag(cmd, "at", "remove the members at this time instead of now")
 	new(api.ScopeFlag).AddForArgument(c, cmd, "group")
 	return cmd
-}
-
-// removeAt removes members now, with the call that all nodes know, or at a time.
-func removeAt(
-	c *api.Connection, cmd *cobra.Command, client accessv1.AccessServiceClient, at cli.End, request *accessv1.RemoveGroupMembersRequest,
-) (*accessv1.RemoveGroupMembersResponse, error) {
-	if at.IsZero() && !c.Everywhere {
-		return client.RemoveGroupMembers(cmd.Context(), request)
-	}
-	result, err := c.ApplyUntil(cmd, at, &changesv1.Change{Change: &changesv1.Change_RemoveMembers{RemoveMembers: request}})
-	return result.GetRemoveMembers(), err
 }
 
 // say says how many members changed, or that none did.

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/remit-io/remit/cmd/remit/api"
@@ -18,7 +17,6 @@ import (
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // NewStopCommand returns the command that stops somebody, and shows what they have changed.
@@ -68,10 +66,8 @@ undone automatically. Use remit start to lift the stop.`,
 		}
 		preview.Deed = "stop " + s.String()
 		request := &accessv1.StopPrincipalRequest{PrincipalId: s.principal}
-		if done, err := preview.Try(c, cmd, &changesv1.Change{Change: &changesv1.Change_StopPrincipal{StopPrincipal: request}}); done || err != nil {
-			return err
-		}
-		if err := preview.Agree(cmd, &confirm); err != nil {
+		change := &changesv1.Change{Change: &changesv1.Change_StopPrincipal{StopPrincipal: request}}
+		if done, err := preview.Confirm(c, cmd, &confirm, change); done || err != nil {
 			return err
 		}
 		request.ProjectName = c.Project
@@ -224,7 +220,7 @@ func (s suspect) printChanges(c *api.Connection, cmd *cobra.Command) error {
 	}
 	hasChanged := false
 	for _, key := range s.keys {
-		request := &historyv1.ListEventsRequest{Key: key.Id, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)}}
+		request := &historyv1.ListEventsRequest{Key: key.Id, Pagination: api.Page(api.MaxPage)}
 		answer, err := historyv1.NewHistoryServiceClient(c.Node()).ListEvents(cmd.Context(), request)
 		if api.IsDenied(err) {
 			cmd.PrintErrln("note: this key is not allowed to see the changes made " + byWhom(key))

@@ -221,7 +221,7 @@ func whatChanged(c *historyv1.Change) string {
 		end = cli.AndUntil(c.GetRecord().GetUntil())
 	}
 	if conditions := c.GetRecord().GetConditions(); len(conditions) > 0 {
-		end = " limited to " + conditionWords(conditions)
+		end = " limited to " + cli.Conditions(conditions)
 	}
 	return strings.ToLower(c.GetAction().String()) + " " + recordName(c, c.GetRecord()) + changedPermissions(c) + end
 }
@@ -245,11 +245,11 @@ func whatUpdated(c *historyv1.Change) string {
 	switch is, was := now.GetConditions(), before.GetConditions(); {
 	case slices.Equal(is, was):
 	case len(was) == 0:
-		deeds = append(deeds, fmt.Sprintf("limited %s to %s", name, conditionWords(is)))
+		deeds = append(deeds, fmt.Sprintf("limited %s to %s", name, cli.Conditions(is)))
 	case len(is) == 0:
-		deeds = append(deeds, fmt.Sprintf("removed the conditions of %s, which were %s", name, conditionWords(was)))
+		deeds = append(deeds, fmt.Sprintf("removed the conditions of %s, which were %s", name, cli.Conditions(was)))
 	default:
-		deeds = append(deeds, fmt.Sprintf("changed the conditions of %s from %s to %s", name, conditionWords(was), conditionWords(is)))
+		deeds = append(deeds, fmt.Sprintf("changed the conditions of %s from %s to %s", name, cli.Conditions(was), cli.Conditions(is)))
 	}
 	if !proto.Equal(now.GetQuotas(), before.GetQuotas()) {
 		deeds = append(deeds, "changed the quotas of "+name)
@@ -271,15 +271,6 @@ func whatUpdated(c *historyv1.Change) string {
 		deeds = append(deeds, "changed "+name+permissions)
 	}
 	return strings.Join(deeds, ", ")
-}
-
-// conditionWords has the conditions of a role as --if takes them.
-func conditionWords(conditions []string) string {
-	var words []string
-	for _, c := range conditions {
-		words = append(words, cli.ShellWord(c))
-	}
-	return strings.Join(words, " and ")
 }
 
 // recordName names a record with its kind.

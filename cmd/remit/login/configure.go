@@ -102,7 +102,7 @@ Requires the owner admin role.`,
 				defer cmd.PrintErrln("Its users have no access yet. To grant some, run for example: " +
 					cli.Command("admin grant", []string{"group:" + args[0] + "/GROUP"}, "--role", "viewer", "--on", "/"))
 			}
-			return c.Print(cmd, configured, func() error { return cli.WriteLines(cmd, []string{done + " provider " + cli.Name(args[0])}) })
+			return c.Say(cmd, configured, "%s", done+" provider "+cli.Name(args[0]))
 		}),
 	}
 	flags := cmd.Flags()

@@ -12,7 +12,6 @@ import (
 
 	identityv1 "github.com/remit-io/remit/proto/identity/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 
 // NewCommand returns the command that signs in, with those about providers below it.
@@ -116,7 +115,7 @@ func askWhere(c *api.Connection, cmd *cobra.Command, request *identityv1.GetSign
 // greet says who the node takes the new token for.
 func greet(c *api.Connection, cmd *cobra.Command) error {
 	return c.RunOrganisation(func(cmd *cobra.Command, client organisationv1.OrganisationServiceClient, _ []string) error {
-		me, err := client.WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{Pagination: &paginationv1.PaginationRequest{Limit: new(int32(api.MaxPage))}})
+		me, err := client.WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{Pagination: api.Page(api.MaxPage)})
 		if err != nil {
 			return fmt.Errorf("you signed in at the provider, but the request to remit failed: %w", err)
 		}

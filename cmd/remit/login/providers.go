@@ -126,7 +126,7 @@ partway through.`,
 			if provider == nil {
 				done = "provider " + name + " did not exist"
 			}
-			return c.Print(cmd, deleted, func() error { return cli.WriteLines(cmd, []string{done}) })
+			return c.Say(cmd, deleted, "%s", done)
 		}),
 	}
 	c.AddReasonFlags(cmd)

@@ -2,7 +2,6 @@ package login
 
 import (
 	"context"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -94,8 +93,7 @@ admin role.`,
 			}
 			err = c.Print(cmd, tried, func() error {
 				if tried.GetCause() != "" {
-					_, err := fmt.Fprintln(cmd.OutOrStdout(), "rejected: "+cli.Printable(tried.GetCause()))
-					return err
+					return cli.Printf(cmd, "rejected: %s\n", cli.Printable(tried.GetCause()))
 				}
 				return cli.WriteFields(cmd.OutOrStdout(), cli.Named("Person", tried.GetName()), cli.Named("Principal", tried.GetPrincipalId()),
 					cli.GroupsOfPerson(tried), cli.Line("Token expires", cli.Instant(tried.GetUntil())))

@@ -1,8 +1,6 @@
 package operate
 
 import (
-	"errors"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -91,11 +89,9 @@ func (l *leaving) run(cmd *cobra.Command, args []string) error {
 		waiting = l.inOrder(cmd, args)
 	}
 	for i, node := range waiting {
-		if err := l.remove(cmd, node); err != nil {
-			var failed *cli.Failure
-			if rest := waiting[i+1:]; len(rest) > 0 && errors.As(err, &failed) {
-				failed.Hint = strings.TrimPrefix(failed.Hint+"\nalso not removed: "+cli.ShellWords(rest), "\n")
-			}
+		if err := l.remove(cmd, node); err != nil && i+1 < len(waiting) {
+			return cli.AddHint(err, "also not removed: "+cli.ShellWords(waiting[i+1:]))
+		} else if err != nil {
 			return err
 		}
 	}
@@ -221,6 +217,5 @@ func (l *leaving) say(cmd *cobra.Command, r result) error {
 	if r.Node != "" {
 		who = cli.Name(r.Node)
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s %s\n", who, what)
-	return err
+	return cli.Printf(cmd, "%s %s\n", who, what)
 }

@@ -41,12 +41,9 @@ Requires a cluster key.`,
 				return err
 			}
 			if c.Output == cli.AsJSON {
-				err = writeMembers(cmd.OutOrStdout(), answer.GetMembers())
+				err = cli.WriteIndented(cmd.OutOrStdout(), append([]member{}, cli.Map(answer.GetMembers(), memberJSON)...))
 			} else {
-				rows := make([][]string, 0, len(answer.GetMembers()))
-				for _, m := range answer.GetMembers() {
-					rows = append(rows, memberRow(m))
-				}
+				rows := cli.Map(answer.GetMembers(), memberRow)
 				err = cli.WriteTable(cmd.OutOrStdout(), []string{"NAME", "ID", "ROLE", "HTTP", "GRPC", "VERSION", "REVISION", "LAG", "AGE", "HEALTH"}, rows)
 			}
 			if err == nil && exitCode {
@@ -125,15 +122,6 @@ func memberJSON(m *clusterv1.Member) member {
 
 // reached reports whether the member described itself.
 func reached(m *clusterv1.Member) bool { return m.GetVersion() != "" }
-
-// writeMembers prints the members as a plain list.
-func writeMembers(w io.Writer, members []*clusterv1.Member) error {
-	list := make([]member, 0, len(members))
-	for _, m := range members {
-		list = append(list, memberJSON(m))
-	}
-	return cli.WriteIndented(w, list)
-}
 
 // memberRow is a member in the table. Of one that was not reached, little is known.
 func memberRow(m *clusterv1.Member) []string {
@@ -243,7 +231,7 @@ func writeStatus(w io.Writer, answer *clusterv1.GetStatusResponse) error {
 	}
 	return cli.WriteFields(w,
 		cli.Line("Node", fmt.Sprintf("%s (%s)", cli.Name(m.GetName()), m.GetId())),
-		cli.Line("Health", append([]string{}, strings.Split(health(m), "; ")...)...),
+		cli.Line("Health", strings.Split(health(m), "; ")...),
 		cli.Line("Role", role(m)),
 		cli.Line("Version", m.GetVersion()),
 		cli.Line("Level", fmt.Sprintf("%d (supports up to %d)", m.GetLevel(), m.GetSupportedLevel())),

@@ -3,7 +3,6 @@ package operate
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io"
 
 	"github.com/spf13/cobra"
@@ -74,8 +73,10 @@ to standard error.`,
 				}
 				tell.Step("%s", step.GetStep())
 			})
-			if err != nil {
-				return adviseJoin(err, args[0])
+			if status.Code(err) == codes.Unauthenticated || api.IsDenied(err) {
+				return cli.SetHint(err, "REMIT_KEY (or --key) must be a cluster key for the cluster at "+cli.Name(args[0]))
+			} else if err != nil {
+				return err
 			}
 			return c.Say(cmd, last, "the node at %s has joined the cluster at %s", c.Addr, cli.Name(args[0]))
 		})),
@@ -84,24 +85,13 @@ to standard error.`,
 	return cmd
 }
 
-// adviseJoin says which key a join needs.
-func adviseJoin(err error, addr string) error {
-	var failed *cli.Failure
-	if code := status.Code(err); errors.As(err, &failed) && (code == codes.Unauthenticated || code == codes.PermissionDenied) {
-		failed.Hint = fmt.Sprintf("REMIT_KEY (or --key) must be a cluster key for the cluster at %s", cli.Name(addr))
-	}
-	return err
-}
-
 // adviseForce says what to do if the cluster would lose its quorum, or has lost it.
 func adviseForce(err error, forced bool) error {
-	var failed *cli.Failure
 	switch {
-	case !errors.As(err, &failed):
 	case reason.Of(err) == "QUORUM_AT_RISK" && !forced:
-		failed.Hint = "remit members lists the nodes; use --force to proceed anyway"
+		return cli.SetHint(err, "remit members lists the nodes; use --force to proceed anyway")
 	case reason.NotApplied.Is(err):
-		failed.Hint = "restart a majority of the voters (remit members lists them); if they are permanently lost, see remit recover --help"
+		return cli.SetHint(err, "restart a majority of the voters (remit members lists them); if they are permanently lost, see remit recover --help")
 	}
 	return err
 }

@@ -69,18 +69,15 @@ asks for confirmation; use --yes in scripts.`,
 				}{dataDir, state.Cluster.String(), state.Epoch.String(), state.Revision})
 			}
 			fmt.Fprintf(cmd.ErrOrStderr(), "Restart this node with its previous flags. Delete the data directories of all other nodes.\nThen start them, and add each with remit join HOST:PORT.\n")
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "recovered cluster %s at revision %d, in epoch %s: the node in %s is its only member\n",
+			return cli.Printf(cmd, "recovered cluster %s at revision %d, in epoch %s: the node in %s is its only member\n",
 				state.Cluster, state.Revision, state.Epoch, cli.Name(dataDir))
-			return err
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `directory` of the node")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "show the position of this node's log, without changing anything")
 	confirm.AddFlag(cmd)
 	cli.AddOutputFlag(cmd, &output)
-	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "data-dir")
 	cmd.AddCommand(newRecoverKeyCommand(&output))
 	return cmd
 }

@@ -56,8 +56,6 @@ printed to standard output and is shown only once.`,
 		},
 	}
 	cmd.Flags().StringVar(&dataDir, "data-dir", "", "data `directory` of any node in the cluster")
-	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "data-dir")
 	return cmd
 }

@@ -225,11 +225,9 @@ func (b *backup) examine() {
 
 // operatorLines are the cluster keys for people.
 func (b *backup) operatorLines() []string {
-	lines := make([]string, len(b.Operators))
-	for i, o := range b.Operators {
-		lines[i] = fmt.Sprintf("%s (%s) of organisation %s", cli.Name(o.Name), o.ID, cli.Name(o.Organisation))
-	}
-	return lines
+	return cli.Map(b.Operators, func(o operator) string {
+		return fmt.Sprintf("%s (%s) of organisation %s", cli.Name(o.Name), o.ID, cli.Name(o.Organisation))
+	})
 }
 
 func (b *backup) print(cmd *cobra.Command, output cli.Format) error {

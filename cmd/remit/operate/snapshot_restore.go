@@ -14,14 +14,12 @@ import (
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/fsm"
 	clusterv1 "github.com/remit-io/remit/proto/cluster/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server"
 	"github.com/remit-io/remit/server/seed"
@@ -100,10 +98,7 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			}
 			printLifted(cmd.ErrOrStderr(), "The restore lifts these restrictions:", shown, organisations)
 			if dryRun {
-				return c.Print(cmd, &clusterv1.CommitRestoreResponse{Lifted: preview}, func() error {
-					_, err := fmt.Fprintln(cmd.OutOrStdout(), "dry run: nothing changed")
-					return err
-				})
+				return c.Say(cmd, &clusterv1.CommitRestoreResponse{Lifted: preview}, "dry run: nothing changed")
 			}
 			file := cli.Name(args[0])
 			if isStandardInput(args[0]) {
@@ -129,9 +124,8 @@ The command asks for confirmation; use --yes in scripts. Requires a cluster key.
 			return c.Print(cmd, restored, func() error {
 				printLifted(cmd.ErrOrStderr(), "The restore lifted these restrictions. Reapply any that you still need:", restored.Lifted, organisations)
 				fmt.Fprintln(cmd.ErrOrStderr(), "Earlier revision tokens are no longer valid. Only the keys in the snapshot, and yours, work now.")
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "restored %s at revision %d, in epoch %s\n",
+				return cli.Printf(cmd, "restored %s at revision %d, in epoch %s\n",
 					file, restored.GetRevision(), restored.GetEpoch())
-				return err
 			})
 		}),
 	}
@@ -174,7 +168,7 @@ func withOperator(state *fsm.State, id fsm.ID, name string, hash [32]byte) (*fsm
 // key and an owner. The key keeps its id if possible: the cluster needs it to recognise a
 // repeated request.
 func (b *backup) withCaller(ctx context.Context, client organisationv1.OrganisationServiceClient, hash [32]byte) (*backup, error) {
-	me, err := client.WhoAmI(ctx, &organisationv1.WhoAmIRequest{Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)}})
+	me, err := client.WhoAmI(ctx, &organisationv1.WhoAmIRequest{Pagination: api.Page(1)})
 	if err != nil {
 		return nil, err
 	}
@@ -276,13 +270,8 @@ func brokenOff(err error, before string) error {
 	if code := status.Code(err); code == codes.InvalidArgument || code == codes.FailedPrecondition {
 		return err
 	}
-	advised := &cli.Failure{Message: err.Error(), Cause: err}
-	if failed := (*cli.Failure)(nil); errors.As(err, &failed) && failed.Hint != "" {
-		advised.Hint = failed.Hint + "\n"
-	}
-	advised.Hint += fmt.Sprintf("%sthe cluster discards the incomplete snapshot after %d minutes, or when another restore starts",
-		before, int(server.RestoreIdle.Minutes()))
-	return advised
+	return cli.Hinted(err, fmt.Sprintf("%sthe cluster discards the incomplete snapshot after %d minutes, or when another restore starts",
+		before, int(server.RestoreIdle.Minutes())))
 }
 
 // repeatedCall makes a call, and repeats it with the same request id if it was not made, or if

@@ -86,8 +86,7 @@ Requires a cluster key.`,
 			if c.Output == cli.AsJSON {
 				return b.print(cmd, cli.AsJSON)
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "saved revision %d to %s: %s, SHA-256 %s\n", b.Revision, b.place(), cli.ByteSize(b.Size), b.SHA256)
-			return err
+			return cli.Printf(cmd, "saved revision %d to %s: %s, SHA-256 %s\n", b.Revision, b.place(), cli.ByteSize(b.Size), b.SHA256)
 		}),
 	}
 	c.AddNodeFlags(cmd)
@@ -98,15 +97,11 @@ Requires a cluster key.`,
 
 // adviseStale says how to save a snapshot without a majority.
 func adviseStale(err error, stale bool) error {
-	var failed *cli.Failure
-	if !errors.As(err, &failed) {
-		return err
-	}
 	switch kind := reason.Of(err); {
 	case kind == "STALE_NOT_LOCAL":
-		failed.Hint = "run this on the node's machine, with --addr 127.0.0.1:7601 or the address that it listens on"
+		return cli.SetHint(err, "run this on the node's machine, with --addr 127.0.0.1:7601 or the address that it listens on")
 	case !stale && (kind == "QUORUM_LOST" || kind == "READ_NOT_CONFIRMED"):
-		failed.Hint = "to save a single node's data, run this with --stale on that node's machine"
+		return cli.SetHint(err, "to save a single node's data, run this with --stale on that node's machine")
 	}
 	return err
 }
@@ -211,8 +206,7 @@ func (b *backup) printUnread(cmd *cobra.Command, output cli.Format) error {
 			SHA256 string `json:"sha256"`
 		}{b.File, b.Size, b.SHA256})
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "saved %s: %s, SHA-256 %s\n", b.place(), cli.ByteSize(b.Size), b.SHA256)
-	return err
+	return cli.Printf(cmd, "saved %s: %s, SHA-256 %s\n", b.place(), cli.ByteSize(b.Size), b.SHA256)
 }
 
 // mayWrite refuses a file that exists.

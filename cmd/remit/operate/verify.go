@@ -1,8 +1,6 @@
 package operate
 
 import (
-	"fmt"
-
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/api"
@@ -43,8 +41,7 @@ node differs or is unreachable, and 2 on error. Requires a cluster key.`,
 				case !compared.GetAgree():
 					verdict = "not all nodes could be compared; the others agree"
 				}
-				_, err := fmt.Fprintf(cmd.OutOrStdout(), "%s at revision %d\n", verdict, compared.GetRevision())
-				return err
+				return cli.Printf(cmd, "%s at revision %d\n", verdict, compared.GetRevision())
 			})
 			if err == nil && !compared.GetAgree() {
 				return cli.ErrDisagree

@@ -2,12 +2,10 @@ package organisation
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -129,10 +127,11 @@ To create a key that works in all projects, use remit admin key create.`,
 				request.Role, role = "", tenant.describe()
 			}
 			preview.Deed = "create " + describeKey(kindOf(&organisationv1.APIKey{ProjectName: c.Project, Operator: cluster}), cli.Name(args[0]), c.Project, role, string(actor), until)
-			if done, err := preview.Only(c, cmd, keyCreation(request, string(actor), until)); done || err != nil {
+			change := keyCreation(request, string(actor), until)
+			if done, err := preview.Only(c, cmd, change); done || err != nil {
 				return adviseRole(err)
 			}
-			created, err := createUntil(c, cmd, client, until, request, string(actor))
+			created, err := createKey(c, cmd, client, change)
 			if err != nil {
 				return adviseRole(err)
 			}
@@ -195,37 +194,23 @@ func describeKey(kind, name, project, role, actor string, until cli.End) string 
 	return about
 }
 
-func keyCreation(request *organisationv1.CreateAPIKeyRequest, actor string, until cli.End) *changesv1.Change {
-	if actor != "" {
-		return &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_CreateActorKey{CreateActorKey: ofActor(request, actor)}}
-	}
-	return &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_CreateKey{CreateKey: request}}
-}
-
-func ofActor(request *organisationv1.CreateAPIKeyRequest, actor string) *organisationv1.CreateActorKeyRequest {
-	return &organisationv1.CreateActorKeyRequest{ProjectName: request.ProjectName, Name: request.Name, ActorId: actor, Format: request.Format}
-}
-
-func withActor(created *organisationv1.CreateActorKeyResponse) *organisationv1.CreateAPIKeyResponse {
-	return &organisationv1.CreateAPIKeyResponse{ApiKey: created.GetApiKey(), Token: created.GetToken()}
-}
-
-// createUntil creates a key. Without an end and an actor, it is the call that all nodes know.
-func createUntil(
-	c *api.Connection, cmd *cobra.Command, client organisationv1.OrganisationServiceClient, until cli.End, request *organisationv1.CreateAPIKeyRequest, actor string,
-) (*organisationv1.CreateAPIKeyResponse, error) {
-	if !until.IsZero() {
-		result, err := c.ApplyUntil(cmd, until, keyCreation(request, actor, until))
-		if actor == "" || err != nil {
-			return result.GetCreateKey(), err
-		}
-		return withActor(result.GetCreateActorKey()), nil
-	}
+func keyCreation(r *organisationv1.CreateAPIKeyRequest, actor string, until cli.End) *changesv1.Change {
 	if actor == "" {
-		return client.CreateAPIKey(cmd.Context(), request)
+		return &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_CreateKey{CreateKey: r}}
 	}
-	created, err := client.CreateActorKey(cmd.Context(), ofActor(request, actor))
-	return withActor(created), err
+	bound := &organisationv1.CreateActorKeyRequest{ProjectName: r.ProjectName, Name: r.Name, ActorId: actor, Format: r.Format}
+	return &changesv1.Change{Until: until.InRequest(), Change: &changesv1.Change_CreateActorKey{CreateActorKey: bound}}
+}
+
+// createKey makes such a change.
+func createKey(
+	c *api.Connection, cmd *cobra.Command, client organisationv1.OrganisationServiceClient, change *changesv1.Change,
+) (*organisationv1.CreateAPIKeyResponse, error) {
+	if request := change.GetCreateKey(); request != nil {
+		return api.Change(c, cmd, change, client.CreateAPIKey, request, (*changesv1.Result).GetCreateKey)
+	}
+	created, err := api.Change(c, cmd, change, client.CreateActorKey, change.GetCreateActorKey(), (*changesv1.Result).GetCreateActorKey)
+	return &organisationv1.CreateAPIKeyResponse{ApiKey: created.GetApiKey(), Token: created.GetToken()}, err
 }
 
 // The kinds of keys.
@@ -247,9 +232,8 @@ func kindOf(key *organisationv1.APIKey) string {
 
 // adviseRole says which admin roles there are, if the one that was given does not exist.
 func adviseRole(err error) error {
-	var failed *cli.Failure
-	if errors.As(err, &failed) && reason.Of(err) == "ROLE_NOT_FOUND" {
-		failed.Hint = "--admin-role must be owner, editor, viewer or auditor"
+	if reason.Of(err) == "ROLE_NOT_FOUND" {
+		return cli.SetHint(err, "--admin-role must be owner, editor, viewer or auditor")
 	}
 	return err
 }
@@ -309,10 +293,11 @@ func newKeyInvalidateCommand(c *api.Connection) *cobra.Command {
 			if !at.IsZero() {
 				preview.Deed += " at " + at.String()
 			}
+			change := &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_InvalidateKey{InvalidateKey: request}}
 			var invalidated *organisationv1.InvalidateAPIKeyResponse
 			invalidate := func() (done bool, err error) {
-				if done, err = preview.Only(c, cmd, keyInvalidation(request, at)); !done && err == nil {
-					invalidated, err = invalidateAt(c, cmd, client, at, request)
+				if done, err = preview.Only(c, cmd, change); !done && err == nil {
+					invalidated, err = api.Change(c, cmd, change, client.InvalidateAPIKey, request, (*changesv1.Result).GetInvalidateKey)
 				}
 				return done, err
 			}
@@ -349,7 +334,7 @@ func newKeyInvalidateCommand(c *api.Connection) *cobra.Command {
 // idOfKey returns the id of the only valid key with a name. It is empty if there is none, or if there may be several.
 func idOfKey(ctx context.Context, client organisationv1.OrganisationServiceClient, project, name string) (id string) {
 	answer, err := client.ListAPIKeys(ctx, &organisationv1.ListAPIKeysRequest{
-		ProjectName: project, Search: &name, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(100)},
+		ProjectName: project, Search: &name, Pagination: api.Page(100),
 	})
 	if err != nil || answer.GetPagination().GetNextCursor() != "" {
 		return ""
@@ -364,21 +349,6 @@ func idOfKey(ctx context.Context, client organisationv1.OrganisationServiceClien
 		}
 	}
 	return id
-}
-
-// invalidateAt ends a key now, with the call that all nodes know, or at a time.
-func invalidateAt(
-	c *api.Connection, cmd *cobra.Command, client organisationv1.OrganisationServiceClient, at cli.End, request *organisationv1.InvalidateAPIKeyRequest,
-) (*organisationv1.InvalidateAPIKeyResponse, error) {
-	if at.IsZero() && !c.Everywhere {
-		return client.InvalidateAPIKey(cmd.Context(), request)
-	}
-	result, err := c.ApplyUntil(cmd, at, keyInvalidation(request, at))
-	return result.GetInvalidateKey(), err
-}
-
-func keyInvalidation(request *organisationv1.InvalidateAPIKeyRequest, at cli.End) *changesv1.Change {
-	return &changesv1.Change{Until: at.InRequest(), Change: &changesv1.Change_InvalidateKey{InvalidateKey: request}}
 }
 
 func keysNamed(c *api.Connection, client organisationv1.OrganisationServiceClient) namecheck.NameSearch {

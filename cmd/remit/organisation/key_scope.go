@@ -5,10 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -16,7 +14,6 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -35,7 +32,7 @@ func newTenantAccess(c *api.Connection, cmd *cobra.Command, client organisationv
 	case "/":
 		return nil, cli.Usagef("--scope /: a scope must be below the root, such as /ws/1; for the whole project, use --admin-role without --scope")
 	}
-	one := &paginationv1.PaginationRequest{Limit: proto.Int32(1)}
+	one := api.Page(1)
 	me, err := client.WhoAmI(cmd.Context(), &organisationv1.WhoAmIRequest{Pagination: one})
 	if err != nil {
 		return nil, err
@@ -76,9 +73,8 @@ func (t *tenantAccess) give(c *api.Connection, cmd *cobra.Command, client organi
 	if _, err := client.InvalidateAPIKey(context.WithoutCancel(cmd.Context()), request); err != nil {
 		outcome = "the new key may lack its admin permissions, and its secret is lost: " + c.Command("key invalidate", []string{key.GetId()})
 	}
-	if failed := (*cli.Failure)(nil); errors.As(err, &failed) {
-		failed.Hint = strings.TrimPrefix(failed.Hint+"\n"+outcome, "\n")
-		return "", err
+	if errors.As(err, new(*cli.Failure)) {
+		return "", cli.AddHint(err, outcome)
 	}
 	return "", fmt.Errorf("%w; %s", err, outcome)
 }

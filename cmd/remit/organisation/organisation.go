@@ -11,7 +11,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
-
 	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 )
 

@@ -26,9 +26,9 @@ change, and who would gain or lose access.
 anything in it, or its effect on access, has changed since it was saved.
 
 The exit code is 0 if there are no changes, 1 if there are changes, and 2 on error.`,
-		Example: `  remit diff -f rights.yaml
-  remit diff -f rights.yaml --prune --project staging
-  remit diff -f rights.yaml --out plan.json`,
+		Example: `  remit diff -f policy.yaml
+  remit diff -f policy.yaml --prune --project staging
+  remit diff -f policy.yaml --out plan.json`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return definitions.Diff(cmd, c, path, out, prune) },
 	}
@@ -61,8 +61,8 @@ With --max-deletions, nothing is applied if the number of deletions would exceed
 for unattended runs, such as in CI.
 
 In a terminal, the command asks for confirmation if anyone would lose access.`,
-		Example: `  remit apply -f rights.yaml
-  remit apply -f rights.yaml --prune --max-deletions 50 --project staging
+		Example: `  remit apply -f policy.yaml
+  remit apply -f policy.yaml --prune --max-deletions 50 --project staging
   remit apply plan.json --reason "reviewed by anna"`,
 		Args: cli.LastOptional("PLAN"),
 		RunE: func(cmd *cobra.Command, args []string) error { return definitions.Apply(cmd, c, &o, args) },
@@ -90,8 +90,8 @@ explanation. It needs no node or API key: it evaluates checks the same way a nod
 the contents of the file.
 
 The exit code is 0 if all tests pass, 1 if a test fails, and 2 if the file is invalid.`,
-		Example: `  remit test -f rights.yaml
-  remit test --file rights.yaml`,
+		Example: `  remit test -f policy.yaml
+  remit test --file policy.yaml`,
 		Args: cli.ExactArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error { return definitions.Test(cmd, path) },
 	}
@@ -100,7 +100,7 @@ The exit code is 0 if all tests pass, 1 if a test fails, and 2 if the file is in
 }
 
 func addFileFlag(cmd *cobra.Command, path *string) {
-	cmd.Flags().StringVarP(path, "file", "f", "", "policy `file`, such as rights.yaml, or - for standard input")
+	cmd.Flags().StringVarP(path, "file", "f", "", "policy `file`, such as policy.yaml, or - for standard input")
 	cli.MarkFiles(cmd.Flags(), "file")
 }
 

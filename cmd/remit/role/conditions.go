@@ -2,7 +2,6 @@ package role
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -60,9 +59,8 @@ func makeTogether(
 
 // explainConditions says which right conditions take. Who may create a role may be unable to change it.
 func explainConditions(err error) error {
-	var failed *cli.Failure
-	if api.IsDenied(err) && errors.As(err, &failed) && strings.Contains(failed.Message, "role.update") {
-		failed.Hint = strings.TrimPrefix(failed.Hint+"\nsetting conditions requires role.update, even for a new role; nothing was changed", "\n")
+	if api.IsDenied(err) && strings.Contains(err.Error(), "role.update") {
+		return cli.AddHint(err, "setting conditions requires role.update, even for a new role; nothing was changed")
 	}
 	return err
 }
@@ -99,7 +97,7 @@ func changedConditions(cmd *cobra.Command, role *permissionsv1.GetRoleResponse, 
 			if i < 0 {
 				has := "it has none"
 				if len(role.GetConditions()) > 0 {
-					has = "it has " + conditionWords(role.GetConditions())
+					has = "it has " + cli.Conditions(role.GetConditions())
 				}
 				return nil, fmt.Errorf("role %q has no condition %q: %s", role.GetName(), text, has)
 			}
@@ -136,12 +134,4 @@ func asStored(text string, present []string) (all []string) {
 		all = append(all, c.Text)
 	}
 	return all
-}
-
-func conditionWords(conditions []string) string {
-	var words []string
-	for _, c := range conditions {
-		words = append(words, cli.ShellWord(c))
-	}
-	return strings.Join(words, " and ")
 }

@@ -48,7 +48,9 @@ type deleted interface {
 }
 
 // newDeletion completes the command that deletes a role or permission.
-func newDeletion(c *api.Connection, kind string, cmd *cobra.Command, targetOf func(*cobra.Command, permissionsv1.PermissionsServiceClient, string) target) *cobra.Command {
+func newDeletion(
+	c *api.Connection, kind string, cmd *cobra.Command, targetOf func(*cobra.Command, permissionsv1.PermissionsServiceClient, string) target,
+) *cobra.Command {
 	d := &deletion{kind: kind}
 	cmd.RunE = c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, args []string) error {
 		t, name := targetOf(cmd, client, args[0]), cli.Name(args[0])
@@ -184,7 +186,7 @@ func rolesWith(c *api.Connection, cmd *cobra.Command, client permissionsv1.Permi
 	if !found.more {
 		search(func(page *paginationv1.PaginationRequest) (rolePage, error) {
 			request := &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: "/", Pagination: page}
-			return accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles(ctx, request)
+			return c.Access().ListScopedRoles(ctx, request)
 		})
 	}
 	return found
@@ -197,9 +199,9 @@ func principalsWith(c *api.Connection, cmd *cobra.Command, role *permissionsv1.G
 	}
 	ctx, cancel := api.Aside(cmd.Context())
 	defer cancel()
-	answer, _ := accessv1.NewAccessServiceClient(c.Node()).ListHolders(ctx, &accessv1.ListHoldersRequest{
+	answer, _ := c.Access().ListHolders(ctx, &accessv1.ListHoldersRequest{
 		ProjectName: c.Project, Role: role.GetId(), ResourceUri: cmp.Or(role.GetScope(), "/"), IncludeBelow: true, Stored: true,
-		AcceptClosedResources: true, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(api.MaxPage)},
+		AcceptClosedResources: true, Pagination: api.Page(api.MaxPage),
 	})
 	var principals []string
 	for _, h := range answer.GetHolders() {

@@ -37,7 +37,7 @@ scoped roles.`,
   remit role list --limit 1000 -o json`,
 		Args: cli.ExactArgs(),
 		RunE: c.Run(func(cmd *cobra.Command, client permissionsv1.PermissionsServiceClient, _ []string) error {
-			listScoped := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles
+			listScoped := c.Access().ListScopedRoles
 			if scope != "" {
 				request := &accessv1.ListScopedRolesRequest{ProjectName: c.Project, Scope: string(scope)}
 				return api.List(c, cmd, &list, listScoped, request, roleTable(fmt.Sprintf("No roles are scoped on %s or below it. Create one: %s",

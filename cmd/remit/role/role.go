@@ -156,10 +156,7 @@ can include unscoped ones.`,
 			}
 			sayLost := func(roleAnswer) {}
 			if replace {
-				if done, err := preview.Try(c, cmd, changes...); done || err != nil {
-					return err
-				}
-				if err := preview.Agree(cmd, &confirm); err != nil {
+				if done, err := preview.Confirm(c, cmd, &confirm, changes...); done || err != nil {
 					return err
 				}
 				sayLost = watchLoss(c, cmd, client, args[0])
@@ -334,7 +331,7 @@ and asks for confirmation.`,
 func rolesNamed(c *api.Connection, client permissionsv1.PermissionsServiceClient, name string) namecheck.NameSearch {
 	return func(ctx context.Context, text string, page *paginationv1.PaginationRequest) ([]string, *paginationv1.PaginationResponse, error) {
 		if scope := api.ScopeInName(name); scope != "" {
-			answer, err := accessv1.NewAccessServiceClient(c.Node()).ListScopedRoles(ctx, &accessv1.ListScopedRolesRequest{
+			answer, err := c.Access().ListScopedRoles(ctx, &accessv1.ListScopedRolesRequest{
 				ProjectName: c.Project, Scope: scope, Search: &text, Pagination: page,
 			})
 			return cli.Names(answer.GetRoles()), answer.GetPagination(), err

@@ -105,10 +105,7 @@ If a role is updated concurrently, the last write wins.`,
 			if change.changesMore() {
 				changes = append([]*changesv1.Change{{Change: &changesv1.Change_UpdateRole{UpdateRole: request}}}, conditions...)
 			}
-			if done, err := preview.Try(c, cmd, changes...); done || err != nil {
-				return err
-			}
-			if err := preview.Agree(cmd, &confirm); err != nil {
+			if done, err := preview.Confirm(c, cmd, &confirm, changes...); done || err != nil {
 				return err
 			}
 			sayLost := func(roleAnswer) {}

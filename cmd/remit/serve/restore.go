@@ -61,9 +61,7 @@ If the snapshot is corrupt or does not fit in memory, nothing is written.`,
 	cli.OfferEnv(flags, "tls-cert", "root-key", "no-rate-limits", "memory-limit")
 	cli.MarkFiles(flags, "tls-cert")
 	cli.AddOutputFlag(cmd, &r.output)
-	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "data-dir")
 	return cmd
 }
 

@@ -139,9 +139,7 @@ own certificate.`,
 		"YAML `file` that maps the URLs of applications behind nginx, Caddy, Traefik or Envoy to permissions; reloaded when it changes")
 	flags.VisitAll(func(flag *pflag.Flag) { cli.OfferEnv(flags, flag.Name) })
 	cli.MarkFiles(flags, "config", "tls-cert", "tls-key", "tls-ca", "tls-ca-key", "issuer-ca", "audit-log", "decision-log", "forward-auth-routes")
-	if err := cmd.MarkFlagDirname("data-dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "data-dir")
 	return cmd
 }
 

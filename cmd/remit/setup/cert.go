@@ -42,9 +42,7 @@ type certificateFiles struct {
 func (f *certificateFiles) addFlags(cmd *cobra.Command, days int) {
 	cmd.Flags().StringVar(&f.dir, "dir", defaultFolder, "output `directory`; created if it does not exist")
 	cmd.Flags().IntVar(&f.days, "days", days, "`number` of days for which the certificate is valid")
-	if err := cmd.MarkFlagDirname("dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "dir")
 }
 
 // sameFolder are the flags with which another command works in this folder.
@@ -96,12 +94,11 @@ if they issue their own certificates (remit serve --tls-ca-key).`,
 				return err
 			}
 			next := append([]string{"--name", "NAME", "--host", "HOST"}, f.sameFolder()...)
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), `wrote %s, the CA certificate, valid until %s: every node and client needs it
+			return cli.Printf(cmd, `wrote %s, the CA certificate, valid until %s: every node and client needs it
 wrote %s, its private key: store it securely, not on the nodes
 next: %s, once for each node
 `, cli.Name(f.certificate(authorityName)), day(end), cli.Name(f.key(authorityName)),
 				cli.Command("cert node", nil, next...))
-			return err
 		},
 	}
 	f.addFlags(cmd, authorityDays)
@@ -156,14 +153,13 @@ certificate has the hosts of that node's latest certificate in --dir or its subd
 				}
 			}
 			authority, certificate, key := f.certificate(authorityName), f.certificate(name), f.key(name)
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), `wrote %s, the certificate of node %s for %s, valid until %s
+			return cli.Printf(cmd, `wrote %s, the certificate of node %s for %s, valid until %s
 wrote %s, its private key: copy it only to this node
 next: %s
 Clients reach the node as %s, with --tls-ca %s.
 `, cli.Name(certificate), node, strings.Join(hosts, ", "), day(template.NotAfter), cli.Name(key),
 				cli.Command("serve", nil, "--tls-cert", certificate, "--tls-key", key, "--tls-ca", authority),
 				strings.Join(hosts, " or "), cli.ShellWord(authority))
-			return err
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "node", "`name` to use for the files and in the certificate")
@@ -197,9 +193,8 @@ authenticate as a node.`,
 			if err := f.sign(name, template); err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "wrote %s, the client certificate, valid until %s\nwrote %s, its private key: give it only to %s\n",
+			return cli.Printf(cmd, "wrote %s, the client certificate, valid until %s\nwrote %s, its private key: give it only to %s\n",
 				cli.Name(f.certificate(name)), day(template.NotAfter), cli.Name(f.key(name)), name)
-			return err
 		},
 	}
 	cmd.Flags().StringVar(&name, "name", "", "`name` to use for the files and the client")

@@ -74,15 +74,12 @@ directory securely, because it gives full access to the cluster.`,
 			fmt.Fprintf(out, "wrote %s, which contains the root key: it gives full access\n", cli.Name(client))
 			fmt.Fprintf(out, "wrote %s: anyone who has it can add nodes\n", cli.Name(filepath.Join(dir, authorityName+"-key.pem")))
 			fmt.Fprintf(out, "next, once the nodes are running: . %s && %s\n", cli.ShellPath(client), cli.Command("members", nil))
-			_, err = fmt.Fprint(cmd.OutOrStdout(), out)
-			return err
+			return cli.Printf(cmd, "%s", out)
 		},
 	}
 	cmd.Flags().StringVar(&dir, "dir", "cluster", "output `directory` to create")
 	cmd.Flags().StringArrayVar(&more, "host", nil, "additional host `name` or address that clients use for all nodes, such as a load balancer's; can be repeated")
-	if err := cmd.MarkFlagDirname("dir"); err != nil {
-		panic(err) // the flag is defined above
-	}
+	cli.MarkDirectory(cmd, "dir")
 	return cmd
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -92,7 +91,7 @@ func principalsIn(c *api.Connection, scope string) NameSearch {
 		}
 		answer, err := c.Access().ListHolders(ctx, &accessv1.ListHoldersRequest{
 			ProjectName: c.Project, ResourceUri: scope, IncludeBelow: true, ExpandGroups: true, Stored: true, AcceptClosedResources: true,
-			Pagination: &paginationv1.PaginationRequest{Limit: new(int32(MaxNames))},
+			Pagination: api.Page(MaxNames),
 		})
 		for _, h := range answer.GetHolders() {
 			names = append(names, h.GetPrincipalId())
@@ -276,7 +275,7 @@ func FirstSegments(uri string, n int) string {
 // HasNoGrants reports whether a principal has no grants, as far as the key may see.
 func HasNoGrants(c *api.Connection, ctx context.Context, client permissionsv1.PermissionsServiceClient, principal string) bool {
 	held, err := client.GetAllAssignmentsForPrincipal(ctx, &permissionsv1.GetAllAssignmentsForPrincipalRequest{
-		ProjectName: c.Project, PrincipalId: principal, Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(1)},
+		ProjectName: c.Project, PrincipalId: principal, Pagination: api.Page(1),
 	})
 	return err == nil && len(held.GetAssignments()) == 0 && held.GetPagination().GetNextCursor() == ""
 }

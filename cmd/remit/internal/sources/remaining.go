@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -16,7 +15,6 @@ import (
 	"github.com/remit-io/remit/index"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	paginationv1 "github.com/remit-io/remit/proto/pagination/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -98,7 +96,7 @@ func (r *accessNotes) holdings(who cli.Holder, below string) []*accessv1.Holder 
 	answer, err := r.c.Access().ListResources(r.ctx, &accessv1.ListResourcesRequest{
 		ProjectName: r.c.Project, PrincipalId: who.GetPrincipalId(), Everyone: who.GetEveryone(), Below: below,
 		IncludeSources: true, IncludeConditional: true, AcceptClosedResources: true,
-		Pagination: &paginationv1.PaginationRequest{Limit: proto.Int32(notedResources)}, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		Pagination: api.Page(notedResources), Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	})
 	if answer.GetPagination().GetNextCursor() != "" || err != nil && r.ctx.Err() != nil {
 		r.partial = true
