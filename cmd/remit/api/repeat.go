@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
+	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/proto/reason"
 )
 
@@ -79,10 +80,5 @@ func (c *Connection) waitToRepeat(ctx context.Context, refused error) bool {
 	if wait > silentWait {
 		c.tell.Step("waiting %s: %s", wait, status.Convert(refused).Message())
 	}
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(wait):
-		return true
-	}
+	return cli.Sleep(ctx, wait) == nil
 }

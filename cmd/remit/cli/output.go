@@ -170,12 +170,26 @@ func Line(label string, values ...string) Field { return Field{label, values} }
 // Named is a Field with these names.
 func Named(label string, names ...string) Field { return Field{label, Map(names, Cell)} }
 
+// Optional is Line for a field that WriteFields omits if it has no value.
+func Optional(label string, values ...string) Field {
+	if len(values) == 0 || values[0] == "" {
+		return Field{}
+	}
+	return Field{label, values}
+}
+
+// OptionalNamed is Optional for names.
+func OptionalNamed(label string, names ...string) Field {
+	field := Optional(label, names...)
+	return Named(field.Label, field.Values...)
+}
+
 // WriteFields prints fields, with each value on its own line.
 func WriteFields(w io.Writer, fields ...Field) error {
 	var lines [][]string
 	for _, f := range fields {
 		label := f.Label + ":"
-		if len(f.Values) == 0 {
+		if len(f.Values) == 0 && f.Label != "" {
 			lines = append(lines, []string{label, cell("")})
 		}
 		for _, value := range f.Values {

@@ -4,7 +4,6 @@ package group
 import (
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -146,10 +145,7 @@ func create(ctx context.Context, client accessv1.AccessServiceClient, change *ch
 }
 
 func printGroup(cmd *cobra.Command, g *accessv1.Group, more ...cli.Field) error {
-	fields := []cli.Field{cli.Named("Name", g.GetName()), cli.Line("Description", g.GetDescription())}
-	if g.GetScope() != "" {
-		fields = slices.Insert(fields, 1, cli.Named("Scope", g.GetScope()))
-	}
+	fields := []cli.Field{cli.Named("Name", g.GetName()), cli.OptionalNamed("Scope", g.GetScope()), cli.Line("Description", g.GetDescription())}
 	return cli.WriteFields(cmd.OutOrStdout(), append(fields, more...)...)
 }
 

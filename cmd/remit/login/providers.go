@@ -61,11 +61,7 @@ func newListCommand(c *api.Connection) *cobra.Command {
 
 // fieldsOf has the settings that are set.
 func fieldsOf(p *identityv1.Provider) (fields []cli.Field) {
-	add := func(label string, values ...string) {
-		if len(values) > 0 && values[0] != "" {
-			fields = append(fields, cli.Line(label, values...))
-		}
-	}
+	add := func(label string, values ...string) { fields = append(fields, cli.Optional(label, values...)) }
 	client := p.GetClientId()
 	if p.GetHasClientSecret() {
 		client += ", with a secret"

@@ -99,16 +99,12 @@ func lookAtSurvivor(cmd *cobra.Command, dataDir string, output cli.Format) error
 			WrongState    string `json:"wrong_state,omitempty"`
 		}{dataDir, s.NodeID.String(), s.ClusterID.String(), s.LastTerm, s.LastIndex, s.SnapshotIndex, s.WrongState})
 	}
-	fields := []cli.Field{
+	return cli.WriteFields(cmd.OutOrStdout(),
 		cli.Line("Node", s.NodeID.String()),
 		cli.Line("Cluster", s.ClusterID.String()),
 		cli.Line("Log", fmt.Sprintf("up to term %d, index %d", s.LastTerm, s.LastIndex)),
 		cli.Line("Snapshot", fmt.Sprintf("at index %d", s.SnapshotIndex)),
-	}
-	if s.WrongState != "" {
-		fields = append(fields, cli.Line("Use another node", s.WrongState))
-	}
-	return cli.WriteFields(cmd.OutOrStdout(), fields...)
+		cli.Optional("Use another node", s.WrongState))
 }
 
 // recoverNode makes the node of a data folder the only member, and returns its state.

@@ -78,12 +78,8 @@ func printCaller(cmd *cobra.Command, me *organisationv1.WhoAmIResponse) error {
 		cli.Line("Kind", reach),
 		cli.Line("Principal", me.GetPrincipal()),
 		organisation,
-	}
-	if actor := me.GetApiKey().GetActorId(); actor != "" {
-		fields = append(fields, cli.Named("Actor", actor))
-	}
-	if end := me.GetApiKey().GetUntil(); end != nil {
-		fields = append(fields, cli.Line("Until", cli.Until(end)))
+		cli.OptionalNamed("Actor", me.GetApiKey().GetActorId()),
+		cli.Optional("Until", cli.Until(me.GetApiKey().GetUntil())),
 	}
 	nothing := "This key has no admin permissions. Use remit admin grant to add some."
 	if person := me.GetPerson(); person != nil {

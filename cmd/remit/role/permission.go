@@ -45,16 +45,12 @@ type permissionAnswer interface {
 }
 
 func printPermission[P permissionAnswer](cmd *cobra.Command, p P) error {
-	fields := []cli.Field{
+	return cli.WriteFields(cmd.OutOrStdout(),
 		cli.Line("Name", p.GetName()),
 		cli.Line("Description", p.GetDescription()),
 		cli.Line("Project", p.GetProjectName()),
 		cli.Line("ID", p.GetId()),
-	}
-	if p.GetSensitive() {
-		fields = append(fields, cli.Line("Sensitive", "yes"))
-	}
-	return cli.WriteFields(cmd.OutOrStdout(), fields...)
+		cli.Optional("Sensitive", yesIf(p.GetSensitive())))
 }
 
 // currentPermission reads a permission with every earlier change. Count asks how many grants have it.

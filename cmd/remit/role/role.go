@@ -65,24 +65,16 @@ type roleAnswer interface {
 
 func printRole(c *api.Connection, cmd *cobra.Command, r roleAnswer) error {
 	return c.Print(cmd, r, func() error {
-		fields := []cli.Field{
+		return cli.WriteFields(cmd.OutOrStdout(),
 			cli.Named("Name", r.GetName()),
+			cli.OptionalNamed("Scope", r.GetScope()),
 			cli.Line("Description", r.GetDescription()),
 			cli.Line("Permissions", cli.Names(r.GetPermissions())...),
-		}
-		if r.GetScope() != "" {
-			fields = slices.Insert(fields, 1, cli.Named("Scope", r.GetScope()))
-		}
-		if roles := r.GetIncludedRoles().GetRoles(); len(roles) > 0 {
-			fields = append(fields, cli.Named("Includes", roles...))
-		}
-		if names := r.GetIncludedRoles().GetConditionalPermissions(); len(names) > 0 {
-			fields = append(fields, cli.Line("Conditional", names...))
-		}
-		if conditions := r.GetConditions(); len(conditions) > 0 {
-			fields = append(fields, cli.Line("Conditions", conditions...))
-		}
-		return cli.WriteFields(cmd.OutOrStdout(), append(fields, cli.Line("Project", r.GetProjectName()), cli.Line("ID", r.GetId()))...)
+			cli.OptionalNamed("Includes", r.GetIncludedRoles().GetRoles()...),
+			cli.Optional("Conditional", r.GetIncludedRoles().GetConditionalPermissions()...),
+			cli.Optional("Conditions", r.GetConditions()...),
+			cli.Line("Project", r.GetProjectName()),
+			cli.Line("ID", r.GetId()))
 	})
 }
 

@@ -128,10 +128,7 @@ func (o *serveOptions) awaitAddresses(ctx context.Context) error {
 			}
 			waitsFor, said = flag, time.Now()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(addressInterval):
-		}
+		_ = cli.Sleep(ctx, addressInterval) // the next pass notices a cancellation
 	}
 }
 

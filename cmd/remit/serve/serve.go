@@ -257,10 +257,8 @@ func (o *serveOptions) awaitFolder(ctx context.Context) error {
 			o.node.Logger.Warn("waiting for another process to exit", "reason", used, "at_most", within)
 			said = true
 		}
-		select {
-		case <-ctx.Done():
-			return ctx.Err()
-		case <-time.After(folderInterval):
+		if err := cli.Sleep(ctx, folderInterval); err != nil {
+			return err
 		}
 	}
 	return nil
