@@ -74,7 +74,7 @@ remit import removes.`,
 		Example: `  remit export > rights.csv
   remit export --on /workspace --format jsonl
   remit export --links > links.csv
-  remit export --format yaml > rights.yaml
+  remit export --format yaml > policy.yaml
   remit export --backup last-night.snapshot --on /customer/acme | remit import - --replace-below /customer/acme`,
 		Args: cobra.NoArgs,
 	}
