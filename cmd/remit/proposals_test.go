@@ -257,7 +257,7 @@ func TestProposalsToJoinWork(t *testing.T) {
 var comparedProposals = []string{
 	"access/elsewhere.go principal remove", "api/undo_hint.go undo", "api/undo_hint.go undo",
 	"history/undo_trail.go admin key invalidate", "history/undo_trail.go key invalidate", "history/undo_trail.go key invalidate",
-	"history/undo_trail.go undo", "history/undo_trail.go undo", "history/undo_trail.go undo", "history/undo_trail.go history",
+	"history/undo_trail.go undo", "history/undo_trail.go undo", "history/undo_trail.go history",
 	"access/explain.go start", "history/stop.go undo", "history/stop.go history", "history/stop.go stop",
 	"api/person.go principals", "login/configure.go admin grant", "login/login.go login configure",
 	"login/scim.go admin key invalidate", "login/scim.go admin key invalidate", "tokens/source.go login",

@@ -155,7 +155,7 @@ func (r *modelRun) failf(format string, args ...any) {
 		revisions[c.number] = c.revision
 	}
 	r.t.Logf("the model's history:\n%s", r.project.Trace(revisions))
-	r.t.Fatalf("the commands so far:\n%s\n\n%s\n\nrepeat it with: REMIT_MODEL_SEED=%d go test ./cmd/remit -run 'TestModel_Long$'",
+	r.t.Fatalf("the commands so far:\n%s\n\n%s\n\nrepeat it with: REMIT_MODEL_SEED=%d go test ./cmd/remit/internal/model -run 'TestModel_Long$'",
 		strings.Join(r.log, "\n"), fmt.Sprintf(format, args...), r.seed)
 }
 
