@@ -1,9 +1,6 @@
 package fsm
 
-import (
-	"github.com/remit-io/remit/fsm/internal/eval"
-	"github.com/remit-io/remit/index"
-)
+import "github.com/remit-io/remit/index"
 
 // A Result is the outcome of a command. It is the same on every node.
 type Result struct {
@@ -67,25 +64,6 @@ type batch struct {
 	isDryRun bool
 }
 
-// An organisationDraft is an organisation that the batch may change.
-type organisationDraft struct {
-	Organisation
-	projectDrafts   map[ID]*projectDraft
-	hasNewProviders bool // which its projects do not have yet
-}
-
-// A projectDraft is a project that the batch may change.
-type projectDraft struct {
-	Project
-	builder     *index.Builder
-	linkAdder   eval.LinkAdder
-	before      Usage          // of the project, as it is counted in the organisation's usage
-	estimate    index.Estimate // of the organisation
-	firstExpiry int64          // its earliest expiry before this batch
-	// These say that the expiries, the closed resources, the deletions and the display names are the draft's own copies.
-	ownsExpiries, ownsClosed, ownsDeletions, ownsDisplayNames bool
-}
-
 func newBatch(s *State) *batch {
 	return &batch{state: *s, drafts: map[ID]*organisationDraft{}}
 }
@@ -133,20 +111,10 @@ func (b *batch) execute(c *Command) Result {
 func (b *batch) finish(revision uint64) *State {
 	b.state.bytes = b.bytes()
 	for _, o := range b.drafts {
-		usage := o.Usage()
-		o.shareProviders()
-		for _, d := range o.projectDrafts {
-			d.grants, d.linkAdder = d.builder.Index(), eval.LinkAdder{}
-			d.toEveryone = d.grants.Has(Everyone)
-			project := d.Project
-			project.providers = o.providers.shared()
-			o.projects.tree.Set(project.Name, &project)
-			b.setSweeping(Scope{o.ID, project.ID}, o.needsSweep(&project))
-			b.setFirstExpiry(Scope{o.ID, project.ID}, d.firstExpiry, project.expiries.first())
-		}
-		organisation := o.Organisation
-		organisation.usage = usage
-		b.organisations().tree.Set(o.ID.mapKey(), &organisation)
+		b.organisations().tree.Set(o.ID.mapKey(), o.finish(func(p *Project, firstExpiry int64) {
+			b.setSweeping(Scope{o.ID, p.ID}, o.needsSweep(p))
+			b.setFirstExpiry(Scope{o.ID, p.ID}, firstExpiry, p.expiries.first())
+		}))
 	}
 	b.state.Revision = revision
 	next := b.state
@@ -158,7 +126,7 @@ func (b *batch) bytes() int64 {
 	bytes := b.state.bytes
 	for _, o := range b.drafts {
 		if before, ok := b.state.Organisation(o.ID); ok {
-			bytes -= before.usage.Bytes
+			bytes -= before.Usage().Bytes
 		}
 		bytes += o.Usage().Bytes
 	}
@@ -228,10 +196,8 @@ func (b *batch) organisationDraft(id ID) (*organisationDraft, *Error) {
 	if !ok {
 		return nil, organisationNotFound.with(id)
 	}
-	draft := &organisationDraft{Organisation: *o, projectDrafts: map[ID]*projectDraft{}}
-	draft.projects = draft.projects.copy()
-	b.drafts[id] = draft
-	return draft, nil
+	b.drafts[id] = editOrganisation(o)
+	return b.drafts[id], nil
 }
 
 // project returns the drafts of a project and of its organisation.
@@ -240,24 +206,11 @@ func (b *batch) project(scope Scope) (*organisationDraft, *projectDraft, *Error)
 	if err != nil {
 		return nil, nil, err
 	}
-	p, ok := o.projectWith(scope.Project)
+	p, ok := o.ProjectByID(scope.Project)
 	if !ok {
 		return nil, nil, projectNotFound.with(scope.Project)
 	}
-	return o, b.projectDraft(o, p), nil
-}
-
-// projectDraft returns the draft of a project of the organisation.
-func (b *batch) projectDraft(o *organisationDraft, p *Project) *projectDraft {
-	d, ok := o.projectDrafts[p.ID]
-	if !ok {
-		d = &projectDraft{Project: *p, builder: p.grants.Build(), before: p.usage(o.estimate), estimate: o.estimate, firstExpiry: p.expiries.first()}
-		if d.providers = nil; !p.IsBuiltIn() {
-			d.permissions, d.roles, d.roleIndexes = p.permissions.copy(), p.roles.copy(), p.roleIndexes.copy()
-		}
-		o.projectDrafts[p.ID] = d
-	}
-	return d
+	return o, o.edit(p), nil
 }
 
 // editableProject returns the draft of a project whose permissions and roles may be changed.

@@ -116,7 +116,7 @@ func (b *batch) authorizeBody(c *Command) *Error {
 	if err := b.authorizeCaller(); err != nil {
 		return err
 	}
-	if body, ok := c.Body.(interface{ within() Scope }); ok && !b.caller.actsOn(body.within()) {
+	if scope, ok := scopeOf(c.Body); ok && !b.caller.actsOn(scope) {
 		return keyOfOtherProject.with()
 	}
 	for _, r := range c.Envelope.Requires {
@@ -133,7 +133,7 @@ func (b *batch) authorizeBody(c *Command) *Error {
 func (b *batch) authorizeCaller() *Error {
 	if b.person != nil {
 		o, _ := b.organisationDraft(b.person.Organisation) // which no part deletes
-		if b.projectDraft(o, must(o.Project(BuiltInProject))).HasStop(b.person.Principal) {
+		if o.editBuiltIn().HasStop(b.person.Principal) {
 			return personStopped.with()
 		}
 		return nil
@@ -231,7 +231,7 @@ func (b *batch) callerHoldsBelow(parent string) map[string]permissionSet {
 	}
 	depth := strings.Count(parent, "/") + 1
 	for _, principal := range b.holders {
-		for pattern, value := range b.projectDraft(o, must(o.Project(BuiltInProject))).builder.Held(principal) {
+		for pattern, value := range o.editBuiltIn().builder.Held(principal) {
 			slash := strings.LastIndexByte(pattern, '/')
 			if strings.Count(pattern, "/") == depth && index.Covers(pattern[:slash], parent) {
 				held[pattern[slash+1:]] |= management.setIn(packed.Set(value))
@@ -254,12 +254,12 @@ func (b *batch) mayGrant(o *organisationDraft, principal, pattern string, number
 	if err := firstOf(b.requireAll(pattern, granted), b.mayGiveUntil(pattern, granted)); err != nil {
 		return err
 	}
-	for _, uri := range o.deletedProjects {
+	for _, uri := range o.deletedProjectURIs() {
 		if index.Covers(uri, pattern) {
 			return resourceBeingDeleted.with(excerpt(pattern))
 		}
 	}
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	if _, ok := d.builder.Get(principal, pattern); ok {
 		return nil
 	}

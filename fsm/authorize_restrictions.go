@@ -67,7 +67,7 @@ func (b *batch) mayStart(o *organisationDraft, p *projectDraft, principal string
 	if notEnough == nil {
 		return nil
 	}
-	builtIn, inspected := b.projectDraft(o, must(o.Project(BuiltInProject))), 0
+	builtIn, inspected := o.editBuiltIn(), 0
 	for _, key := range p.keysStoppedWith(principal) {
 		for pattern, value := range builtIn.builder.Held(key) {
 			if inspected++; inspected > MaxBuiltInGrants {

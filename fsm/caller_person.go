@@ -75,8 +75,8 @@ func (b *batch) admitPerson(shown *Person) *Error {
 	if err != nil || b.time > shown.Until || shown.Name != "" && ValidateKeyName(shown.Name, b.state.Level) != nil {
 		return tokenInvalid.with()
 	}
-	builtIn := b.projectDraft(o, must(o.Project(BuiltInProject)))
-	person, key, err := o.admit(shown, &builtIn.Project)
+	builtIn := o.editBuiltIn()
+	person, key, err := o.admit(shown, builtIn.Project)
 	if err != nil {
 		return err
 	}

@@ -215,7 +215,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 					return r
 				}
 				b := newBatch(m.store.State())
-				o, _ := b.organisationDraft(c.Body.(interface{ within() Scope }).within().Organisation)
+				o, _ := b.organisationDraft(must(scopeOf(c.Body)).Organisation)
 				o.owners++ // so that one more can go
 				m.store.publish(b.finish(m.index))
 				return m.play(byCluster(c.Body))[0]
@@ -296,7 +296,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			put := func(m *machine, organisation ID, uri string) {
 				b := newBatch(m.store.State())
 				o, _ := b.organisationDraft(organisation)
-				d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+				d := o.editBuiltIn()
 				for _, a := range kept[uri] {
 					var numbers []number
 					for _, p := range a.Permissions {

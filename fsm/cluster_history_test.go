@@ -144,7 +144,7 @@ func compareWithModel(s *State, model *clusterModel, h *clusterHistory, v tested
 			}
 			who, uri, permission := h.question(p.rights)
 			want := p.rights.check(who.Principal, uri, permission, who.Groups...)
-			d, err := must(must(s.Organisation(o.id)).projectWith(p.id)).CheckUsing(who, []string{uri}, []string{permission}, nil)
+			d, err := must(must(s.Organisation(o.id)).ProjectByID(p.id)).CheckUsing(who, []string{uri}, []string{permission}, nil)
 			if d.Passed != want || err != nil && want {
 				return fmt.Errorf("check %+v %s on %s in %q is %v (%v), want %v", who, permission, uri, p.name, d.Passed, err, want)
 			}

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
 
@@ -50,7 +49,7 @@ func (b *batch) close(o *organisationDraft, p *projectDraft, most int, uris ...s
 		return err
 	}
 	for _, uri := range uris {
-		p.closed, p.resourceBytes = p.editClosed().Add(uri), p.resourceBytes+bytesOfClosed(uri)
+		p.setClosed(uri, true)
 		b.changed(Change{Action: Closed, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}})
 	}
 	return nil
@@ -62,8 +61,8 @@ func (b *batch) open(o *organisationDraft, p *projectDraft, uris ...string) {
 		if !p.IsClosed(uri) {
 			continue
 		}
-		p.closed, p.resourceBytes = p.editClosed().Remove(uri), p.resourceBytes-bytesOfClosed(uri)
-		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}, Escalation: len(p.sensitive) > 0})
+		p.setClosed(uri, false)
+		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
 	}
 }
 
@@ -104,11 +103,3 @@ func (b *batch) moveClosed(o *organisationDraft, p *projectDraft, from, to strin
 
 // bytesOfClosed is what a closed resource takes. It is a part of level 14.
 func bytesOfClosed(uri string) int64 { return 100 + 2*textBytes(uri) }
-
-// editClosed returns the draft's own copy of the closed resources.
-func (d *projectDraft) editClosed() *eval.Closed {
-	if !d.ownsClosed {
-		d.closed, d.ownsClosed = d.closed.Clone(), true
-	}
-	return d.closed
-}

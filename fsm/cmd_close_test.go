@@ -45,7 +45,7 @@ func TestCloseInOneTransaction(t *testing.T) {
 	want := func(s *State, want ...string) {
 		t.Helper()
 		o, _ := s.Organisation(m.scope.Organisation)
-		p, _ := o.projectWith(m.scope.Project)
+		p, _ := o.ProjectByID(m.scope.Project)
 		if got := slices.Collect(p.ClosedBelow("/", "")); !slices.Equal(got, want) {
 			t.Errorf("%q are closed, want %q", got, want)
 		}

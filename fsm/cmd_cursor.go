@@ -67,24 +67,7 @@ func (c *SetCursor) apply(b *batch) Result {
 	if actual := p.Cursor(c.Name); actual != c.Expected {
 		return failed(cursorMoved.with(c.Name, actual, excerpt(c.Expected)))
 	}
-	cursors := slices.Clone(p.cursors)
-	switch i, exists := p.findCursor(c.Name); {
-	case exists && c.Value == "":
-		cursors = slices.Delete(cursors, i, i+1)
-	case exists:
-		cursors[i] = record
-	case c.Value == "":
-	case len(cursors) >= maxCursors:
-		return failed(tooManyCursors.with(maxCursors))
-	default:
-		if err := b.checkQuotas(o, Usage{Bytes: cursorBytes}); err != nil {
-			return failed(err)
-		}
-		cursors = slices.Insert(cursors, i, record)
-	}
-	p.resourceBytes += cursorBytes * int64(len(cursors)-len(p.cursors))
-	p.cursors = cursors
-	return Result{}
+	return Result{Err: p.setCursor(record, func(growth Usage) *Error { return b.checkQuotas(o, growth) })}
 }
 
 // A removalGuard keeps a cursor from advancing past an unfinished removal in the same transaction. A consumer that lost the response
@@ -104,11 +87,33 @@ func (g *removalGuard) add(r *Result) {
 	}
 }
 
-func (b *snapshotLoader) addCursor(r *cursorRecord) error {
+func (b *loader) addCursor(r *cursorRecord) error {
 	p := b.project
-	if i, _ := p.findCursor(r.Name); b.state.Level < levelOfCursors || r.validate() != nil || r.Value == "" || i < len(p.cursors) || i >= maxCursors {
+	if i, _ := p.findCursor(r.Name); b.level < levelOfCursors || r.validate() != nil || r.Value == "" || i < len(p.cursors) || i >= maxCursors {
 		return fmt.Errorf("invalid or misplaced cursor %q", excerpt(r.Name))
 	}
 	p.cursors, p.resourceBytes = append(p.cursors, *r), p.resourceBytes+cursorBytes
+	return nil
+}
+
+// setCursor sets a cursor, or removes it if the value is empty. A new one fails if admit rejects the growth.
+func (d *projectDraft) setCursor(c cursorRecord, admit func(growth Usage) *Error) *Error {
+	cursors := slices.Clone(d.cursors)
+	switch i, exists := d.findCursor(c.Name); {
+	case exists && c.Value == "":
+		cursors = slices.Delete(cursors, i, i+1)
+	case exists:
+		cursors[i] = c
+	case c.Value == "":
+	case len(cursors) >= maxCursors:
+		return tooManyCursors.with(maxCursors)
+	default:
+		if err := admit(Usage{Bytes: cursorBytes}); err != nil {
+			return err
+		}
+		cursors = slices.Insert(cursors, i, c)
+	}
+	d.resourceBytes += cursorBytes * int64(len(cursors)-len(d.cursors))
+	d.cursors = cursors
 	return nil
 }

@@ -103,15 +103,11 @@ func (b *batch) setDisplayName(scope Scope, p *projectDraft, r NamedResource) {
 	if old == r.Name {
 		return
 	}
-	if !p.ownsDisplayNames {
-		p.displayNames, p.ownsDisplayNames = p.displayNames.copy(), true
-	}
-	p.resourceBytes += p.growthBy(r)
+	p.setDisplayName(r)
 	c := Change{Action: Created, Type: TypeDisplayName, Scope: scope, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}}
 	if r.Name == "" {
-		p.displayNames.tree.Delete(r.URI)
 		c.Action, c.Name = Deleted, old
-	} else if p.displayNames.tree.Set(r.URI, r.Name); old != "" {
+	} else if old != "" {
 		c.Action, c.Before.Name = Updated, old
 	}
 	b.changed(c)

@@ -104,7 +104,7 @@ func (b *batch) heldUntil(uri string, set permissionSet) int64 {
 	if err != nil {
 		return expiry
 	}
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	if d.expiries.first() == 0 {
 		return expiry
 	}
@@ -173,8 +173,8 @@ func (c *EndAccessInProjects) apply(b *batch) Result {
 	}
 	left := maxExpiredAtOnce
 	for _, id := range c.Projects[:min(len(c.Projects), maxExpiredAtOnce)] {
-		if p, ok := o.projectWith(id); ok && left > 0 {
-			left = b.expireDue(o, b.projectDraft(o, p), c.Time, left)
+		if p, ok := o.ProjectByID(id); ok && left > 0 {
+			left = b.expireDue(o, o.edit(p), c.Time, left)
 		}
 	}
 	return Result{}
@@ -191,7 +191,7 @@ func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64, most 
 		case membershipTag:
 			b.expireMembership(o, p, due[0])
 		case keyTag:
-			b.invalidate(o, p, must(p.keys.get(due[0].keyPlace())))
+			b.invalidate(o, p, must(p.KeyAt(due[0].keyPlace())))
 		}
 		due = due[1:]
 	}
@@ -213,7 +213,7 @@ func (b *batch) expireGrant(o *organisationDraft, p *projectDraft, due []expiryN
 
 func (b *batch) expireMembership(o *organisationDraft, p *projectDraft, e expiryName) {
 	member, group := e.membership()
-	next := p.groups.memberships.Build()
+	next := p.Memberships().Build()
 	b.removeMember(Scope{o.ID, p.ID}, p, next, member, group)
-	p.editGroups().memberships = next.Index()
+	p.setMemberships(next)
 }

@@ -77,7 +77,7 @@ func TestDeletionsRemoveExpiries(t *testing.T) {
 					m.restart()
 				}
 				digest := m.store.State().Digest()
-				if _, ok := m.organisation().projectWith(m.scope.Project); ok {
+				if _, ok := m.organisation().ProjectByID(m.scope.Project); ok {
 					for range 3 {
 						m.must(&Sweep{m.scope, 1000, true})
 					}

@@ -115,7 +115,7 @@ func (c *Revoke) apply(b *batch) Result {
 		if err := b.mayRemoveOwner(o, key); err != nil {
 			return failed(err)
 		}
-		if o.owners == 1 && b.ownsForGood(o, c.Principal) {
+		if o.ownerCount() == 1 && b.ownsForGood(o, c.Principal) {
 			return failed(lastOwner.with(BuiltInProject))
 		}
 	}
@@ -174,7 +174,7 @@ func (b *batch) grantParts(scope Scope, principal, uri string, permissions, role
 		return nil, nil, "", nil, err
 	}
 	pattern, err := validatePattern(uri)
-	if err := firstOf(validateGrantee(&p.Project, principal, b.state.Level), err); err != nil {
+	if err := firstOf(validateGrantee(p.Project, principal, b.state.Level), err); err != nil {
 		return nil, nil, "", nil, err
 	}
 	numbers, err := b.resolveItems(p, permissions, roles)

@@ -88,7 +88,7 @@ func (c *ChangeGrants) putRows(b *batch, o *organisationDraft, p *projectDraft, 
 		b.until = items.Until
 		pattern, err := validatePattern(g.URI)
 		if i == 0 || g.Principal != c.Grants[i-1].Principal {
-			err = firstOf(validateGrantee(&p.Project, g.Principal, b.state.Level), err)
+			err = firstOf(validateGrantee(p.Project, g.Principal, b.state.Level), err)
 		}
 		switch {
 		case err != nil:

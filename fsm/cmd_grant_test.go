@@ -40,7 +40,7 @@ func (m *machine) sweep(limit int) (steps int) {
 
 // deletedNumbers counts the deleted numbers that are still stored.
 func (m *machine) deletedNumbers() (n int) {
-	d := projectDraft{Project: *m.project()}
+	d := projectDraft{view: viewOf(m.project())}
 	count := func(numbers []number) {
 		for _, number := range numbers {
 			if d.isDeleted(number) {

@@ -122,7 +122,7 @@ func (c *PutGroup) put(b *batch, optIn bool) Result {
 		return failed(groupBeingDeleted.with(c.Name))
 	}
 	group := &Group{c.Name, c.Description}
-	if !exists && b.state.Level < levelOfScopes && p.groups != nil && p.groups.records.tree.Len() >= MaxGroups {
+	if !exists && b.state.Level < levelOfScopes && p.groupRecords().len() >= MaxGroups {
 		return failed(tooManyGroups.with(p.Name, MaxGroups))
 	}
 	growth := group.bytes() - old.bytes()
@@ -135,7 +135,7 @@ func (c *PutGroup) put(b *batch, optIn bool) Result {
 	if optIn {
 		p.useScopes()
 	}
-	p.editGroups().put(p.roles.order, group)
+	p.putGroup(group)
 	change := Change{Action: Created, Type: TypeGroup, Scope: c.Scope, Content: group.content()}
 	if exists {
 		change.Action, change.Before = Updated, old.content()
@@ -188,11 +188,8 @@ func (c *DeleteGroup) apply(b *batch) Result {
 		return failed(err)
 	}
 	kept := b.keep(p, c.Name)
-	next := p.editGroups()
-	next.remove(p.roles.order, c.Name)
-	next.deleted.push(c.Name)
-	p.sweepGroups(maxRemovedAtOnce)
-	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: c.Scope, Content: group.content(), kept: kept})
+	p.deleteGroup(c.Name)
+	b.changed(groupDeletion(c.Scope, group.content(), kept))
 	return Result{}
 }
 
@@ -216,10 +213,8 @@ func (b *batch) uncreateGroup(scope Scope, p *projectDraft, group *Group) Result
 
 // deleteEmptyGroup deletes the record of a group that is part of no membership.
 func (b *batch) deleteEmptyGroup(scope Scope, p *projectDraft, group *Group) {
-	p.editGroups().remove(p.roles.order, group.Name)
-	var kept fieldWriter
-	kept.end(true)
-	b.changed(Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group.content(), kept: kept})
+	p.removeGroupRecord(group.Name)
+	b.changed(emptyGroupDeletion(scope, group.content()))
 }
 
 // sweepGroups removes up to limit memberships and grants of deleted groups.
@@ -421,4 +416,18 @@ func (p *Project) isInBefore(member string, groups []string, places map[string]i
 		}
 	}
 	return looked > place && slices.ContainsFunc(groups[:place], func(group string) bool { return p.IsMember(member, group) })
+}
+
+// putGroup adds a group, or replaces the one with its name.
+func (d *projectDraft) putGroup(group *Group) { d.editGroups().put(d.roles.order, group) }
+
+// removeGroupRecord removes a group, and leaves the grants to its name. It must not be part of a membership.
+func (d *projectDraft) removeGroupRecord(name string) { d.editGroups().remove(d.roles.order, name) }
+
+// deleteGroup deletes a group with its memberships and grants. Those of a large group are hidden until sweeps remove them.
+func (d *projectDraft) deleteGroup(name string) {
+	next := d.editGroups()
+	next.remove(d.roles.order, name)
+	next.deleted.push(name)
+	d.sweepGroups(maxRemovedAtOnce)
 }

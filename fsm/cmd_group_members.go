@@ -28,7 +28,7 @@ func (c *AddMembers) apply(b *batch) Result {
 	}
 	var longer []string // who is a member already, and stays one for longer now
 	members = slices.DeleteFunc(members, func(member string) bool {
-		_, exists := p.groups.memberships.Get(member, c.Group)
+		_, exists := p.Memberships().Get(member, c.Group)
 		if exists = exists && !p.isDeletedGroup(member); exists && isLater(b.until, p.expiries.of(membershipExpiry(member, c.Group))) {
 			longer = append(longer, member)
 		} else if exists {
@@ -39,7 +39,7 @@ func (c *AddMembers) apply(b *batch) Result {
 	if len(members)+len(longer) == 0 {
 		return Result{}
 	}
-	next := p.groups.memberships.Build()
+	next := p.Memberships().Build()
 	var growth Usage
 	var expiryBytes int64 // of new expiries
 	for _, member := range members {
@@ -61,8 +61,8 @@ func (c *AddMembers) apply(b *batch) Result {
 	if err := firstOf(b.mayGive(o, p, c.Group, slices.Concat(members, longer), gained), b.checkQuotas(o, growth)); err != nil {
 		return failed(err)
 	}
-	escalates := b.escalates(p, gained.numbers) || gained.more && len(p.sensitive) > 0
-	p.editGroups().memberships = next.Index()
+	escalates := b.escalates(p, gained.numbers) || gained.more && p.SensitiveCount() > 0
+	p.setMemberships(next)
 	for _, member := range members {
 		p.setExpiry(membershipExpiry(member, c.Group), b.until)
 		b.changed(Change{
@@ -80,7 +80,7 @@ func (c *RemoveMembers) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	next := p.groups.memberships.Build()
+	next := p.Memberships().Build()
 	for _, member := range members {
 		switch _, exists := next.Get(member, c.Group); {
 		case exists && b.until == 0:
@@ -91,7 +91,7 @@ func (c *RemoveMembers) apply(b *batch) Result {
 			b.noOp(p.ID, Record{Type: TypeMembership, Who: member, On: c.Group})
 		}
 	}
-	p.editGroups().memberships = next.Index()
+	p.setMemberships(next)
 	return Result{}
 }
 

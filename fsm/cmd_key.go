@@ -160,15 +160,13 @@ func (b *batch) addKey(o *organisationDraft, p *projectDraft, k *Key, granted Us
 	if err := b.checkQuotas(o, granted.plus(Usage{Keys: 1, Bytes: k.bytes() - oldest.bytes()})); err != nil {
 		return err
 	}
-	p.keys = p.keys.copy()
 	if oldest != nil {
 		b.keyring().remove(oldest)
-		p.keys.remove(oldest)
 		b.changed(Change{Action: Deleted, Type: TypeKey, Scope: Scope{o.ID, p.ID}, ID: oldest.ID, Content: oldest.content()})
 	}
 	k.Organisation, k.Project, k.ProjectID, k.Created = o.ID, p.Name, p.ID, b.time
 	b.keyring().add(k)
-	p.keys.put(k)
+	p.putKey(k, oldest)
 	b.changed(Change{Action: Created, Type: TypeKey, Scope: Scope{o.ID, p.ID}, ID: k.ID, Content: k.content()})
 	return nil
 }
@@ -205,7 +203,7 @@ func (c *CreateKey) apply(b *batch) Result {
 		if err := b.mayGrant(o, KeyPrincipal(c.ID), ManagementURI(o.ID), granted); err != nil {
 			return failed(err)
 		}
-		_, _, growth = b.projectDraft(o, must(o.Project(BuiltInProject))).union(KeyPrincipal(c.ID), ManagementURI(o.ID), granted)
+		_, _, growth = o.editBuiltIn().union(KeyPrincipal(c.ID), ManagementURI(o.ID), granted)
 	}
 	if c.Operator {
 		if err := b.requireOperator(); err != nil {
@@ -251,7 +249,7 @@ func (c *CreateKey) apply(b *batch) Result {
 
 // grantBuiltIn grants permissions and roles of the built-in project.
 func (b *batch) grantBuiltIn(o *organisationDraft, principal, pattern string, numbers []number) {
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	all, added, _ := d.union(principal, pattern, numbers)
 	b.give(o, d, principal, pattern, all, added, numbers)
 }
@@ -315,11 +313,10 @@ func (b *batch) invalidate(o *organisationDraft, p *projectDraft, key *Key) *Key
 
 // replaceKey replaces what is known of a key.
 func (b *batch) replaceKey(o *organisationDraft, p *projectDraft, key, next *Key) {
-	b.countingOwner(o, b.projectDraft(o, must(o.Project(BuiltInProject))), KeyPrincipal(key.ID), ManagementURI(o.ID), func() {
+	b.countingOwner(o, o.editBuiltIn(), KeyPrincipal(key.ID), ManagementURI(o.ID), func() {
 		b.keyring().remove(key)
 		b.keyring().add(next)
-		p.keys = p.keys.copy()
-		p.keys.put(next)
+		p.putKey(next, nil)
 	})
 }
 
@@ -343,9 +340,9 @@ func (b *batch) countingOwner(o *organisationDraft, d *projectDraft, principal, 
 	change()
 	switch after := b.ownsForGood(o, principal); {
 	case after && !before:
-		o.owners++
+		o.countOwners(1)
 	case before && !after:
-		o.owners--
+		o.countOwners(-1)
 	}
 }
 
@@ -356,7 +353,7 @@ func (b *batch) ownsForGood(o *organisationDraft, principal string) bool {
 	if err != nil || key == nil || key.Until != 0 || !b.ownsOrganisation(o, key) || b.isStoppedKey(key) {
 		return false
 	}
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	return d.expiries.of(grantExpiry(principal, ManagementURI(o.ID), management.owner.number)) == 0
 }
 
@@ -366,7 +363,7 @@ func (b *batch) ownsOrganisation(o *organisationDraft, key *Key) bool {
 	if !b.isOwner(o, principal, root) {
 		return false
 	}
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	value, _ := d.builder.Get(principal, root)
 	return slices.Contains(packed.Set(value).Numbers(), management.owner.number)
 }

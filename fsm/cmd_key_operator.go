@@ -32,7 +32,7 @@ func (s *State) RoomForOperator(create *CreateKey) (*SetQuotas, bool) {
 	if !ok || s.Level < levelOfQuotas {
 		return nil, false
 	}
-	raised, now, used := o.quotas, o.Quotas(), o.usage
+	raised, now, used := o.quotas, o.Quotas(), o.Usage()
 	for _, f := range []struct {
 		quota       *int64
 		now, needed int64

@@ -69,11 +69,14 @@ func knownLevel(body Body) error {
 }
 
 // requireLevel fails if the cluster's level is lower.
-func (s *State) requireLevel(level uint32) *Error {
-	if s.Level >= level {
+func (s *State) requireLevel(level uint32) *Error { return requireLevel(s.Level, level) }
+
+// requireLevel fails if the current level is below the required one.
+func requireLevel(current, required uint32) *Error {
+	if current >= required {
 		return nil
 	}
-	return levelTooLow.with(level, s.Level)
+	return levelTooLow.with(required, current)
 }
 
 func (b *batch) requireLevel(level uint32) *Error { return b.state.requireLevel(level) }

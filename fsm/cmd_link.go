@@ -71,19 +71,7 @@ func (c *LinkResource) apply(b *batch) Result {
 
 // changeLinks removes and adds up to one link each, if the quotas allow it.
 func (b *batch) changeLinks(o *organisationDraft, p *projectDraft, removed, added []Link) *Error {
-	if len(removed) == 0 && len(added) == 1 { // as in an import or an undo of thousands
-		err := b.checkQuotas(o, Usage{Bytes: p.linkAdder.Growth(p.links, added[0], p.estimate)})
-		if err == nil {
-			p.links = p.linkAdder.Add(p.links, added[0])
-		}
-		return err
-	}
-	links := p.links.Change(removed, added)
-	err := b.checkQuotas(o, Usage{Bytes: links.Bytes(p.estimate) - p.links.Bytes(p.estimate)})
-	if err == nil {
-		p.links = links
-	}
-	return err
+	return p.changeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) })
 }
 
 func (c *UnlinkResource) apply(b *batch) Result {
@@ -195,7 +183,7 @@ func (b *batch) describeCycle(o *organisationDraft, p *projectDraft, link Link, 
 }
 
 func (b *batch) unlink(scope Scope, p *projectDraft, links []Link) {
-	p.links = p.links.Change(links, nil)
+	p.removeLinks(links)
 	b.linksChanged(Unlinked, scope, p, links)
 }
 
@@ -203,7 +191,7 @@ func (b *batch) linksChanged(action Action, scope Scope, p *projectDraft, links 
 	for _, link := range links {
 		b.changed(Change{
 			Action: action, Type: TypeLink, Scope: scope, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent},
-			Escalation: action == Linked && len(p.sensitive) > 0,
+			Escalation: action == Linked && p.SensitiveCount() > 0,
 		})
 	}
 }

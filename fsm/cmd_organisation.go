@@ -40,34 +40,18 @@ func (c *CreateOrganisation) apply(b *batch) Result {
 	if _, err := b.organisationDraft(c.Organisation); err == nil {
 		return failed(organisationIDTaken.with(c.Organisation))
 	}
-	o := &organisationDraft{Organisation{ID: c.Organisation, Name: c.Name, Created: b.time, Updated: b.time, usage: emptyOrganisation}, map[ID]*projectDraft{}, false}
-	o.estimate = estimateAt(b.state.Level)
-	o.projects, o.names = o.projects.copy(), o.names.copy()
-	o.add(newBuiltInProject(c.BuiltIn, b.time))
-	o.add(&Project{ID: c.Project, Name: c.ProjectName, Created: b.time})
+	o := newOrganisation(c.Organisation, c.BuiltIn, c.Name, b.time, b.state.Level)
+	o.addProject(&Project{ID: c.Project, Name: c.ProjectName, Created: b.time})
 	b.drafts[o.ID] = o
 	b.changed(Change{Action: Created, Type: TypeOrganisation, Scope: Scope{Organisation: o.ID}, ID: o.ID, Content: o.content()})
 	b.changed(Change{Action: Created, Type: TypeProject, Scope: Scope{o.ID, c.Project}, ID: c.Project, Content: Content{Name: c.ProjectName}})
 	key := &Key{ID: c.Key, Name: c.KeyName, Hash: c.KeyHash}
-	if err := b.addKey(o, b.projectDraft(o, must(o.Project(BuiltInProject))), key, Usage{}); err != nil {
+	if err := b.addKey(o, o.editBuiltIn(), key, Usage{}); err != nil {
 		delete(b.drafts, o.ID)
 		return failed(err)
 	}
 	b.grantBuiltIn(o, KeyPrincipal(key.ID), ManagementURI(o.ID), []number{management.owner.number})
 	return Result{Organisation: o.summary(), Key: key}
-}
-
-// summary returns the organisation with the changes of this batch, without its projects.
-func (o *organisationDraft) summary() *Organisation {
-	return &Organisation{ID: o.ID, Name: o.Name, Created: o.Created, Updated: o.Updated, usage: o.Usage(), quotas: o.quotas, rateLimits: o.rateLimits}
-}
-
-// add adds a project to an organisation that is not published yet.
-func (o *Organisation) add(p *Project) {
-	p.providers = o.providers.shared()
-	o.projects.tree.Set(p.Name, p)
-	o.names.tree.Set(p.ID.mapKey(), p.Name)
-	o.usage = o.usage.plus(p.usage(o.estimate))
 }
 
 func (c *UpdateOrganisation) apply(b *batch) Result {
@@ -80,7 +64,8 @@ func (c *UpdateOrganisation) apply(b *batch) Result {
 
 func (b *batch) updateOrganisation(o *organisationDraft, name string, quotas Quotas) Result {
 	before, updated := o.content(), o.Updated
-	o.Name, o.quotas, o.Updated = name, quotas, b.time
+	o.Name, o.Updated = name, b.time
+	o.setQuotas(quotas)
 	if o.content() != before || o.Updated != updated {
 		b.changed(Change{Action: Updated, Type: TypeOrganisation, Scope: Scope{Organisation: o.ID}, ID: o.ID, Content: o.content(), Before: before})
 	}
@@ -108,7 +93,7 @@ func (c *DeleteOrganisation) apply(b *batch) Result {
 	}
 	delete(b.drafts, c.Organisation)
 	if o, ok := b.organisations().tree.Delete(c.Organisation.mapKey()); ok { // it may be new in this batch
-		b.state.bytes -= o.usage.Bytes
+		b.state.bytes -= o.Usage().Bytes
 	}
 	for _, scope := range slices.Collect(b.state.sweepingIn(c.Organisation)) {
 		b.setSweeping(scope, false)
@@ -126,19 +111,18 @@ func (c *CreateProject) apply(b *batch) Result {
 	if _, ok := o.Project(c.Name); ok {
 		return failed(projectExists.with(c.Name))
 	}
-	if _, ok := o.names.get(c.Project.mapKey()); ok {
+	if _, ok := o.ProjectByID(c.Project); ok {
 		return failed(projectIDTaken.with(c.Project))
 	}
 	// The new project would inherit the grants on the deleted one.
-	if slices.Contains(o.deletedProjects, ManagementURI(o.ID, "project", c.Name)) {
+	if slices.Contains(o.deletedProjectURIs(), ManagementURI(o.ID, "project", c.Name)) {
 		return failed(projectBeingDeleted.with(c.Name))
 	}
 	p := &Project{ID: c.Project, Name: c.Name, Created: b.time}
-	if err := b.checkQuotas(o, p.usage(o.estimate)); err != nil {
+	if err := b.checkQuotas(o, o.growthByProject(p)); err != nil {
 		return failed(err)
 	}
-	o.names = o.names.copy()
-	o.add(p)
+	o.addProject(p)
 	b.changed(Change{Action: Created, Type: TypeProject, Scope: c.Scope, ID: p.ID, Content: Content{Name: p.Name}})
 	return Result{Project: p}
 }
@@ -151,11 +135,7 @@ func (c *DeleteProject) apply(b *batch) Result {
 	if p.IsBuiltIn() {
 		return failed(projectBuiltIn.with(BuiltInProject))
 	}
-	delete(o.projectDrafts, p.ID)
-	o.usage = o.usage.minus(p.before)
-	o.projects.tree.Delete(p.Name)
-	o.names = o.names.copy()
-	o.names.tree.Delete(p.ID.mapKey())
+	o.removeProject(p)
 	b.setSweeping(c.Scope, false)
 	b.setFirstExpiry(c.Scope, p.firstExpiry, 0)
 	b.state.keySweep.start()
@@ -166,8 +146,8 @@ func (c *DeleteProject) apply(b *batch) Result {
 
 // removeGrantsOnProject removes the admin permissions on a URI and below it.
 func (b *batch) removeGrantsOnProject(o *organisationDraft, uri string) {
-	if _, done := b.projectDraft(o, must(o.Project(BuiltInProject))).removeWithin(uri, maxRemovedAtOnce); !done {
-		o.deletedProjects = append(slices.Clip(o.deletedProjects), uri)
+	if _, done := o.editBuiltIn().removeWithin(uri, maxRemovedAtOnce); !done {
+		o.setDeletedProjectURIs(append(slices.Clip(o.deletedProjectURIs()), uri))
 	}
 }
 
@@ -184,7 +164,7 @@ func (d *projectDraft) removeWithin(uri string, limit int) (removed int, done bo
 // removeGrantsOf removes all grants of a principal in the built-in project and returns how many
 // there were. MaxBuiltInGrants limits them.
 func (b *batch) removeGrantsOf(o *organisationDraft, principal string) int {
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
+	d := o.editBuiltIn()
 	patterns := slices.Collect(keysOf(d.builder.Held(principal)))
 	for _, pattern := range patterns {
 		d.setItems(principal, pattern, nil)

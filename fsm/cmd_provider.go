@@ -214,14 +214,14 @@ func (c *PutProvider) apply(b *batch) Result {
 	}
 	old, next := o.providers.named(c.Settings.Name), NewProvider(o.ID, c.Settings)
 	if old != nil {
-		if next.directory = old.directory; c.KeepSecret && next.Issuer == old.Issuer && next.ClientID == old.ClientID {
+		if keepDirectory(next, old); c.KeepSecret && next.Issuer == old.Issuer && next.ClientID == old.ClientID {
 			next.ClientSecret = old.ClientSecret
 		}
 	}
 	if err := firstOf(b.mayReplace(o, old, next, c.SamePeople), b.checkQuotas(o, next.usage().minus(old.usage()))); err != nil {
 		return failed(err)
 	}
-	change := o.ofProvider(Created, TypeProvider, next.content())
+	change := providerChange(&o.Organisation, Created, TypeProvider, next.content())
 	if change.Escalation = true; old != nil {
 		change.Action, change.Before = Updated, old.content()
 	}
@@ -235,8 +235,8 @@ func (c *PutProvider) apply(b *batch) Result {
 
 func (p *Provider) content() Content { return Content{Name: p.Name, Description: p.String()} }
 
-// ofProvider returns a change that counts in all projects.
-func (o *Organisation) ofProvider(action Action, kind RecordType, content Content) Change {
+// providerChange returns a change that counts in all projects.
+func providerChange(o *Organisation, action Action, kind RecordType, content Content) Change {
 	return Change{Action: action, Type: kind, Scope: Scope{o.ID, must(o.Project(BuiltInProject)).ID}, Content: content}
 }
 
@@ -321,7 +321,7 @@ func (c *DeleteProvider) apply(b *batch) Result {
 	if b.cascade(o, old.names(), "") {
 		return Result{More: true}
 	}
-	b.changed(o.ofProvider(Deleted, TypeProvider, old.content()))
+	b.changed(providerChange(&o.Organisation, Deleted, TypeProvider, old.content()))
 	o.replaceProvider(old, nil)
 	b.state.reindex(old, nil)
 	return Result{}

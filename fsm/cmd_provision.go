@@ -202,13 +202,13 @@ func (c *DeletePushed) apply(b *batch) Result {
 	}
 	next.moveMemberships(principal, "")
 	next.replace(old, nil)
-	b.changed(o.provisionedChange(Deleted, provider, old))
+	b.changed(provisionedChange(&o.Organisation, Deleted, provider, old))
 	o.replaceProvider(provider, &next)
 	return Result{}
 }
 
-func (o *Organisation) provisionedChange(action Action, p *Provider, e *Pushed) Change {
-	c := o.ofProvider(action, TypePushedUser, Content{Name: p.Principal(e), Description: e.Name})
+func provisionedChange(o *Organisation, action Action, p *Provider, e *Pushed) Change {
+	c := providerChange(o, action, TypePushedUser, Content{Name: p.Principal(e), Description: e.Name})
 	if c.ID, c.Grant.Principal = e.ID, c.Name; e.IsGroup {
 		c.Type = TypePushedGroup
 	}
@@ -217,23 +217,23 @@ func (o *Organisation) provisionedChange(action Action, p *Provider, e *Pushed) 
 
 // provisionedChanged reports a user or group that is new, if old is nil, or that replaces the old one. Attributes are none of its business.
 func (b *batch) provisionedChanged(o *organisationDraft, p *Provider, old, e *Pushed) {
-	c := o.provisionedChange(Created, p, e)
+	c := provisionedChange(&o.Organisation, Created, p, e)
 	if old != nil {
-		c.Action, c.Before = Updated, o.provisionedChange(Updated, p, old).Content
+		c.Action, c.Before = Updated, provisionedChange(&o.Organisation, Updated, p, old).Content
 	}
 	if c.Content != c.Before {
 		c.Escalation = c.Name != c.Before.Name && o.givesEscalation(c.Name)
 		b.changed(c)
 	}
 	if wasDeactivated := old != nil && old.Deactivated; e.Deactivated && !wasDeactivated {
-		b.changed(o.provisionedChange(Stopped, p, e))
+		b.changed(provisionedChange(&o.Organisation, Stopped, p, e))
 	} else if wasDeactivated && !e.Deactivated {
-		b.changed(o.provisionedChange(Started, p, e))
+		b.changed(provisionedChange(&o.Organisation, Started, p, e))
 	}
 }
 
 func (b *batch) membersChanged(o *organisationDraft, group string, joined, left []string) {
-	c := o.ofProvider(Revoked, TypePushedMembership, Content{Name: group})
+	c := providerChange(&o.Organisation, Revoked, TypePushedMembership, Content{Name: group})
 	for _, c.Grant.Principal = range left {
 		b.changed(c)
 	}

@@ -33,7 +33,7 @@ func (o *organisationDraft) current() iter.Seq[*Project] {
 			if !ok {
 				return p
 			}
-			changed := d.Project
+			changed := d.own
 			changed.grants = d.builder.Index()
 			return &changed
 		}
@@ -68,7 +68,7 @@ func (b *batch) cascade(o *organisationDraft, these names, to string) (more bool
 	if found == nil {
 		return false
 	}
-	p := b.projectDraft(o, found)
+	p := o.edit(found)
 	shares, left, _ := p.atOnce(maxRemovedAtOnce/2, func(yield func(index.Grant) bool) { // each may be a revoke and a grant
 		for principal := range these(&found.grants) {
 			for pattern, value := range found.grants.Held(principal, "") {
@@ -85,7 +85,7 @@ func (b *batch) cascade(o *organisationDraft, these names, to string) (more bool
 			b.move(o, p, g, to, g.Pattern)
 		}
 	}
-	if p.groups != nil {
+	if p.Memberships() != nil {
 		b.cascadeMemberships(Scope{o.ID, p.ID}, p, these, to, left)
 	}
 	found, _ = o.firstHolding(these)
@@ -94,9 +94,9 @@ func (b *batch) cascade(o *organisationDraft, these names, to string) (more bool
 
 // cascadeMemberships is cascade for so many memberships in the groups of a project.
 func (b *batch) cascadeMemberships(scope Scope, p *projectDraft, these names, to string, left int) {
-	before := p.groups.memberships
+	before := p.Memberships()
 	next := before.Build()
-	for member := range these(&before) {
+	for member := range these(before) {
 		var groups []string
 		groups, left = take(keysOf(before.Held(member, "")), left)
 		for _, group := range groups {
@@ -118,7 +118,7 @@ func (b *batch) cascadeMemberships(scope Scope, p *projectDraft, these names, to
 			break
 		}
 	}
-	p.editGroups().memberships = next.Index()
+	p.setMemberships(next)
 }
 
 // mayMerge fails if a principal would have too many admin permissions with those of another, which may be empty.
@@ -142,8 +142,8 @@ func (o *organisationDraft) mayMerge(from, to string) *Error {
 func (b *batch) copyStops(o *organisationDraft, from, to string) {
 	for _, found := range slices.Collect(o.current()) {
 		if found.HasStop(from) && !found.HasStop(to) {
-			p := b.projectDraft(o, found)
-			p.stopped = p.stopped.with(to, true)
+			p := o.edit(found)
+			p.setStopped(to, true)
 			b.changed(Change{Action: Stopped, Type: TypePrincipal, Scope: Scope{o.ID, p.ID}, Grant: Grant{Principal: to}})
 		}
 	}

@@ -21,22 +21,16 @@ func (b *batch) setLevel(level uint32) {
 	b.state.recount(before)
 }
 
-// recount converts the usage of all organisations from the estimate of another level to that of the state's. Projects keep running totals
-// for every estimate, so this reads none of their content.
+// recount converts the usage of all organisations from the estimate of another level to that of the state's.
 func (s *State) recount(from uint32) {
-	e := estimateAt(s.Level)
-	if e == estimateAt(from) {
+	if estimateAt(s.Level) == estimateAt(from) {
 		return
 	}
 	converted := orderedMap[*Organisation]{}.copy()
 	for old := range s.organisations.from("") {
-		o := *old
-		for p := range o.Projects("") {
-			o.usage = o.usage.plus(p.usage(e)).minus(p.usage(o.estimate))
-		}
-		o.estimate = e
-		converted.tree.Load(o.ID.mapKey(), &o)
-		s.bytes += o.usage.Bytes - old.usage.Bytes
+		o := recounted(*old, s.Level)
+		converted.tree.Load(o.ID.mapKey(), o)
+		s.bytes += o.Usage().Bytes - old.Usage().Bytes
 	}
 	s.organisations = converted
 }

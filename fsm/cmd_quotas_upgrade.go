@@ -17,7 +17,7 @@ func (s *State) OutgrownQuotas() iter.Seq[*SetQuotas] {
 			return
 		}
 		for o := range s.Organisations(ID{}) {
-			if command, ok := o.liftDefaults(2); ok && !yield(command) {
+			if command, ok := liftDefaults(o, 2); ok && !yield(command) {
 				return
 			}
 		}
@@ -31,11 +31,11 @@ func (s *State) OutgrownQuotasOf(organisation ID) (*SetQuotas, bool) {
 	if !ok || s.Level < levelOfQuotas {
 		return nil, false
 	}
-	return o.liftDefaults(1)
+	return liftDefaults(o, 1)
 }
 
 // liftDefaults lifts the defaults of which the organisation has used more than one part of so many.
-func (o *Organisation) liftDefaults(parts int64) (*SetQuotas, bool) {
+func liftDefaults(o *Organisation, parts int64) (*SetQuotas, bool) {
 	quotas := o.replaceDefaults(o.quotas, parts, Quotas{Unmetered, Unmetered, Unmetered, Unmetered})
 	return &SetQuotas{Organisation: o.ID, Quotas: quotas}, quotas != o.quotas
 }

@@ -97,7 +97,7 @@ func (c *SetRateLimits) apply(b *batch) Result {
 			return failed(err)
 		}
 		before := o.content()
-		o.rateLimits = c.Limits
+		o.setRateLimits(c.Limits)
 		if o.content() != before {
 			b.changed(Change{Action: Updated, Type: TypeOrganisation, Scope: Scope{Organisation: o.ID}, ID: o.ID, Content: o.content(), Before: before})
 		}
@@ -180,13 +180,13 @@ func (l RateLimits) record() *RateLimits {
 	return &l
 }
 
-// limits returns the rate limits of a record, which may have none.
-func (b *snapshotLoader) limits(r *RateLimits) (RateLimits, error) {
+// loadRateLimits returns the rate limits of a record, which may have none.
+func loadRateLimits(level uint32, r *RateLimits) (RateLimits, error) {
 	if r == nil {
 		return RateLimits{}, nil
 	}
-	if b.state.Level < levelOfRateLimits {
-		return RateLimits{}, fmt.Errorf("level %d does not support rate limits", b.state.Level)
+	if level < levelOfRateLimits {
+		return RateLimits{}, fmt.Errorf("level %d does not support rate limits", level)
 	}
 	if err := r.validate(); err != nil {
 		return RateLimits{}, err

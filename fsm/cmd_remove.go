@@ -112,11 +112,11 @@ func (b *batch) leaveGroups(scope Scope, p *projectDraft, member string, groups 
 	if len(groups) == 0 {
 		return
 	}
-	memberships := p.groups.memberships.Build()
+	memberships := p.Memberships().Build()
 	for _, group := range groups {
 		b.removeMember(scope, p, memberships, member, group)
 	}
-	p.editGroups().memberships = memberships.Index()
+	p.setMemberships(memberships)
 }
 
 // A share is what one command takes of a grant: all of it, unless that is too much.

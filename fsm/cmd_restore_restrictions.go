@@ -129,7 +129,7 @@ func (b *batch) keepStop(scope Scope, principal string) {
 			return
 		}
 	}
-	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.stopped = p.stopped.with(principal, true) })
+	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.setStopped(principal, true) })
 }
 
 // keepDeactivations deactivates the users who were deactivated in an organisation. Their provider will not send that again.
@@ -137,23 +137,8 @@ func (b *batch) keepDeactivations(was, restored *Organisation) {
 	for _, from := range was.providers {
 		o, _ := b.organisationDraft(restored.ID) // which the backup has
 		to := o.providers.named(from.Name)
-		if to == nil || from.deactivated.tree == nil {
-			continue
+		if next := withDeactivationsOf(to, from); next != to {
+			o.replaceProvider(to, next)
 		}
-		next := *to
-		for principal := range from.deactivated.from("") {
-			for _, old := range next.matchUser(must(from.PushedAs(principal))) {
-				user := *old
-				if user.Deactivated = true; old.Becoming != nil {
-					user.Becoming = new(*old.Becoming)
-					user.Becoming.Deactivated = true
-				}
-				if !old.Deactivated {
-					user.Version++
-				}
-				next.replace(old, &user)
-			}
-		}
-		o.replaceProvider(to, &next)
 	}
 }

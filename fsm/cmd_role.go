@@ -6,7 +6,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// newNumber returns the next number for a new permission or role with this id.
+// newNumber returns the next number for a new permission or role with this ID.
 func newNumber[T catalogueRecord](d *projectDraft, c catalogue[T], id ID, isRole bool) (number, *Error) {
 	if taken, ok := c.byID(id); ok {
 		_, name, _ := taken.identity()
@@ -23,6 +23,29 @@ func newNumber[T catalogueRecord](d *projectDraft, c catalogue[T], id ID, isRole
 	return n, nil
 }
 
+// numberPermission gives a new permission its number.
+func (d *projectDraft) numberPermission(permission *Permission) (err *Error) {
+	permission.number, err = newNumber(d, d.permissions, permission.ID, false)
+	return err
+}
+
+// numberRole gives a new role its number.
+func (d *projectDraft) numberRole(role *Role) (err *Error) {
+	role.number, err = newNumber(d, d.roles, role.ID, true)
+	return err
+}
+
+// removePermission removes a permission. Its number stays in roles and grants.
+func (d *projectDraft) removePermission(permission *Permission) {
+	d.permissions.remove(permission)
+	d.sensitive = packed.Without(d.sensitive, []number{permission.number})
+}
+
+// emptyVersion returns a role with the identity of another one and a new description, but without permissions, included roles or conditions.
+func emptyVersion(old *Role, description string) *Role {
+	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
+}
+
 func (c *PutPermission) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
 	if err != nil {
@@ -32,15 +55,16 @@ func (c *PutPermission) apply(b *batch) Result {
 		return failed(err)
 	}
 	permission := &Permission{ID: c.ID, Name: c.Name, Description: c.Description}
-	old, exists := p.permissions.names.get(c.Name)
+	old, exists := p.permissions.named(c.Name)
 	if exists {
-		permission.ID, permission.Sensitive, permission.number = old.ID, old.Sensitive, old.number
+		*permission = *old
+		permission.Description = c.Description
 	}
 	if err := firstOf(b.markSensitive(p, permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.permissions.growth(permission)})); err != nil {
 		return failed(err)
 	}
 	if !exists {
-		if permission.number, err = newNumber(p, p.permissions, c.ID, false); err != nil {
+		if err := p.numberPermission(permission); err != nil {
 			return failed(err)
 		}
 	}
@@ -72,7 +96,7 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	if err := firstOf(ValidatePermissionName(permission.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if other, ok := p.permissions.names.get(permission.Name); ok && other.ID != c.ID {
+	if other, ok := p.permissions.named(permission.Name); ok && other.ID != c.ID {
 		return failed(permissionExists.with(permission.Name))
 	}
 	if err := firstOf(b.markSensitive(p, &permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.permissions.growth(&permission)})); err != nil {
@@ -92,9 +116,8 @@ func (c *DeletePermission) apply(b *batch) Result {
 		return failed(err)
 	}
 	if permission, ok := p.permissions.byID(c.ID); ok {
-		p.permissions.remove(permission)
-		p.sensitive = packed.Without(p.sensitive, []number{permission.number})
-		b.deleted(p, permission.ID, permission.number, nil)
+		p.removePermission(permission)
+		b.state.horizon().keepDeletion(p, &deletion{Revision: b.revision, Number: permission.number, ID: permission.ID})
 		b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: permission.ID, Content: permission.content(), Escalation: permission.Sensitive})
 	} else {
 		b.noOp(p.ID, Record{Type: TypePermission, ID: c.ID})
@@ -125,7 +148,7 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 		if err := b.require("role.update", p.roleURI(o.ID, old)); err != nil {
 			return failed(err)
 		}
-		role.ID, role.number = old.ID, old.number
+		role = emptyVersion(old, c.Description)
 	}
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
@@ -136,7 +159,7 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 		}
 	}
 	if !exists {
-		if role.number, err = newNumber(p, p.roles, c.ID, true); err != nil {
+		if err := p.numberRole(role); err != nil {
 			return failed(err)
 		}
 	}
@@ -162,7 +185,7 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if !ok {
 		return failed(roleNotFound.with(c.ID))
 	}
-	role := &Role{ID: old.ID, Name: old.Name, Description: c.Description, number: old.number}
+	role := emptyVersion(old, c.Description)
 	if c.Name != "" && c.Name != old.Name {
 		if err := b.mayRenameRole(o, p, old, c.Name); err != nil {
 			return failed(err)
@@ -202,7 +225,7 @@ func (c *DeleteRole) apply(b *batch) Result {
 }
 
 func (b *batch) deleteRole(scope Scope, p *projectDraft, role *Role) *Error {
-	if err := b.requireIncludersFit(p, &Role{ID: role.ID, Name: role.Name, number: role.number}); err != nil {
+	if err := p.requireIncludersFit(emptyVersion(role, ""), b.state.Level); err != nil {
 		return err
 	}
 	p.removeRole(role)
@@ -210,7 +233,7 @@ func (b *batch) deleteRole(scope Scope, p *projectDraft, role *Role) *Error {
 	if b.state.Level >= levelOfTransactions { // for whoever undoes it
 		kept = &deletedRole{role.own, role.includes, role.conditionTexts(), p.ScopeOf(role.Name)}
 	}
-	b.deleted(p, role.ID, role.number, kept)
+	b.state.horizon().keepDeletion(p, &deletion{Revision: b.revision, Number: role.number, ID: role.ID, Role: kept})
 	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content(), Removed: p.permissions.existing(role.own)})
 	return nil
 }
@@ -227,4 +250,13 @@ func numbersOf[T catalogueRecord](c catalogue[T], notFound *problem, ids []ID) (
 		numbers = append(numbers, n)
 	}
 	return numbers, nil
+}
+
+// compose validates a role, sets its permissions and included roles, and checks the quotas. The old role may be nil.
+func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, permissions []ID, includes *IncludedRoles) *Error {
+	redact := func(err *Error) *Error { return b.hideRole(o, d, err, "role_name", role.Name) }
+	if err := d.compose(role, old, permissions, includes, b.state.Level, redact); err != nil {
+		return err
+	}
+	return b.checkQuotas(o, Usage{Bytes: d.roleGrowth(role)})
 }

@@ -71,8 +71,8 @@ func (c *SetConditions) apply(b *batch) Result {
 	if !ok {
 		return failed(roleNotFound.with(c.Role))
 	}
-	role := *old
-	if role.conditions, err = parseConditions(c.Conditions, b.state.Level); err != nil {
+	role, err := withConditions(old, c.Conditions, b.state.Level)
+	if err != nil {
 		return failed(err)
 	}
 	if len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
@@ -80,10 +80,10 @@ func (c *SetConditions) apply(b *batch) Result {
 			return failed(b.hideRole(o, p, conditionIncluded.with(role.Name, including.Name), "including_role", role.Name))
 		}
 	}
-	if err := firstOf(p.requireNesting(old), b.maySetConditions(o, p, old, &role), b.checkQuotas(o, Usage{Bytes: p.roles.growth(&role)})); err != nil {
+	if err := firstOf(p.requireNesting(old), b.maySetConditions(o, p, old, role), b.checkQuotas(o, Usage{Bytes: p.roles.growth(role)})); err != nil {
 		return failed(err)
 	}
-	return b.putRole(c.Scope, p, old, &role)
+	return b.putRole(c.Scope, p, old, role)
 }
 
 // parseConditions reads the conditions of one role.
@@ -123,4 +123,11 @@ func (s *Subject) Meets(conditions []string) bool {
 func dropsCondition(before, now string) bool {
 	kept := strings.Split(now, "\n")
 	return slices.ContainsFunc(strings.Split(before, "\n"), func(old string) bool { return old != "" && !slices.Contains(kept, old) })
+}
+
+// withConditions returns a copy of a role with other conditions.
+func withConditions(old *Role, texts []string, level uint32) (role *Role, err *Error) {
+	role = new(*old)
+	role.conditions, err = parseConditions(texts, level)
+	return role, err
 }

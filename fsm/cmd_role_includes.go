@@ -70,104 +70,6 @@ func (r *Role) swept(isGone func(number) bool) *Role {
 	return &next
 }
 
-// compose validates a role, and sets its permissions and included roles. The old role may be nil.
-//
-// A client that knows nothing of included roles sends all permissions that it was shown. So those that come from an
-// included role do not become the role's own. If they come on conditions, a client that names the included roles can make them so.
-func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, permissions []ID, includes *IncludedRoles) *Error {
-	if err := role.validate(b.state.Level); err != nil {
-		return err
-	}
-	if len(permissions) > MaxRolePermissions {
-		return roleTooLarge.with(role.Name, len(permissions), MaxRolePermissions)
-	}
-	numbers, err := numbersOf(d.permissions, permissionNotFound, permissions)
-	if err != nil {
-		return err
-	}
-	if old == nil {
-		old = &Role{}
-	}
-	role.conditions = old.conditions // which SetConditions changes
-	if role.includes = old.includes; includes != nil {
-		if role.includes, err = b.included(d, old, includes.Roles); err != nil {
-			return err
-		}
-	}
-	if err := d.requireNesting(role); err != nil {
-		return err
-	}
-	inherited, _ := d.flatten(&Role{includes: role.includes})
-	ignored := inherited
-	if includes != nil && d.HasConditions() {
-		ignored = d.flattenUnconditional(&Role{includes: role.includes})
-	}
-	slices.Sort(numbers)
-	role.own = union(slices.DeleteFunc(slices.Compact(numbers), func(n number) bool {
-		_, isInherited := slices.BinarySearch(ignored, n)
-		return isInherited && !old.rule().Has(n)
-	}), d.deletedButKept(old.own))
-	if err := b.requireIncludersFit(d, role); err != nil {
-		return b.hideRole(o, d, err, "role_name", role.Name)
-	}
-	// From levelOfScopes on, a role can outgrow the limit through a role that it includes. It can still be edited then, but not grow.
-	if n := d.countExisting(union(role.own, inherited)); n > MaxRolePermissions {
-		if had, _ := d.flatten(old); b.state.Level < levelOfScopes || n > d.countExisting(had) {
-			return roleTooLarge.with(role.Name, n, MaxRolePermissions)
-		}
-	}
-	return b.checkQuotas(o, Usage{Bytes: d.roleGrowth(role)})
-}
-
-// included returns the numbers of the roles that a role is to include. The old role has no number if it is new.
-func (b *batch) included(d *projectDraft, old *Role, ids []ID) ([]number, *Error) {
-	if err := b.requireLevel(levelOfGroups); err != nil {
-		return nil, err
-	}
-	numbers, err := numbersOf(d.roles, roleNotFound, ids)
-	if err != nil {
-		return nil, err
-	}
-	slices.Sort(numbers)
-	numbers = slices.Compact(numbers)
-	for _, n := range numbers {
-		if role := must(d.roles.byNumber(n)); len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
-			return nil, conditionNotIncluded.with(role.Name)
-		}
-	}
-	switch {
-	case len(numbers) > MaxIncludedRoles:
-		return nil, tooManyIncluded.with(len(numbers), MaxIncludedRoles)
-	case len(numbers) > 0 && len(old.includes) == 0 && !b.mayComposeMore(d):
-		return nil, tooManyComposed.with(d.Name, MaxComposedRoles)
-	case old.number != 0 && d.includes(numbers, old.number):
-		return nil, roleInItself.with(old.Name)
-	}
-	return union(numbers, d.deletedButKept(old.includes)), nil
-}
-
-// mayComposeMore reports whether one more role of the project can include others.
-func (b *batch) mayComposeMore(d *projectDraft) bool {
-	return b.state.Level >= levelOfScopes || d.composed.len() < MaxComposedRoles
-}
-
-// requireIncludersFit fails if the new version of a role would make one that includes it too large. From levelOfScopes on, it does not
-// look at them: there can be any number, and none may block the change.
-func (b *batch) requireIncludersFit(d *projectDraft, role *Role) *Error {
-	if b.state.Level >= levelOfScopes || d.including(role.number) == nil {
-		return nil
-	}
-	next := d.Project
-	next.roles, next.roleIndexes = next.roles.copy(), next.roleIndexes.copy()
-	next.storeRole(new(*role))
-	for _, includer := range next.allIncluders(role.number) {
-		if err := next.requireFits(includer); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // requireFits fails if a role has too many permissions, counting included roles.
 func (p *Project) requireFits(r *Role) *Error {
 	all, _ := p.flatten(r)
@@ -217,4 +119,102 @@ func withNumber(all []number, n number, isIn bool) []number {
 		return slices.Delete(slices.Clone(all), place, place+1)
 	}
 	return all
+}
+
+// compose validates a role, and sets its permissions and included roles. The old role may be nil. redact gets the errors that name another role.
+//
+// A client that knows nothing of included roles sends all permissions that it was shown. So those that come from an
+// included role do not become the role's own. If they come on conditions, a client that names the included roles can make them so.
+func (d *projectDraft) compose(role, old *Role, permissions []ID, includes *IncludedRoles, level uint32, redact func(*Error) *Error) *Error {
+	if err := role.validate(level); err != nil {
+		return err
+	}
+	if len(permissions) > MaxRolePermissions {
+		return roleTooLarge.with(role.Name, len(permissions), MaxRolePermissions)
+	}
+	numbers, err := numbersOf(d.permissions, permissionNotFound, permissions)
+	if err != nil {
+		return err
+	}
+	if old == nil {
+		old = &Role{}
+	}
+	role.conditions = old.conditions // which SetConditions changes
+	if role.includes = old.includes; includes != nil {
+		if role.includes, err = d.included(old, includes.Roles, level); err != nil {
+			return err
+		}
+	}
+	if err := d.requireNesting(role); err != nil {
+		return err
+	}
+	inherited, _ := d.flatten(&Role{includes: role.includes})
+	ignored := inherited
+	if includes != nil && d.HasConditions() {
+		ignored = d.flattenUnconditional(&Role{includes: role.includes})
+	}
+	slices.Sort(numbers)
+	role.own = union(slices.DeleteFunc(slices.Compact(numbers), func(n number) bool {
+		_, isInherited := slices.BinarySearch(ignored, n)
+		return isInherited && !old.rule().Has(n)
+	}), d.deletedButKept(old.own))
+	if err := d.requireIncludersFit(role, level); err != nil {
+		return redact(err)
+	}
+	// From levelOfScopes on, a role can outgrow the limit through a role that it includes. It can still be edited then, but not grow.
+	if n := d.countExisting(union(role.own, inherited)); n > MaxRolePermissions {
+		if had, _ := d.flatten(old); level < levelOfScopes || n > d.countExisting(had) {
+			return roleTooLarge.with(role.Name, n, MaxRolePermissions)
+		}
+	}
+	return nil
+}
+
+// included returns the numbers of the roles that a role is to include. The old role has no number if it is new.
+func (d *projectDraft) included(old *Role, ids []ID, level uint32) ([]number, *Error) {
+	if err := requireLevel(level, levelOfGroups); err != nil {
+		return nil, err
+	}
+	numbers, err := numbersOf(d.roles, roleNotFound, ids)
+	if err != nil {
+		return nil, err
+	}
+	slices.Sort(numbers)
+	numbers = slices.Compact(numbers)
+	for _, n := range numbers {
+		if role := must(d.roles.byNumber(n)); len(role.conditions) > 0 && level < levelOfComparisons {
+			return nil, conditionNotIncluded.with(role.Name)
+		}
+	}
+	switch {
+	case len(numbers) > MaxIncludedRoles:
+		return nil, tooManyIncluded.with(len(numbers), MaxIncludedRoles)
+	case len(numbers) > 0 && len(old.includes) == 0 && !d.mayComposeMore(level):
+		return nil, tooManyComposed.with(d.Name, MaxComposedRoles)
+	case old.number != 0 && d.includes(numbers, old.number):
+		return nil, roleInItself.with(old.Name)
+	}
+	return union(numbers, d.deletedButKept(old.includes)), nil
+}
+
+// mayComposeMore reports whether one more role of the project can include others.
+func (d *projectDraft) mayComposeMore(level uint32) bool {
+	return level >= levelOfScopes || d.composed.len() < MaxComposedRoles
+}
+
+// requireIncludersFit fails if the new version of a role would make one that includes it too large. From levelOfScopes on, it does not
+// look at them: there can be any number, and none may block the change.
+func (d *projectDraft) requireIncludersFit(role *Role, level uint32) *Error {
+	if level >= levelOfScopes || d.including(role.number) == nil {
+		return nil
+	}
+	next := d.own
+	next.roles, next.roleIndexes = next.roles.copy(), next.roleIndexes.copy()
+	next.storeRole(new(*role))
+	for _, includer := range next.allIncluders(role.number) {
+		if err := next.requireFits(includer); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -15,8 +15,8 @@ func (b *batch) markSensitive(d *projectDraft, p *Permission, sensitive *bool) *
 	if err := b.requireLevel(levelOfHistory); err != nil {
 		return err
 	}
-	if *sensitive && !p.Sensitive && len(d.sensitive) >= MaxSensitivePermissions {
-		return tooManySensitive.with(d.Name, len(d.sensitive))
+	if *sensitive && !p.Sensitive && d.SensitiveCount() >= MaxSensitivePermissions {
+		return tooManySensitive.with(d.Name, d.SensitiveCount())
 	}
 	p.Sensitive = *sensitive
 	return nil
@@ -57,27 +57,25 @@ func (p *Project) givesSensitive(n number) (is bool, visited int) {
 	return found || !isComplete, visited // one that was not looked at may have it
 }
 
-// escalations remember, for one command, which roles that include others give a sensitive permission. The name caches identify the version
-// of the catalogues, since each change replaces them.
+// escalations remember, for one command, which roles that include others give a sensitive permission.
 type escalations struct {
-	roles       *nameCache[*Role]
-	permissions *nameCache[*Permission]
-	byRole      map[number]bool
-	visited     int // roles, in all projects
+	catalogues catalogueVersion
+	byRole     map[number]bool
+	visited    int // roles, in all projects
 }
 
 // escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again. From
 // levelOfScopes on, once a command has visited maxVisitedRoles, every further role that includes others counts as an escalation.
 func (b *batch) escalates(d *projectDraft, numbers []number) bool {
-	if len(d.sensitive) == 0 || d.composed.len() == 0 {
+	if d.SensitiveCount() == 0 || d.ComposedRoles().len() == 0 {
 		return d.escalates(numbers)
 	}
 	known := &b.escalations
-	if known.roles != d.roles.nameCache || known.permissions != d.permissions.nameCache {
-		*known = escalations{d.roles.nameCache, d.permissions.nameCache, map[number]bool{}, known.visited}
+	if known.catalogues != d.catalogueVersion() {
+		*known = escalations{d.catalogueVersion(), map[number]bool{}, known.visited}
 	}
 	return slices.ContainsFunc(numbers, func(n number) bool {
-		if !d.composed.has(n) {
+		if !d.ComposedRoles().has(n) {
 			return d.escalates([]number{n})
 		}
 		is, isKnown := known.byRole[n]

@@ -247,19 +247,19 @@ func (b *batch) deleteScoped(scope Scope, p *projectDraft, uri string, left int)
 
 // emptyGroup removes the members of a group, and the group from others, in at most so many changes. It returns how many are left.
 func (b *batch) emptyGroup(scope Scope, p *projectDraft, group string, left int) int {
-	members, left := take(p.groups.memberships.On(group, ""), left)
-	outer, left := take(keysOf(p.groups.memberships.Held(group, "")), left)
+	members, left := take(p.Memberships().On(group, ""), left)
+	outer, left := take(keysOf(p.Memberships().Held(group, "")), left)
 	if len(members)+len(outer) == 0 {
 		return left
 	}
-	memberships := p.groups.memberships.Build()
+	memberships := p.Memberships().Build()
 	for _, member := range members {
 		b.removeMember(scope, p, memberships, member, group)
 	}
 	for _, other := range outer {
 		b.removeMember(scope, p, memberships, group, other)
 	}
-	p.editGroups().memberships = memberships.Index()
+	p.setMemberships(memberships)
 	return left
 }
 

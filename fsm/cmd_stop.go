@@ -63,10 +63,10 @@ func (c *Stop) apply(b *batch) Result {
 	if c.Started {
 		action = Started
 	}
-	b.countingOwner(o, p, c.Principal, ManagementURI(o.ID), func() { p.stopped = p.stopped.with(c.Principal, !c.Started) })
+	b.countingOwner(o, p, c.Principal, ManagementURI(o.ID), func() { p.setStopped(c.Principal, !c.Started) })
 	b.changed(Change{
 		Action: action, Type: TypePrincipal, Scope: Scope{o.ID, p.ID}, Grant: Grant{Principal: c.Principal},
-		Escalation: c.Started && (p.IsBuiltIn() || len(p.sensitive) > 0),
+		Escalation: c.Started && (p.IsBuiltIn() || p.SensitiveCount() > 0),
 	})
 	return Result{}
 }
@@ -74,7 +74,7 @@ func (c *Stop) apply(b *batch) Result {
 // mayStopMore fails if nobody else can be stopped. Up to MaxStopped, quotas do not matter: who is to be stopped may have used them up.
 func (b *batch) mayStopMore(o *organisationDraft, d *projectDraft, principal string) *Error {
 	switch {
-	case d.stopped.len() < MaxStopped:
+	case d.StopCount() < MaxStopped:
 		return nil
 	case b.state.Level < levelOfScopes:
 		return tooManyStopped.with(d.Name, MaxStopped)
@@ -99,7 +99,7 @@ func (b *batch) requireOtherKey(o *organisationDraft, key *Key) *Error {
 	switch {
 	case b.state.IsOperator(key.ID) && key.Until == 0 && b.lastingOperators() == 1:
 		return lastOperator.with()
-	case b.ownsOrganisation(o, key) && o.owners == 1 && b.ownsForGood(o, KeyPrincipal(key.ID)):
+	case b.ownsOrganisation(o, key) && o.ownerCount() == 1 && b.ownsForGood(o, KeyPrincipal(key.ID)):
 		return lastOwner.with(BuiltInProject)
 	}
 	return nil
@@ -170,7 +170,7 @@ func (b *batch) isStoppedKey(k *Key) bool {
 	if draft, changed := b.drafts[k.Organisation]; changed {
 		o = &draft.Organisation // whose projects get its providers only when the batch ends
 		if d, changed := draft.projectDrafts[k.ProjectID]; changed {
-			p = &d.Project
+			p = d.Project
 		}
 	}
 	return ok && (p.hasStopOfKey(k) || k.Actor != "" && o.providers.hasDeactivated(k.Actor))

@@ -43,25 +43,7 @@ func (c *Sweep) apply(b *batch) Result {
 		b.sweepDeletedProjects(o, budget)
 		return Result{}
 	}
-	b.releaseOtherEpoch(p)
-	if c.All || b.state.isReleaseDue(&p.Project) {
-		if b.release(p, maxDeletions, c.All) == maxDeletions && b.state.Level >= levelOfScopes {
-			return Result{} // one sweep is to serve the rest too
-		}
-	}
-	b.sweepScopes(p, budget, c.All)
-	if p.hasDeletedGroups() {
-		p.sweepGroups(budget)
-	}
-	if !p.sweep.Active {
-		return Result{}
-	}
-	if !p.sweep.Roles {
-		budget = p.sweepRoles(budget)
-	}
-	if p.sweep.Roles && budget > 0 {
-		p.sweepGrants(budget)
-	}
+	b.state.horizon().sweep(p, budget, c.All)
 	return Result{}
 }
 
@@ -115,20 +97,21 @@ func (s *State) IsSweeping(scope Scope) bool {
 		return false
 	}
 	p := s.projectIn(scope)
-	return p.sweep.isRunning() || p.hasDeletedGroups() || p.IsBuiltIn() || s.hasDeletionsToRelease(p)
+	return p.IsBuiltIn() || s.horizon().isSweepDue(p)
 }
 
 func (s Scope) mapKey() string { return s.Organisation.mapKey() + s.Project.mapKey() }
 
 // sweepDeletedProjects removes the rest of the admin permissions on deleted projects.
 func (b *batch) sweepDeletedProjects(o *organisationDraft, budget int) {
-	d := b.projectDraft(o, must(o.Project(BuiltInProject)))
-	for len(o.deletedProjects) > 0 && budget > 0 {
-		removed, done := d.removeWithin(o.deletedProjects[0], budget)
+	d := o.editBuiltIn()
+	for len(o.deletedProjectURIs()) > 0 && budget > 0 {
+		uris := o.deletedProjectURIs()
+		removed, done := d.removeWithin(uris[0], budget)
 		budget -= removed
-		b.swept(o, Grant{URI: o.deletedProjects[0]}, removed)
+		b.swept(o, Grant{URI: uris[0]}, removed)
 		if done {
-			o.deletedProjects = append([]string(nil), o.deletedProjects[1:]...)
+			o.setDeletedProjectURIs(append([]string(nil), uris[1:]...))
 		}
 	}
 }

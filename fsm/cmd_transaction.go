@@ -74,7 +74,7 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 				// Somebody else has created a record first, and later parts have the id that it was to get.
 				return result, namesChanged.with()
 			}
-			r.Err.part = i + 1
+			setPart(r.Err, i+1)
 			return result, r.Err
 		}
 		existed = existed || r.existedBefore(part.Body)

@@ -240,7 +240,7 @@ func TestNothingOfLevel10BeforeIt(t *testing.T) {
 	// One revision has one deletion there.
 	for level, wrong := range map[uint32]bool{9: true, 10: false} {
 		twice := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: 2, ID: ID{2}}, {Revision: 5, Number: 4, ID: ID{3}}}}
-		if err := (&snapshotLoader{state: State{Level: level}}).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
+		if err := newLoader(level, false).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
 			t.Errorf("level %d: two deletions of one revision: %v", level, err)
 		}
 	}

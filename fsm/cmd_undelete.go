@@ -22,11 +22,10 @@ type UndeleteRole struct {
 
 // Deletion returns the revision at which a permission or role was deleted, if the project keeps what it was in.
 func (s *State) Deletion(p *Project, id ID) (revision uint64, kept bool) {
-	all := p.deletions.withID(id)
-	if len(all) == 0 || p.deletions.epoch != s.Epoch {
-		return 0, false
+	if d := viewOf(p).deletionOf(id, s.Epoch); d != nil {
+		return d.Revision, true
 	}
-	return all[0].Revision, true
+	return 0, false
 }
 
 // Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
@@ -36,42 +35,23 @@ func (p *Project) Keeps(id ID, epoch Epoch, revision uint64) bool {
 	})
 }
 
-// undelete takes the deletion of a permission or role back, and returns it.
-func (b *batch) undelete(p *projectDraft, id ID, isRole bool) (*deletion, *Error) {
-	if err := b.requireLevel(levelOfTransactions); err != nil {
-		return nil, err
-	}
-	if _, kept := b.state.Deletion(&p.Project, id); !kept {
-		return nil, deletionNotKept.with(id)
-	}
-	d := p.deletions.withID(id)[0]
-	_, isPermissionNow := p.permissions.byID(id) // the id was given out again, to a request that came again very late
-	_, isRoleNow := p.roles.byID(id)
-	if isPermissionNow || isRoleNow || d.Number.IsRole() != isRole || isRole && d.Role == nil { // or a role was deleted at a lower level
-		return nil, deletionNotKept.with(id)
-	}
-	p.forgetDeletion(d)
-	return d, nil
-}
-
 func (c *UndeletePermission) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
 	if err := firstOf(err, ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if _, exists := p.permissions.names.get(c.Name); exists {
+	if _, exists := p.permissions.named(c.Name); exists {
 		return failed(permissionExists.with(c.Name))
 	}
 	permission := &Permission{ID: c.ID, Name: c.Name, Description: c.Description}
 	if err := firstOf(b.markSensitive(p, permission, &c.Sensitive), b.checkQuotas(o, Usage{Bytes: permission.bytes()})); err != nil {
 		return failed(err)
 	}
-	deleted, err := b.undelete(p, c.ID, false)
+	deleted, err := p.restorable(c.ID, false, b.state.Epoch, b.state.Level)
 	if err != nil {
 		return failed(err)
 	}
-	permission.number = deleted.Number
-	p.putPermission(permission)
+	p.undeletePermission(permission, deleted)
 	b.permissionChanged(c.Scope, nil, permission)
 	b.givesAgain(permission.Sensitive)
 	return Result{Permission: permission}
@@ -92,14 +72,11 @@ func (c *UndeleteRole) apply(b *batch) Result {
 	if err := b.mayRestoreRole(o, p, c.ID, c.Name); err != nil {
 		return failed(err)
 	}
-	kept := p.deletions
-	p.ownsDeletions = false // so that kept stays as it is
-	deleted, err := b.undelete(p, c.ID, true)
+	deleted, err := p.restorable(c.ID, true, b.state.Epoch, b.state.Level)
 	if err != nil {
 		return failed(err)
 	}
-	if err := b.recreate(o, p, role, deleted); err != nil {
-		p.deletions, p.ownsDeletions = kept, false
+	if err := p.undeleteRole(role, deleted, b.state.Level, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
 		return failed(err)
 	}
 	result := b.putRole(c.Scope, p, nil, role)
@@ -111,39 +88,9 @@ func (c *UndeleteRole) apply(b *batch) Result {
 // anything, but this may have been granted before it was deleted.
 func (b *batch) givesAgain(sensitive bool) {
 	c := &b.changes[len(b.changes)-1]
-	c.Escalation, c.undeleted = sensitive, b.state.HasExactHistory()
-}
-
-// recreate gives a role what it had when it was deleted.
-func (b *batch) recreate(o *organisationDraft, p *projectDraft, role *Role, deleted *deletion) (err *Error) {
-	if p.ScopeOf(role.Name) != deleted.scope() { // as for a name that was plain text before the project used scopes
-		return scopeOfDeleted.with(role.Name)
+	if c.Escalation = sensitive; b.state.HasExactHistory() {
+		markUndeleted(c)
 	}
-	isGone := p.isDeletedForGood()
-	role.number = deleted.Number
-	if role.conditions, err = parseConditions(deleted.Role.Conditions, b.state.Level); err != nil {
-		return err
-	}
-	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
-	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
-	for _, n := range role.includes { // one of them may have got conditions since
-		if included, ok := p.roles.byNumber(n); ok && len(included.conditions) > 0 && b.state.Level < levelOfComparisons {
-			return conditionNotIncluded.with(included.Name)
-		}
-	}
-	if including := p.including(role.number); including != nil && len(role.conditions) > 0 && b.state.Level < levelOfComparisons {
-		return conditionIncluded.with(role.Name, including.Name)
-	}
-	switch {
-	case len(role.includes) > 0 && !b.mayComposeMore(p):
-		return tooManyComposed.with(p.Name, MaxComposedRoles)
-	case p.includes(role.includes, role.number): // by way of a role that was changed since
-		return roleInItself.with(role.Name)
-	}
-	if err = firstOf(p.requireNesting(role), b.requireIncludersFit(p, role)); err == nil && b.state.Level < levelOfScopes {
-		err = p.requireFits(role)
-	}
-	return firstOf(err, b.checkQuotas(o, Usage{Bytes: p.roleGrowth(role)}))
 }
 
 // ChangeDeletedGrant is PutGrant or Revoke for a deleted permission or role that the project keeps. Only undo sends it.
@@ -165,13 +112,13 @@ func (c *ChangeDeletedGrant) apply(b *batch) Result {
 	if c.Revoked {
 		right = "principal.assignment.delete"
 	}
-	if err := firstOf(validateGrantee(&p.Project, c.Principal, b.state.Level), err, b.requireOn(right, o, p, pattern)); err != nil {
+	if err := firstOf(validateGrantee(p.Project, c.Principal, b.state.Level), err, b.requireOn(right, o, p, pattern)); err != nil {
 		return failed(err)
 	}
-	if _, kept := b.state.Deletion(&p.Project, c.ID); !kept {
+	d := p.deletionOf(c.ID, b.state.Epoch)
+	if d == nil {
 		return failed(deletionNotKept.with(c.ID))
 	}
-	d := p.deletions.withID(c.ID)[0]
 	numbers := []number{d.Number}
 	if c.Revoked {
 		b.revoke(o, p, c.Principal, pattern, numbers)
@@ -195,4 +142,81 @@ func (b *batch) mayGrantDeleted(o *organisationDraft, p *projectDraft, d *deleti
 		return grantOutsideScope.with(d.ID, scope, excerpt(pattern))
 	}
 	return b.requireOn("role.get", o, p, d.scope())
+}
+
+// restorable returns the deletion of a permission or role, or an error if it cannot be undone in this epoch.
+func (d *projectDraft) restorable(id ID, isRole bool, epoch Epoch, level uint32) (*deletion, *Error) {
+	if err := requireLevel(level, levelOfTransactions); err != nil {
+		return nil, err
+	}
+	deleted := d.deletionOf(id, epoch)
+	_, isPermissionNow := d.permissions.byID(id) // a very late retry has reused the ID
+	_, isRoleNow := d.roles.byID(id)
+	if deleted == nil || isPermissionNow || isRoleNow || deleted.Number.IsRole() != isRole || isRole && deleted.Role == nil { // or a role was deleted at a lower level
+		return nil, deletionNotKept.with(id)
+	}
+	return deleted, nil
+}
+
+// deletionOf returns the kept deletion of a permission or role, or nil if there is none in this epoch.
+func (p view) deletionOf(id ID, epoch Epoch) *deletion {
+	if all := p.deletions.withID(id); len(all) > 0 && p.deletions.epoch == epoch {
+		return all[0]
+	}
+	return nil
+}
+
+// undeletePermission stores a permission under the number that it had.
+func (d *projectDraft) undeletePermission(permission *Permission, deleted *deletion) {
+	d.forgetDeletion(deleted)
+	permission.number = deleted.Number
+	d.putPermission(permission)
+}
+
+// undeleteRole completes a role with what it had, and drops its deletion. The caller stores it. Nothing changes if the role has become
+// invalid, or if admit rejects the growth.
+func (d *projectDraft) undeleteRole(role *Role, deleted *deletion, level uint32, admit func(growth Usage) *Error) *Error {
+	kept := d.deletions
+	d.ownsDeletions = false // so that kept stays as it is
+	d.forgetDeletion(deleted)
+	err := d.recreate(role, deleted, level)
+	if err == nil {
+		err = admit(Usage{Bytes: d.roleGrowth(role)})
+	}
+	if err != nil {
+		d.deletions, d.ownsDeletions = kept, false
+	}
+	return err
+}
+
+// recreate gives a role what it had when it was deleted.
+func (d *projectDraft) recreate(role *Role, deleted *deletion, level uint32) (err *Error) {
+	if d.ScopeOf(role.Name) != deleted.scope() { // as for a name that was plain text before the project used scopes
+		return scopeOfDeleted.with(role.Name)
+	}
+	isGone := d.isDeletedForGood()
+	role.number = deleted.Number
+	if role.conditions, err = parseConditions(deleted.Role.Conditions, level); err != nil {
+		return err
+	}
+	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
+	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
+	for _, n := range role.includes { // one of them may have got conditions since
+		if included, ok := d.roles.byNumber(n); ok && len(included.conditions) > 0 && level < levelOfComparisons {
+			return conditionNotIncluded.with(included.Name)
+		}
+	}
+	if including := d.including(role.number); including != nil && len(role.conditions) > 0 && level < levelOfComparisons {
+		return conditionIncluded.with(role.Name, including.Name)
+	}
+	switch {
+	case len(role.includes) > 0 && !d.mayComposeMore(level):
+		return tooManyComposed.with(d.Name, MaxComposedRoles)
+	case d.includes(role.includes, role.number): // by way of a role that was changed since
+		return roleInItself.with(role.Name)
+	}
+	if err = firstOf(d.requireNesting(role), d.requireIncludersFit(role, level)); err == nil && level < levelOfScopes {
+		err = d.requireFits(role)
+	}
+	return err
 }

@@ -120,7 +120,7 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 		{levelOfScopes, 3, &deletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
 	} {
 		d := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
-		if err := (&snapshotLoader{state: State{Level: c.level}}).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
+		if err := newLoader(c.level, false).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
 			t.Errorf("at level %d, number %d with %v: %v", c.level, c.of, *c.role, err)
 		}
 	}

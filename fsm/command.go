@@ -55,7 +55,7 @@ type Scope struct {
 	Project      ID `msgpack:"project"`
 }
 
-func (s Scope) within() Scope { return s }
+func (s Scope) scope() Scope { return s }
 
 // A Body says what a command does. Each kind has its own type.
 type Body interface{ apply(b *batch) Result }
@@ -317,4 +317,20 @@ func readCommand(kind Kind, data []byte) (*Command, error) {
 		return nil, err
 	}
 	return &Command{parts.Envelope, body}, nil
+}
+
+// embeddedScope returns the Scope that a struct embeds.
+func embeddedScope(v any) (Scope, bool) {
+	if s, ok := v.(interface{ scope() Scope }); ok {
+		return s.scope(), true
+	}
+	return Scope{}, false
+}
+
+// scopeOf returns what a command changes, if that is within one organisation.
+func scopeOf(body Body) (Scope, bool) {
+	if c, ok := body.(interface{ within() Scope }); ok {
+		return c.within(), true
+	}
+	return embeddedScope(body)
 }

@@ -205,3 +205,21 @@ func cut(s string, limit int) string {
 	}
 	return strings.ToValidUTF8(s[:limit], "") + "…"
 }
+
+// setPart notes which change of a transaction has failed, counting from 1.
+func setPart(e *Error, part int) { e.part = part }
+
+// digestParts returns what the digest of a state has of a stored error.
+func digestParts(err *Error) [][]byte {
+	parts := [][]byte{{byte(err.Code)}, []byte(err.Message)}
+	if err.problem != nil {
+		parts = append(parts, []byte(err.problem.name))
+		for _, v := range err.values {
+			parts = append(parts, []byte(v))
+		}
+		if err.part > 0 {
+			parts = append(parts, number64(int64(err.part)))
+		}
+	}
+	return parts
+}

@@ -190,7 +190,7 @@ func TestGoldenLogs(t *testing.T) {
 		}
 		if level >= levelOfKeptRestrictions {
 			epoch = goldenID(0xe6)
-			if p := must(must(restored.Organisation(goldenScope.Organisation)).projectWith(goldenScope.Project)); !p.HasStop("corp/id of Anna") ||
+			if p := must(must(restored.Organisation(goldenScope.Organisation)).ProjectByID(goldenScope.Project)); !p.HasStop("corp/id of Anna") ||
 				!p.providers.hasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
 				t.Errorf("at level %d, a restriction was lifted: %v", level, outcomes)
 			}

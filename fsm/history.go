@@ -3,7 +3,6 @@ package fsm
 import (
 	"bytes"
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"iter"
 	"math"
@@ -105,9 +104,7 @@ func (b *batch) record(c *Command, changes []Change) {
 	if u := c.Envelope.Undo; u != nil {
 		if e.Undoes, e.UndoesPartly = u.Revisions, u.Partial; u.Project != nil && isExact {
 			e.UndoesIn = *u.Project
-			for _, hash := range u.Idle {
-				e.noOps = binary.BigEndian.AppendUint64(e.noOps, hash)
-			}
+			addNoOps(e, u.Idle...)
 		}
 	}
 	if b.caller != nil {
@@ -123,7 +120,7 @@ func (b *batch) record(c *Command, changes []Change) {
 		e.Changes, encoded = nil, b.prepared.encoded
 	}
 	b.nameProjects(e.Changes)
-	b.nameProjects(e.hidden)
+	b.nameProjects(b.hidden.changes)
 	b.entry = append(e.appendTo(b.entry[:0], b.state.Level), encoded...)
 	b.state.history = b.state.history.Append(b.revision, e.Time, b.entry)
 	// A few at a time: a node whose clock is wrong cannot end the history at once.
@@ -154,7 +151,7 @@ func (b *batch) projectName(c *Change) string {
 		return c.Name
 	}
 	if o, ok := b.organisation(c.Organisation); ok {
-		name, _ := o.names.get(c.Project.mapKey())
+		name := projectNameOf(o, c.Project)
 		return name
 	}
 	return ""

@@ -77,14 +77,22 @@ func (e *Entry) inferCause() {
 // inferredKind returns the cause that a call implies, given the type of its first change, or 0.
 func inferredKind(call Kind, first RecordType) CauseKind {
 	switch {
-	case call == KindMoveResource:
+	case call == callMoveResource:
 		return ResourceMoved
-	case call == KindRemoveResource:
+	case call == callRemoveResource:
 		return ResourceRemoved
-	case call == KindRemovePrincipal:
+	case call == callRemovePrincipal:
 		return PrincipalRemoved
-	case call == KindPush && !first.IsOfProvider():
+	case call == callPush && !first.IsOfProvider():
 		return PrincipalRenamed
 	}
 	return 0
 }
+
+// These are the kinds of commands whose causes are inferred for old entries. Package fsm has the whole list.
+const (
+	callRemovePrincipal Kind = 34
+	callRemoveResource  Kind = 35
+	callMoveResource    Kind = 36
+	callPush            Kind = 46
+)

@@ -232,3 +232,9 @@ func (b *batch) roleChanged(scope Scope, d *projectDraft, old, role *Role) {
 		b.noOp(d.ID, Record{Type: TypeRole, ID: c.ID})
 	}
 }
+
+// markUndeleted notes that a created permission or role is back in the roles and grants that had it.
+func markUndeleted(c *Change) { c.undeleted = true }
+
+// isUndeleted reports whether a change has that mark.
+func isUndeleted(c *Change) bool { return c.undeleted }

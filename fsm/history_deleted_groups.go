@@ -39,18 +39,39 @@ func (b *batch) keep(d *projectDraft, group string) []byte {
 	if b.state.Level < levelOfOperations {
 		return nil
 	}
+	_, exists := d.Group(group)
+	kept := encodeKept(b.had(d, group), exists, maxKeptBytes-b.kept)
+	b.kept += len(kept)
+	return kept
+}
+
+// encodeKept encodes what a deleted group had, or returns nil if that takes more than room bytes. exists is false if there were only
+// grants to its name.
+func encodeKept(had iter.Seq[*Change], exists bool, room int) []byte {
 	var w fieldWriter
-	for c := range b.had(d, group) {
-		w.nested(entryChange, func() { c.write(&w, true) })
-		if b.kept+len(w) > maxKeptBytes {
+	for c := range had {
+		if w.nested(entryChange, func() { c.write(&w, true) }); len(w) > room {
 			return nil
 		}
 	}
-	_, exists := d.Group(group)
 	w.end(exists)
-	b.kept += len(w)
 	return w
 }
+
+// groupDeletion returns the change that deletes a group. kept comes from encodeKept.
+func groupDeletion(scope Scope, group Content, kept []byte) Change {
+	return Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group, kept: kept}
+}
+
+// emptyGroupDeletion is groupDeletion for a group that had nothing.
+func emptyGroupDeletion(scope Scope, group Content) Change {
+	var kept fieldWriter
+	kept.end(true)
+	return groupDeletion(scope, group, kept)
+}
+
+// keptBytes returns the size of what a deleted group had.
+func keptBytes(c *Change) int { return len(c.kept) }
 
 // keptEnd is the number of a field that stands behind all that a group had. It is 1 if there was a group, and 2 if there were only
 // grants to its name.

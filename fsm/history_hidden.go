@@ -79,7 +79,7 @@ func (h *hidden) addTo(e *Entry) {
 		e.hiddenPlaces = binary.AppendUvarint(binary.AppendUvarint(e.hiddenPlaces, uint64(place[0])), uint64(place[1]))
 	}
 	for _, n := range h.noOps {
-		e.noOps = binary.BigEndian.AppendUint64(e.noOps, n.Hash(n.Project))
+		addNoOps(e, n.Hash(n.Project))
 	}
 }
 
@@ -136,4 +136,11 @@ func (t *Trial) NoOps() (records []NoOp, causes []Cause) {
 		return b.hidden.noOps, b.causes
 	}
 	return nil, nil
+}
+
+// addNoOps adds the hashes of records to those that an entry has left unchanged.
+func addNoOps(e *Entry, hashes ...uint64) {
+	for _, hash := range hashes {
+		e.noOps = binary.BigEndian.AppendUint64(e.noOps, hash)
+	}
 }

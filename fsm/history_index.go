@@ -151,7 +151,7 @@ func (x *entryIndexer) Index(record history.Record, to *history.Parts) {
 	x.keys = append(x.keys, x.salt.numberKey(keyRevision, record.Revision))
 	size := len(record.Data)
 	// The first change of a push tells its cause, so such an entry is read as a whole.
-	if isWhole := call == KindPush && !hasCauses; table != nil && isWhole {
+	if isWhole := call == callPush && !hasCauses; table != nil && isWhole {
 		x.addRows(table, nil)
 	} else if table != nil {
 		ofEntry := slices.Clone(x.keys)

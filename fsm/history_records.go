@@ -54,18 +54,18 @@ func (c *Change) Records() iter.Seq[Record] {
 	}
 }
 
-// GrantItem reports whether the record of a grant is stored, and when it expires. Its permission or role can be deleted, if it is kept.
-func (p *Project) GrantItem(r Record) (exists bool, until int64) {
-	value, _ := p.grantsOf(r.Who).Get(r.Who, r.On)
-	n, known := p.numberOf(r.ID)
+// GrantItem reports whether a stored grant has a permission or role, which may be deleted but kept, and when that expires.
+func (p *Project) GrantItem(principal, pattern string, id ID) (exists bool, until int64) {
+	value, _ := p.grantsOf(principal).Get(principal, pattern)
+	n, known := p.numberOfID(id)
 	if !known || !slices.Contains(packed.Set(value).Numbers(), n) {
 		return false, 0
 	}
-	return true, p.expiries.of(grantExpiry(r.Who, r.On, n))
+	return true, p.expiries.of(grantExpiry(principal, pattern, n))
 }
 
-// numberOf returns the number of a permission or role that exists or is kept.
-func (p *Project) numberOf(id ID) (number, bool) {
+// numberOfID returns the number of a permission or role that exists or is kept.
+func (p *Project) numberOfID(id ID) (number, bool) {
 	if role, ok := p.roles.byID(id); ok {
 		return role.number, true
 	}

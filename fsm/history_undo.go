@@ -70,13 +70,11 @@ func (b *batch) undo(c *Command) Result {
 
 // organisationOf returns whose data a command changes.
 func organisationOf(body Body) ID {
-	switch c := body.(type) {
-	case *Transaction:
+	if c, ok := body.(*Transaction); ok {
 		return c.organisation()
-	case interface{ within() Scope }:
-		return c.within().Organisation
 	}
-	return ID{}
+	scope, _ := scopeOf(body)
+	return scope.Organisation
 }
 
 // A target is what a principal has on a resource or in a group. Without on, it is all that the principal has. Without a principal, it is

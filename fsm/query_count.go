@@ -28,7 +28,8 @@ type Totals struct{ Organisations, Projects, Principals, Grants, Keys int64 }
 func (s *State) Totals() (t Totals) {
 	for o := range s.Organisations(ID{}) {
 		t.Organisations++
-		t.Projects, t.Grants, t.Keys = t.Projects+o.usage.Projects, t.Grants+o.usage.Grants, t.Keys+o.usage.Keys
+		u := o.Usage()
+		t.Projects, t.Grants, t.Keys = t.Projects+u.Projects, t.Grants+u.Grants, t.Keys+u.Keys
 		t.Principals += o.Principals()
 	}
 	return t

@@ -50,7 +50,7 @@ type Effect struct {
 
 // A side is the project before the changes or after them, with what is known of its grants.
 type side struct {
-	project *Project
+	project view
 	gives   map[string][]limited     // the concerned permissions that the value of a grant gives
 	items   map[packed.Set][]limited // all that one permission or role gives
 	groups  map[string]*grantList    // what groups give their members
@@ -87,7 +87,7 @@ func newEffect(before, after *Project) *Effect {
 
 func newSide(p *Project) side {
 	return side{
-		project: p, places: p, above: p.aboveIn(&Subject{}),
+		project: viewOf(p), places: p, above: p.aboveIn(&Subject{}),
 		gives: map[string][]limited{}, items: map[packed.Set][]limited{}, groups: map[string]*grantList{},
 		inherited: map[string][]string{}, relinked: map[string][]string{}, readable: map[string][]string{},
 	}

@@ -39,7 +39,7 @@ func (t *Trial) effectUnchanged(since Since, commands []Body, newQuery func(orga
 // and roles to a permission. A change adds one step, and depends on the other steps of the paths through it.
 type dependencies struct {
 	scope         Scope
-	before, after *Project // the changes
+	before, after view // the changes
 	budget        *Budget
 
 	targets   map[string]bool // patterns that the commands name, even those that change nothing now
@@ -74,18 +74,12 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 		if i := slices.IndexFunc(all, func(d *dependencies) bool { return d.scope == scope }); i >= 0 {
 			return all[i]
 		}
-		all = append(all, &dependencies{
-			scope: scope, before: t.Before.projectIn(scope).WithBudget(budget), after: after.projectIn(scope).WithBudget(budget), budget: budget,
-			targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
-			joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
-			widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
-			given: map[string]bool{}, heirs: map[string][]string{}, passedOn: map[string]bool{},
-		})
+		all = append(all, newDependencies(scope, t.Before.projectIn(scope), after.projectIn(scope), budget))
 		return all[len(all)-1]
 	}
 	target := func(scope Scope, text string) {
 		if pattern, err := index.ParsePattern(text); err == nil {
-			in(scope).targets[pattern] = true
+			in(scope).addTarget(pattern)
 		}
 	}
 	for _, command := range commands {
@@ -104,7 +98,7 @@ func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*dependenci
 		case *CloseResource:
 			target(c.Scope, c.URI)
 		case *MoveResource: // its changes show only the grants that it carries, and there may be none
-			in(c.Scope).addMove(c)
+			in(c.Scope).addMove(c.move())
 		}
 	}
 	for i := range t.changes {
@@ -156,10 +150,7 @@ func (d *dependencies) add(c *Change) {
 }
 
 // addMove adds what a resource inherits at its destination and did not inherit at its source.
-func (d *dependencies) addMove(c *MoveResource) {
-	var m move
-	m.from, _ = index.ParseURI(c.From) // the dry run has validated them
-	m.to, _ = index.ParseURI(c.To)
+func (d *dependencies) addMove(m move) {
 	d.moves = append(d.moves, m)
 	d.targets[m.from], d.targets[m.to], d.resources[m.from], d.resources[m.to] = true, true, true, true
 	for g := range d.after.GranteesNear(m.to, true, false, nil, Grantee{}) {
@@ -434,3 +425,17 @@ func (d *dependencies) any(patterns map[string]bool, is func(pattern string) boo
 	}
 	return false
 }
+
+// newDependencies returns empty dependencies for two versions of a project.
+func newDependencies(scope Scope, before, after *Project, budget *Budget) *dependencies {
+	return &dependencies{
+		scope: scope, before: viewOf(before.WithBudget(budget)), after: viewOf(after.WithBudget(budget)), budget: budget,
+		targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
+		joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
+		widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
+		given: map[string]bool{}, heirs: map[string][]string{}, passedOn: map[string]bool{},
+	}
+}
+
+// addTarget adds a pattern that a command names.
+func (d *dependencies) addTarget(pattern string) { d.targets[pattern] = true }

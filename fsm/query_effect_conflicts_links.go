@@ -34,7 +34,7 @@ func (d *dependencies) addSources(heir string, sources []string) {
 				continue
 			}
 			d.passedOn[pattern] = true
-			for principal := range metered(d.after, holdingSteps, d.after.grants.On(pattern, "")) {
+			for principal := range metered(d.after.Project, holdingSteps, d.after.grants.On(pattern, "")) {
 				d.addGrant(d.after.Grant(principal, pattern))
 			}
 		}
@@ -74,7 +74,7 @@ func (d *dependencies) isWidenedOn(uri string, matches func(pattern string) bool
 		return false
 	}
 	for pattern := range where(d.after.patternsAbove(uri), matches) {
-		for principal := range metered(d.after, holdingSteps, d.after.grants.On(pattern, "")) {
+		for principal := range metered(d.after.Project, holdingSteps, d.after.grants.On(pattern, "")) {
 			if slices.ContainsFunc(d.after.Grant(principal, pattern).Roles, d.carries) {
 				return true
 			}

@@ -111,7 +111,7 @@ func (s *effectSearch) addAncestors() {
 		s.found = nil
 	}
 	for _, place := range slices.Collect(maps.Keys(s.found)) {
-		for _, p := range []*Project{s.before.project, s.after.project} {
+		for _, p := range []view{s.before.project, s.after.project} {
 			for _, a := range p.ancestry(nil, place, nil)[1:] {
 				s.addPlace(a.URI)
 			}

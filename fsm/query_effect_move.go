@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/index"
 )
 
@@ -26,12 +27,23 @@ func MovedDifferences(before, after *Project, commands []*MoveResource, unfinish
 
 // MovedImpacts is MovedDifferences by principal. A principal can come once for each move.
 func MovedImpacts(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq[Impact] {
+	all := make(moves, len(commands))
+	for i, c := range commands {
+		all[i] = c.move()
+	}
+	return all.impacts(before, after, unfinished)
+}
+
+// move returns the canonical URIs of a command that a dry run has validated.
+func (c *MoveResource) move() (m move) {
+	m.from, _ = index.ParseURI(c.From)
+	m.to, _ = index.ParseURI(c.To)
+	return m
+}
+
+// impacts yields how the moves change each principal's access to the moved resources.
+func (all moves) impacts(before, after *Project, unfinished bool) iter.Seq[Impact] {
 	return func(yield func(Impact) bool) {
-		all := make(moves, len(commands))
-		for i, c := range commands {
-			all[i].from, _ = index.ParseURI(c.From)
-			all[i].to, _ = index.ParseURI(c.To)
-		}
 		var compared moves
 		var shared int // the ids that earlier effects have used
 		for i, step := range all {
@@ -132,10 +144,11 @@ func effectOfMove(before, after *Project, m move, unfinished bool) *Effect {
 
 // narrowTo limits the side to one resource, which it reports under another path.
 func (s *side) narrowTo(uri, as string) {
-	s.within, s.as, s.places = uri, as, &Project{budget: s.project.budget}
+	var moved *eval.Closed
 	for closed := range s.project.ClosedBelow(uri, "") {
-		s.places.closed = s.places.closed.Add(rebase(closed, uri, as))
+		moved = moved.Add(rebase(closed, uri, as))
 	}
+	s.within, s.as, s.places = uri, as, onlyClosed(moved, s.project.budget)
 }
 
 // report returns the pattern under which the side compares a grant. It is not ok if the grant does not count on the side's resource.

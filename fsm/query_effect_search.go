@@ -126,7 +126,7 @@ func (e *Effect) concern(g Grant) {
 // concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns the resource that
 // has all grants of the record. Those of the roles that include a scoped role are there too.
 func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
-	for _, p := range []*Project{e.before.project, e.after.project} {
+	for _, p := range []view{e.before.project, e.after.project} {
 		var n number
 		if role, exists := p.roles.byID(c.ID); exists && c.Type == TypeRole {
 			n, scope = role.number, p.ScopeOf(role.Name)
@@ -250,7 +250,7 @@ func (s *effectSearch) addClosed() {
 // closedNear yields the resources that are closed on one side only, and that a pattern reaches into.
 func (e *Effect) closedNear(pattern string) iter.Seq[string] {
 	plain := eval.Plain(pattern)
-	return where(metered(e.before.project, 1, e.closed.Below(plain, plain)), func(uri string) bool { return eval.Overlaps(pattern, uri) })
+	return where(metered(e.before.project.Project, 1, e.closed.Below(plain, plain)), func(uri string) bool { return eval.Overlaps(pattern, uri) })
 }
 
 // principals returns the holders with all who are in groups among them, in order.

@@ -127,7 +127,7 @@ func TestInheritanceAgreesWithEvaluator(t *testing.T) {
 				}
 			}
 			slices.Sort(want)
-			found := inheritance{project: &projectDraft{Project: *p, builder: p.grants.Build()}}
+			found := inheritance{project: &projectDraft{view: viewOf(p), builder: p.grants.Build()}}
 			found.add(uri, p.ClosedAbove(eval.Parent(uri)))
 			if got := found.result().numbers; !slices.Equal(got, want) {
 				t.Errorf("seed %d: %s inherits %v, by the evaluator %v", seed, uri, got, want)

@@ -82,7 +82,7 @@ func (s *State) LiftedSince(before *State) Lifted {
 			l.addOfProvider(was.providers.named(provider.Name), provider)
 		}
 		for p := range o.Projects("") {
-			if _, ok := was.projectWith(p.ID); !ok {
+			if _, ok := was.ProjectByID(p.ID); !ok {
 				l.add(Restriction{RestrictionDeletedProject, o.ID, p.Name, p.Name, ""})
 			}
 			for k := range p.Keys("") {

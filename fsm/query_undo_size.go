@@ -17,10 +17,10 @@ func (t *Trial) UndoSize(commands []Body, budget *Budget) (bytes int64, lostGrou
 	b, kept := newBatch(t.Next()), 0
 	for _, c := range t.Changes() {
 		if c.Type == TypeGroup && c.Action == Deleted && t.Before.Level >= levelOfOperations {
-			if !c.KeepsGroup() || kept+len(c.kept) > maxKeptBytes { // the parts of a transaction share the limit
-				lostGroups, c.kept = append(lostGroups, c.Name), nil
+			if !c.KeepsGroup() || kept+keptBytes(&c) > maxKeptBytes { // the parts of a transaction share the limit
+				lostGroups, c = append(lostGroups, c.Name), groupDeletion(c.Scope, c.Content, nil)
 			}
-			kept += len(c.kept)
+			kept += keptBytes(&c)
 		}
 		b.changed(c)
 	}
@@ -56,7 +56,7 @@ func (b *batch) endCall() int64 {
 func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budget) (bytes int64) {
 	const steps, changeBytes = 8, 150
 	_, p, _ := b.project(scope)
-	p.Project = *p.WithBudget(budget)
+	p.limitReads(budget)
 	uri, _ = index.ParseURI(uri)
 	to, _ = index.ParseURI(to)
 	used := 0
@@ -83,7 +83,7 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	if principal != "" {
 		grants = p.heldWithin(principal, uri)
 	}
-	for g := range metered(&p.Project, steps/2, grants) {
+	for g := range metered(p.Project, steps/2, grants) {
 		for until, numbers := range p.groupByExpiry(g.Principal, g.Pattern, numbersIn(g)) {
 			what := Grant{g.Principal, g.Pattern, p.permissions.existing(numbers), p.roles.existing(numbers)}
 			add(Change{Type: TypeGrant, Grant: what, Content: Content{Until: until}}, numbers...)
@@ -95,21 +95,21 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 		}
 		return bytes + b.endCall()
 	}
-	fromOutside := where(metered(&p.Project, 1, p.links.To(uri, Link{})), func(l Link) bool { return !index.Covers(uri, l.Child) })
-	for link := range metered(&p.Project, 1, chained(p.links.From(uri, Link{}), fromOutside)) {
+	fromOutside := where(metered(p.Project, 1, p.links.To(uri, Link{})), func(l Link) bool { return !index.Covers(uri, l.Child) })
+	for link := range metered(p.Project, 1, chained(p.links.From(uri, Link{}), fromOutside)) {
 		add(Change{Type: TypeLink, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent}})
 	}
 	for r := range p.NamedResources(uri, "") {
 		add(Change{Type: TypeDisplayName, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}})
 	}
-	for group := range metered(&p.Project, 1, p.GroupsIn(uri, "")) {
-		for c := range where(metered(&p.Project, 1, b.had(p, group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
+	for group := range metered(p.Project, 1, p.GroupsIn(uri, "")) {
+		for c := range where(metered(p.Project, 1, b.had(p, group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
 			c.Grant.Principal, c.Name = cmp.Or(c.Grant.Principal, group.Name), cmp.Or(c.Name, group.Name)
 			add(*c)
 		}
-		add(Change{Type: TypeGroup, Content: group.content(), kept: make([]byte, 2)})
+		add(emptyGroupDeletion(scope, group.content()))
 	}
-	for role := range metered(&p.Project, 1, p.RolesIn(uri, "")) {
+	for role := range metered(p.Project, 1, p.RolesIn(uri, "")) {
 		add(Change{Type: TypeRole, ID: role.ID, Content: role.content(), Removed: p.permissions.existing(role.own)})
 	}
 	if to != "" { // the last call of a move opens the old paths

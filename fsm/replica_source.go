@@ -22,13 +22,50 @@ const maxDeltaKeys = 50_000
 
 // A Delta is what a Replica needs to reach one version of a project. The history only says which records were touched. Their values
 // come from that version, so a replica repeats none of the logic of commands.
-type Delta struct {
+type Delta struct{ records deltaRecords }
+
+// deltaRecords names the records of a project that a replica has to receive.
+type deltaRecords struct {
 	project *Project
 	level   uint32
 	isWhole bool
 	touched map[deltaKey]struct{}
 	// undeleted has the numbers of undeleted permissions and roles, by scope.
 	undeleted map[string][]number
+}
+
+// newDeltaRecords returns all records of a project, or else none.
+func newDeltaRecords(p *Project, level uint32, isWhole bool) deltaRecords {
+	return deltaRecords{p, level, isWhole, map[deltaKey]struct{}{}, map[string][]number{}}
+}
+
+// isTooLarge reports whether a replica should reload instead.
+func (d *deltaRecords) isTooLarge() bool { return len(d.touched) > maxDeltaKeys }
+
+// has reports whether a record was touched.
+func (d *deltaRecords) has(kind delta.Kind, a, b string) bool {
+	_, ok := d.touched[deltaKey{kind, a, b}]
+	return ok
+}
+
+// undelete notes that a permission or role was undeleted, if it still exists.
+func (d *deltaRecords) undelete(id ID) {
+	if x, ok := d.project.permissions.byID(id); ok {
+		d.undeleted[""] = append(d.undeleted[""], x.number)
+	} else if r, ok := d.project.roles.byID(id); ok {
+		scope := d.project.ScopeOf(r.Name)
+		d.undeleted[scope] = append(d.undeleted[scope], r.number)
+	}
+}
+
+// touchHolders touches whatever has an undeleted permission or role, and reports whether that fits.
+func (d *deltaRecords) touchHolders(budget *Budget) (ok bool) {
+	for scope, numbers := range d.undeleted {
+		if !d.noteHolders(d.project.WithBudget(budget), scope, numbers) {
+			return false
+		}
+	}
+	return true
 }
 
 type deltaKey struct {
@@ -38,7 +75,7 @@ type deltaKey struct {
 
 // WholeDelta returns the delta for an empty replica.
 func (s *State) WholeDelta(p *Project) *Delta {
-	return &Delta{project: p, level: s.Level, isWhole: true}
+	return &Delta{newDeltaRecords(p, s.Level, true)}
 }
 
 // DeltaSince returns the delta for a replica of an earlier state. It fails with ErrReload, or with the error of the budget.
@@ -47,7 +84,7 @@ func (s *State) DeltaSince(organisation ID, p *Project, since Since, budget *Bud
 	if since.Epoch != s.Epoch || since.Revision > s.Revision || !complete {
 		return nil, ErrReload
 	}
-	d := &Delta{project: p, level: s.Level, touched: map[deltaKey]struct{}{}, undeleted: map[string][]number{}}
+	d := &Delta{newDeltaRecords(p, s.Level, false)}
 	for e := range entries {
 		if budget.Spend(1) && e.Organisation() != organisation {
 			continue
@@ -57,31 +94,29 @@ func (s *State) DeltaSince(organisation ID, p *Project, since Since, budget *Bud
 		}
 		changes := e.Read().Changes
 		for i := range changes {
-			if c := &changes[i]; (c.Project == p.ID || c.Type.IsOfProvider()) && !d.note(c) || len(d.touched) > maxDeltaKeys {
+			if c := &changes[i]; (c.Project == p.ID || c.Type.IsOfProvider()) && !d.note(c) || d.records.isTooLarge() {
 				return nil, ErrReload
 			}
 		}
 	}
-	for scope, numbers := range d.undeleted {
-		if !d.noteHolders(p.WithBudget(budget), scope, numbers) {
-			return nil, ErrReload
-		}
+	if !d.records.touchHolders(budget) {
+		return nil, ErrReload
 	}
 	return d, budget.Err()
 }
 
 // noteHolders touches the roles and grants that have undeleted numbers, and reports whether they fit. A replica cannot know them: it does
 // not follow what happens to the numbers of deleted permissions and roles.
-func (d *Delta) noteHolders(p *Project, scope string, numbers []number) (ok bool) {
+func (d *deltaRecords) noteHolders(p *Project, scope string, numbers []number) (ok bool) {
 	roles, grants := p.having(scope, slices.Sorted(slices.Values(numbers)))
 	for r := range roles {
 		d.touch(delta.DropItem, r.ID.mapKey(), "")
-		if d.touch(delta.Role, r.ID.mapKey(), ""); len(d.touched) > maxDeltaKeys {
+		if d.touch(delta.Role, r.ID.mapKey(), ""); d.isTooLarge() {
 			return false
 		}
 	}
 	for g := range grants {
-		if d.touch(delta.Grant, g.Principal, g.Pattern); len(d.touched) > maxDeltaKeys {
+		if d.touch(delta.Grant, g.Principal, g.Pattern); d.isTooLarge() {
 			return false
 		}
 	}
@@ -114,26 +149,27 @@ func among(sorted []number) func(number) bool {
 	}
 }
 
-func (d *Delta) touch(kind delta.Kind, a, b string) { d.touched[deltaKey{kind, a, b}] = struct{}{} }
+// touch adds a record.
+func (d *deltaRecords) touch(kind delta.Kind, a, b string) {
+	d.touched[deltaKey{kind, a, b}] = struct{}{}
+}
 
 // IsEmpty reports whether no record has changed.
-func (d *Delta) IsEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
+func (d *Delta) IsEmpty() bool { return d.records.isEmpty() }
+
+// isEmpty reports whether there are no records.
+func (d *deltaRecords) isEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
 
 // note reports false if a change affects records that it does not name. That is the safe default for a new record type.
 func (d *Delta) note(c *Change) (ok bool) {
-	touch := d.touch
+	touch := d.records.touch
 	switch c.Type {
 	case TypePermission, TypeRole:
 		id := c.ID.mapKey()
-		switch _, existed := d.touched[deltaKey{delta.DropItem, id, ""}]; {
-		case c.undeleted:
-			if x, ok := d.project.permissions.byID(c.ID); ok {
-				d.undeleted[""] = append(d.undeleted[""], x.number)
-			} else if r, ok := d.project.roles.byID(c.ID); ok {
-				scope := d.project.ScopeOf(r.Name)
-				d.undeleted[scope] = append(d.undeleted[scope], r.number)
-			}
-		case c.Action == Created && existed:
+		switch {
+		case isUndeleted(c):
+			d.records.undelete(c.ID)
+		case c.Action == Created && d.records.has(delta.DropItem, id, ""):
 			return false // an undelete below level 24; ReplicaUpdate detects one whose deletion was earlier
 		case c.Action == Created:
 			touch(delta.Created, id, "")
@@ -172,6 +208,11 @@ func (d *Delta) note(c *Change) (ok bool) {
 
 // Encode hands all chunks but the last to flush, and returns the last. They have only what checks read: no keys, secrets or descriptions.
 func (d *Delta) Encode(flush func(chunk []byte) error) (last []byte, err error) {
+	return d.records.encode(flush)
+}
+
+// encode passes the current values of the records to flush in chunks, and returns the last chunk.
+func (d *deltaRecords) encode(flush func(chunk []byte) error) (last []byte, err error) {
 	w := deltaWriter{delta.Writer{Flush: flush}, d.project}
 	if w.header(d.level); d.isWhole {
 		w.whole()

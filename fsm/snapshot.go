@@ -184,17 +184,7 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 		out.record(recordKey, &keyRecord{k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, k.RateLimits.record(), k.Until, k.Actor})
 	}
 	for o := range s.organisations.from("") {
-		r := organisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, o.rateLimits.record()}
-		if o.quotas != (Quotas{}) {
-			r.Quotas = &o.quotas
-		}
-		out.record(recordOrganisation, &r)
-		for _, p := range o.providers {
-			out.provider(p)
-		}
-		for p := range o.Projects("") {
-			out.project(p, s.Level)
-		}
+		out.organisation(o, s.Level)
 	}
 	out.requests(&s.requests)
 	out.upload(s.upload)
@@ -311,10 +301,11 @@ func ReadSnapshot(r io.Reader) (*State, error) { return readSnapshot(r, roomGuar
 
 func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
 	in := newSnapshotReader(r)
-	b := &snapshotLoader{inStep: guard.hasRoom != nil}
+	b := &snapshotLoader{}
 	if err := in.header(&b.state); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
+	b.organisations = newLoader(b.state.Level, guard.hasRoom != nil)
 	for {
 		kind, data, err := in.record()
 		if err == nil {
@@ -378,4 +369,19 @@ func snapshotLevel(r io.Reader) uint32 {
 	in := newSnapshotReader(r)
 	in.header(&s) // reading the snapshot reports the error
 	return s.Level
+}
+
+// organisation writes an organisation, its providers and its projects.
+func (w *snapshotWriter) organisation(o *Organisation, level uint32) {
+	r := organisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, o.rateLimits.record()}
+	if o.quotas != (Quotas{}) {
+		r.Quotas = &o.quotas
+	}
+	w.record(recordOrganisation, &r)
+	for _, p := range o.providers {
+		w.provider(p)
+	}
+	for p := range o.Projects("") {
+		w.project(p, level)
+	}
 }

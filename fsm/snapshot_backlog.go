@@ -3,7 +3,7 @@ package fsm
 import "fmt"
 
 // A backlog loads the catalogue records of a large project on another core, in order, while the reader goes on to the grants. Until
-// snapshotLoader.catchUp, the reader must not use anything that such records change.
+// loader.catchUp, the reader must not use anything that such records change.
 type backlog struct {
 	seen    int // how many catalogue records the project had so far
 	pending []heldRecord
@@ -33,7 +33,7 @@ func (k recordKind) isOfCatalogue() bool {
 }
 
 // postpone takes a record into the backlog, or returns false if it is to be loaded at once.
-func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
+func (b *loader) postpone(kind recordKind, data []byte) bool {
 	if !kind.isOfCatalogue() || b.inStep {
 		return false
 	}
@@ -56,7 +56,7 @@ func (b *snapshotLoader) postpone(kind recordKind, data []byte) bool {
 	return true
 }
 
-func (b *snapshotLoader) startBatch() {
+func (b *loader) startBatch() {
 	l := &b.backlog
 	records, previous, done := l.pending, l.done, make(chan error, 1)
 	l.pending, l.done = make([]heldRecord, 0, backlogBatch), done
@@ -73,7 +73,7 @@ func (b *snapshotLoader) startBatch() {
 }
 
 // catchUp waits until the backlog is loaded, and returns its first error.
-func (b *snapshotLoader) catchUp() error {
+func (b *loader) catchUp() error {
 	l := &b.backlog
 	if len(l.pending) > 0 {
 		b.startBatch()

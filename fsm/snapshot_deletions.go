@@ -39,15 +39,15 @@ func (w *snapshotWriter) deletions(p *Project) {
 	}
 }
 
-func (b *snapshotLoader) addDeletions(r *deletionsRecord) error {
-	if b.state.Level < levelOfScopes || b.project.IsBuiltIn() {
-		return fmt.Errorf("project %q cannot have a record of deletions at level %d", b.project.Name, b.state.Level)
+func (b *loader) addDeletions(r *deletionsRecord) error {
+	if b.level < levelOfScopes || b.project.IsBuiltIn() {
+		return fmt.Errorf("project %q cannot have a record of deletions at level %d", b.project.Name, b.level)
 	}
 	return b.loadDeletions(b.project, r)
 }
 
-func (b *snapshotLoader) addDeletedGroup(r *deletedGroupRecord) error {
-	if _, exists := b.project.Group(r.Name); exists || b.state.Level < levelOfScopes || b.project.IsBuiltIn() || b.project.isDeletedGroup(r.Name) {
+func (b *loader) addDeletedGroup(r *deletedGroupRecord) error {
+	if _, exists := b.project.Group(r.Name); exists || b.level < levelOfScopes || b.project.IsBuiltIn() || b.project.isDeletedGroup(r.Name) {
 		return fmt.Errorf("invalid or misplaced deleted group %q", excerpt(r.Name))
 	}
 	b.project.loadDeletedGroups([]string{r.Name})
@@ -55,8 +55,8 @@ func (b *snapshotLoader) addDeletedGroup(r *deletedGroupRecord) error {
 }
 
 // loadDeletions validates deletions, which may be nil, and adds them to a project.
-func (b *snapshotLoader) loadDeletions(p *Project, r *deletionsRecord) error {
-	level := b.state.Level
+func (b *loader) loadDeletions(p *Project, r *deletionsRecord) error {
+	level := b.level
 	switch {
 	case r == nil:
 		return nil
@@ -110,7 +110,7 @@ func (p *Project) canHaveScope(text string) bool {
 }
 
 // loadDeleted adds the part of a project's record that is about deletions.
-func (b *snapshotLoader) loadDeleted(p *Project, r *projectRecord) error {
+func (b *loader) loadDeleted(p *Project, r *projectRecord) error {
 	if s := r.Sweep.Scoped; s != nil && !p.canHaveScope(s.Scope) {
 		return fmt.Errorf("invalid scope %q in the sweep", excerpt(s.Scope))
 	}

@@ -27,8 +27,8 @@ func (w *snapshotWriter) resources(p *Project) {
 }
 
 // addLinks does not search for cycles: every walk has a visited set.
-func (b *snapshotLoader) addLinks(r *linksRecord) error {
-	if b.state.Level < levelOfLinks || b.project.IsBuiltIn() {
+func (b *loader) addLinks(r *linksRecord) error {
+	if b.level < levelOfLinks || b.project.IsBuiltIn() {
 		return fmt.Errorf("%q is linked in a project or level that does not support links", excerpt(r.URI))
 	}
 	if len(r.Parents) == 0 || len(r.Parents) > MaxParents || r.URI == b.lastLinked {
@@ -43,12 +43,12 @@ func (b *snapshotLoader) addLinks(r *linksRecord) error {
 	return nil
 }
 
-func (b *snapshotLoader) addDisplayName(r *displayNameRecord) error {
+func (b *loader) addDisplayName(r *displayNameRecord) error {
 	p := b.project
-	if b.state.Level < levelOfLinks || p.IsBuiltIn() {
+	if b.level < levelOfLinks || p.IsBuiltIn() {
 		return fmt.Errorf("%q has a display name in a project or level that does not support them", excerpt(r.URI))
 	}
-	if err := validateDisplayName(r.Name, b.state.Level); err != nil {
+	if err := validateDisplayName(r.Name, b.level); err != nil {
 		return err
 	}
 	if p.displayNames.tree == nil {

@@ -15,11 +15,22 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A snapshotLoader builds a state from the records of a snapshot. Each record belongs to the last
-// one of the level above.
+// A snapshotLoader builds a state from the records of a snapshot.
 type snapshotLoader struct {
-	state        State
-	keys         map[ID][]*Key // by the project's id
+	state         State
+	organisations *loader
+	old, young    []request // that are remembered
+	history       *historyRecord
+	entries       []*history.Chunk
+}
+
+// A loader builds organisations from the records of a snapshot. Each record belongs to the last organisation, provider or project before it.
+type loader struct {
+	level        uint32
+	loaded       []*Organisation
+	ids          map[ID]bool     // of the loaded organisations
+	providerKeys map[string]bool // of the loaded providers
+	keys         map[ID][]*Key   // by the project's ID
 	organisation *Organisation
 	provider     *Provider
 	project      *Project
@@ -33,43 +44,74 @@ type snapshotLoader struct {
 	backlog      backlog
 	inStep       bool      // there is no backlog, so that memory in use tells how much was read
 	lastDeletion *deletion // of the project
-	old, young   []request // that are remembered
-	history      *historyRecord
-	entries      []*history.Chunk
 }
 
-// recordLoaders has a row for each kind of record.
+// newLoader returns a loader for a snapshot of a level. With inStep, it loads each record before it returns.
+func newLoader(level uint32, inStep bool) *loader {
+	return &loader{level: level, inStep: inStep, ids: map[ID]bool{}, providerKeys: map[string]bool{}, keys: map[ID][]*Key{}}
+}
+
+// addKey adds an API key for its project. Keys precede the first organisation.
+func (b *loader) addKey(k *Key) { b.keys[k.ProjectID] = append(b.keys[k.ProjectID], k) }
+
+// hasOrganisation reports whether the first organisation has begun.
+func (b *loader) hasOrganisation() bool { return b.organisation != nil }
+
+// finish returns all organisations.
+func (b *loader) finish() ([]*Organisation, error) {
+	if err := b.catchUp(); err != nil {
+		return nil, err
+	}
+	return b.loaded, b.finishOrganisation()
+}
+
+// recordLoaders has a row for each kind of record that belongs to an organisation.
 var recordLoaders = [...]struct {
-	load      func(b *snapshotLoader, data []byte) error
+	load      func(b *loader, data []byte) error
 	inProject bool // it belongs to the project before it
 }{
-	recordCluster:               {decoding((*snapshotLoader).addCluster), false},
-	recordKey:                   {decoding((*snapshotLoader).addKey), false},
-	recordOrganisation:          {decoding((*snapshotLoader).addOrganisation), false},
-	recordProject:               {decoding((*snapshotLoader).addProject), false},
-	recordPermission:            {decoding((*snapshotLoader).addPermission), true},
-	recordRole:                  {(*snapshotLoader).loadRole, true},
-	recordGrant:                 {(*snapshotLoader).loadGrant, true},
-	recordRequests:              {decoding((*snapshotLoader).addRequests), false},
-	recordUpload:                {decoding((*snapshotLoader).addUpload), false},
-	recordChunk:                 {decoding((*snapshotLoader).addChunk), false},
-	recordHistory:               {decoding((*snapshotLoader).addHistory), false},
-	recordEntries:               {decoding((*snapshotLoader).addEntries), false},
-	recordGroup:                 {(*snapshotLoader).loadGroup, true},
-	recordMembership:            {(*snapshotLoader).loadMember, true},
-	recordClosed:                {decoding((*snapshotLoader).addClosed), true},
-	recordStopped:               {decoding((*snapshotLoader).addStopped), true},
-	recordProvider:              {decoding((*snapshotLoader).addProvider), false},
-	recordProvisioned:           {decoding((*snapshotLoader).addProvisioned), false},
-	recordProvisionedMembership: {decoding((*snapshotLoader).addProvisionedMembership), false},
-	recordDeletions:             {decoding((*snapshotLoader).addDeletions), true},
-	recordDeletedGroup:          {decoding((*snapshotLoader).addDeletedGroup), true},
-	recordLinks:                 {decoding((*snapshotLoader).addLinks), true},
-	recordDisplayName:           {decoding((*snapshotLoader).addDisplayName), true},
-	recordCursor:                {decoding((*snapshotLoader).addCursor), true},
+	recordOrganisation:          {decoding((*loader).addOrganisation), false},
+	recordProject:               {decoding((*loader).addProject), false},
+	recordPermission:            {decoding((*loader).addPermission), true},
+	recordRole:                  {(*loader).loadRole, true},
+	recordGrant:                 {(*loader).loadGrant, true},
+	recordGroup:                 {(*loader).loadGroup, true},
+	recordMembership:            {(*loader).loadMember, true},
+	recordClosed:                {decoding((*loader).addClosed), true},
+	recordStopped:               {decoding((*loader).addStopped), true},
+	recordProvider:              {decoding((*loader).addProvider), false},
+	recordProvisioned:           {decoding((*loader).addProvisioned), false},
+	recordProvisionedMembership: {decoding((*loader).addProvisionedMembership), false},
+	recordDeletions:             {decoding((*loader).addDeletions), true},
+	recordDeletedGroup:          {decoding((*loader).addDeletedGroup), true},
+	recordLinks:                 {decoding((*loader).addLinks), true},
+	recordDisplayName:           {decoding((*loader).addDisplayName), true},
+	recordCursor:                {decoding((*loader).addCursor), true},
+}
+
+// stateLoaders has the kinds of records that belong to no organisation.
+var stateLoaders = [...]func(*snapshotLoader, []byte) error{
+	recordCluster:  decoding((*snapshotLoader).addCluster),
+	recordKey:      decoding((*snapshotLoader).addKey),
+	recordRequests: decoding((*snapshotLoader).addRequests),
+	recordUpload:   decoding((*snapshotLoader).addUpload),
+	recordChunk:    decoding((*snapshotLoader).addChunk),
+	recordHistory:  decoding((*snapshotLoader).addHistory),
+	recordEntries:  decoding((*snapshotLoader).addEntries),
 }
 
 func (b *snapshotLoader) add(kind recordKind, data []byte) error {
+	switch {
+	case int(kind) < len(stateLoaders) && stateLoaders[kind] != nil:
+		return stateLoaders[kind](b, data)
+	case kind == recordOrganisation && b.state.organisations.tree == nil:
+		return fmt.Errorf("an organisation precedes the cluster record")
+	}
+	return b.organisations.add(kind, data)
+}
+
+// add loads a record. It fails with ErrUpgrade for an unknown kind.
+func (b *loader) add(kind recordKind, data []byte) error {
 	switch {
 	case int(kind) >= len(recordLoaders) || recordLoaders[kind].load == nil:
 		return fmt.Errorf("unknown record kind %d: %w", kind, ErrUpgrade)
@@ -86,8 +128,8 @@ func (b *snapshotLoader) add(kind recordKind, data []byte) error {
 }
 
 // decoding returns a function that decodes a record and adds it.
-func decoding[T any](add func(*snapshotLoader, *T) error) func(*snapshotLoader, []byte) error {
-	return func(b *snapshotLoader, data []byte) error {
+func decoding[L, T any](add func(L, *T) error) func(L, []byte) error {
+	return func(b L, data []byte) error {
 		var r T
 		if err := codec.Decode(data, &r); err != nil {
 			return err
@@ -96,33 +138,33 @@ func decoding[T any](add func(*snapshotLoader, *T) error) func(*snapshotLoader, 
 	}
 }
 
-func (b *snapshotLoader) loadGrant(data []byte) error {
+func (b *loader) loadGrant(data []byte) error {
 	if r, ok := readGrantRecord(data); ok {
 		return b.addGrant(&r)
 	}
-	return decoding((*snapshotLoader).addGrant)(b, data)
+	return decoding((*loader).addGrant)(b, data)
 }
 
-func (b *snapshotLoader) loadMember(data []byte) error {
+func (b *loader) loadMember(data []byte) error {
 	if r, ok := readMembershipRecord(data); ok {
 		return b.addMembership(&r)
 	}
-	return decoding((*snapshotLoader).addMembership)(b, data)
+	return decoding((*loader).addMembership)(b, data)
 }
 
-func (b *snapshotLoader) loadRole(data []byte) error {
+func (b *loader) loadRole(data []byte) error {
 	if r, ok := readRoleRecord(data); ok {
 		r.Name, r.Description = strings.Clone(r.Name), strings.Clone(r.Description)
 		return b.addRole(&r)
 	}
-	return decoding((*snapshotLoader).addRole)(b, data)
+	return decoding((*loader).addRole)(b, data)
 }
 
-func (b *snapshotLoader) loadGroup(data []byte) error {
+func (b *loader) loadGroup(data []byte) error {
 	if r, ok := readGroupRecord(data); ok {
 		return b.addGroup(&groupRecord{strings.Clone(r.Name), strings.Clone(r.Description)})
 	}
-	return decoding((*snapshotLoader).addGroup)(b, data)
+	return decoding((*loader).addGroup)(b, data)
 }
 
 func (b *snapshotLoader) addCluster(r *clusterRecord) error {
@@ -134,19 +176,18 @@ func (b *snapshotLoader) addCluster(r *clusterRecord) error {
 	}
 	b.state.Cluster, b.state.Secret, b.state.operators, b.state.keySweep, b.state.sum = r.Cluster, r.Secret, r.Operators, r.KeySweep, r.Sum
 	var err error
-	if b.state.rateLimits, err = b.limits(r.RateLimits); err != nil {
+	if b.state.rateLimits, err = loadRateLimits(b.state.Level, r.RateLimits); err != nil {
 		return err
 	}
 	b.state.organisations = b.state.organisations.copy()
 	b.state.sweeps = b.state.sweeps.copy()
 	b.state.expiring = b.state.expiring.copy()
 	b.state.keys = b.state.keys.copy()
-	b.keys = map[ID][]*Key{}
 	return nil
 }
 
 func (b *snapshotLoader) addKey(r *keyRecord) error {
-	if b.keys == nil || b.organisation != nil {
+	if b.state.organisations.tree == nil || b.organisations.hasOrganisation() {
 		return fmt.Errorf("a key record is not between the cluster and the organisations")
 	}
 	if err := ValidateKeyName(r.Name, b.state.Level); err != nil {
@@ -158,11 +199,11 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 	if _, ok := b.state.keys.hashes.get(string(r.Hash[:])); ok && !r.Invalidated {
 		return fmt.Errorf("key %s has the same secret as another key", r.ID)
 	}
-	limits, err := b.limits(r.RateLimits)
+	limits, err := loadRateLimits(b.state.Level, r.RateLimits)
 	if err != nil {
 		return err
 	}
-	if err := b.validateExpiry(r.Until); err != nil {
+	if err := validateStoredExpiry(b.state.Level, r.Until); err != nil {
 		return err
 	}
 	if r.Actor != "" && (b.state.Level < levelOfActors || r.Project == BuiltInProject || ValidatePrincipal(r.Actor, b.state.Level) != nil) {
@@ -170,44 +211,41 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 	}
 	k := &Key{r.ID, r.Name, r.Hash, r.Organisation, r.Project, r.ProjectID, r.Created, r.Invalidated, limits, r.Until, r.Actor}
 	b.state.keys.add(k)
-	b.keys[k.ProjectID] = append(b.keys[k.ProjectID], k)
+	b.organisations.addKey(k)
 	return nil
 }
 
-func (b *snapshotLoader) addOrganisation(r *organisationRecord) error {
-	if b.state.organisations.tree == nil {
-		return fmt.Errorf("an organisation precedes the cluster record")
-	}
-	if _, ok := b.state.Organisation(r.ID); ok {
+func (b *loader) addOrganisation(r *organisationRecord) error {
+	if b.ids[r.ID] {
 		return fmt.Errorf("duplicate organisation %s", r.ID)
 	}
-	if err := ValidateOrganisationName(r.Name, b.state.Level); err != nil {
+	if err := ValidateOrganisationName(r.Name, b.level); err != nil {
 		return err
 	}
 	if err := b.finishOrganisation(); err != nil {
 		return err
 	}
 	b.organisation = &Organisation{ID: r.ID, Name: r.Name, Created: r.Created, Updated: r.Updated, deletedProjects: r.DeletedProjects, usage: emptyOrganisation}
-	b.organisation.estimate = estimateAt(b.state.Level)
+	b.organisation.estimate = estimateAt(b.level)
 	if r.Quotas != nil {
 		if err := r.Quotas.validate(); err != nil {
 			return err
 		}
-		if b.state.Level < levelOfQuotas {
-			return fmt.Errorf("level %d does not support quotas", b.state.Level)
+		if b.level < levelOfQuotas {
+			return fmt.Errorf("level %d does not support quotas", b.level)
 		}
 		b.organisation.quotas = *r.Quotas
 	}
 	var err error
-	if b.organisation.rateLimits, err = b.limits(r.RateLimits); err != nil {
+	if b.organisation.rateLimits, err = loadRateLimits(b.level, r.RateLimits); err != nil {
 		return err
 	}
 	b.organisation.projects, b.organisation.names = b.organisation.projects.copy(), b.organisation.names.copy()
-	b.state.organisations.tree.Set(r.ID.mapKey(), b.organisation)
+	b.loaded, b.ids[r.ID] = append(b.loaded, b.organisation), true
 	return nil
 }
 
-func (b *snapshotLoader) addProject(r *projectRecord) error {
+func (b *loader) addProject(r *projectRecord) error {
 	if b.organisation == nil {
 		return fmt.Errorf("project %q precedes the first organisation", r.Name)
 	}
@@ -227,8 +265,8 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 		}
 		p = Project{ID: r.ID, Name: r.Name, Created: r.Created, nextNumber: r.NextNumber, sweep: r.Sweep}
 		if r.Scopes {
-			if b.state.Level < levelOfScopes {
-				return fmt.Errorf("level %d does not support scopes", b.state.Level)
+			if b.level < levelOfScopes {
+				return fmt.Errorf("level %d does not support scopes", b.level)
 			}
 			p.useScopes()
 		}
@@ -254,9 +292,9 @@ func (b *snapshotLoader) addProject(r *projectRecord) error {
 
 // given reports whether the number was already given out. If it was not, a later permission could
 // get it, and whoever has the number would have that permission.
-func (b *snapshotLoader) given(n number) bool { return n/2 < b.project.nextNumber }
+func (b *loader) given(n number) bool { return n/2 < b.project.nextNumber }
 
-func (b *snapshotLoader) addPermission(r *permissionRecord) error {
+func (b *loader) addPermission(r *permissionRecord) error {
 	if b.project.IsBuiltIn() {
 		return fmt.Errorf("the built-in project cannot have the permission %q", r.Name)
 	}
@@ -266,8 +304,8 @@ func (b *snapshotLoader) addPermission(r *permissionRecord) error {
 	if r.Number.IsRole() || !b.given(r.Number) {
 		return fmt.Errorf("permission %q has the invalid number %d", r.Name, r.Number)
 	}
-	if r.Sensitive && b.state.Level < levelOfHistory {
-		return fmt.Errorf("level %d does not support sensitive permissions", b.state.Level)
+	if r.Sensitive && b.level < levelOfHistory {
+		return fmt.Errorf("level %d does not support sensitive permissions", b.level)
 	}
 	permission := &Permission{r.ID, r.Name, r.Description, r.Sensitive, r.Number}
 	if err := b.project.permissions.load(permission); err != nil {
@@ -277,11 +315,11 @@ func (b *snapshotLoader) addPermission(r *permissionRecord) error {
 	return nil
 }
 
-func (b *snapshotLoader) addRole(r *roleRecord) error {
+func (b *loader) addRole(r *roleRecord) error {
 	if b.project.IsBuiltIn() {
 		return fmt.Errorf("the built-in project cannot have the role %q", r.Name)
 	}
-	if err := firstOf(ValidateRoleName(r.Name, b.state.Level), ValidateDescription(r.Description)); err != nil {
+	if err := firstOf(ValidateRoleName(r.Name, b.level), ValidateDescription(r.Description)); err != nil {
 		return err
 	}
 	if !r.Number.IsRole() || !b.given(r.Number) {
@@ -302,15 +340,15 @@ func (b *snapshotLoader) addRole(r *roleRecord) error {
 	}
 	role := &Role{ID: r.ID, Name: r.Name, Description: r.Description, number: r.Number, own: r.Permissions}
 	if len(r.Includes) > 0 {
-		if b.state.Level < levelOfGroups {
-			return fmt.Errorf("level %d does not support included roles", b.state.Level)
+		if b.level < levelOfGroups {
+			return fmt.Errorf("level %d does not support included roles", b.level)
 		}
 		role.includes = r.Includes
 	}
-	if len(r.Conditions) > 0 && b.state.Level < levelOfActors {
-		return fmt.Errorf("level %d does not support roles with conditions", b.state.Level)
+	if len(r.Conditions) > 0 && b.level < levelOfActors {
+		return fmt.Errorf("level %d does not support roles with conditions", b.level)
 	}
-	conditions, err := parseConditions(r.Conditions, b.state.Level)
+	conditions, err := parseConditions(r.Conditions, b.level)
 	if err != nil {
 		return err
 	}
@@ -340,8 +378,8 @@ func (c *catalogue[T]) load(t T) error {
 }
 
 // addGrant keeps no text of the record, like addMembership: see snapshot_fast.go.
-func (b *snapshotLoader) addGrant(r *grantRecord) error {
-	if err := validateGrantee(b.project, r.Principal, b.state.Level); err != nil {
+func (b *loader) addGrant(r *grantRecord) error {
+	if err := validateGrantee(b.project, r.Principal, b.level); err != nil {
 		return err
 	}
 	uri, err := index.ParsePattern(r.URI)
@@ -369,10 +407,10 @@ func (b *snapshotLoader) addGrant(r *grantRecord) error {
 }
 
 // addExpiries adds the expiries of a grant that has these numbers.
-func (b *snapshotLoader) addExpiries(r *grantRecord, numbers []number) error {
+func (b *loader) addExpiries(r *grantRecord, numbers []number) error {
 	for i, end := range r.Ends {
 		_, held := slices.BinarySearch(numbers, end.Number)
-		if err := b.validateExpiry(end.Until); err != nil {
+		if err := validateStoredExpiry(b.level, end.Until); err != nil {
 			return err
 		}
 		if end.Until == 0 || !held || i > 0 && end.Number <= r.Ends[i-1].Number {
@@ -383,11 +421,11 @@ func (b *snapshotLoader) addExpiries(r *grantRecord, numbers []number) error {
 	return nil
 }
 
-func (b *snapshotLoader) addGroup(r *groupRecord) error {
-	if b.state.Level < levelOfGroups || b.project.IsBuiltIn() {
+func (b *loader) addGroup(r *groupRecord) error {
+	if b.level < levelOfGroups || b.project.IsBuiltIn() {
 		return fmt.Errorf("group %q is in a project or level that does not support groups", r.Name)
 	}
-	if err := firstOf(ValidateGroup(r.Name, b.state.Level), ValidateDescription(r.Description)); err != nil {
+	if err := firstOf(ValidateGroup(r.Name, b.level), ValidateDescription(r.Description)); err != nil {
 		return err
 	}
 	p := b.project
@@ -401,12 +439,12 @@ func (b *snapshotLoader) addGroup(r *groupRecord) error {
 	return nil
 }
 
-func (b *snapshotLoader) addMembership(r *membershipRecord) error {
-	if err := firstOf(ValidatePrincipal(r.Member, b.state.Level), ValidatePrincipal(r.Group, b.state.Level)); err != nil {
+func (b *loader) addMembership(r *membershipRecord) error {
+	if err := firstOf(ValidatePrincipal(r.Member, b.level), ValidatePrincipal(r.Group, b.level)); err != nil {
 		return err
 	}
 	b.endGrants()
-	if err := cmp.Or(b.loadMembership(r), b.validateExpiry(r.Until)); err != nil {
+	if err := cmp.Or(b.loadMembership(r), validateStoredExpiry(b.level, r.Until)); err != nil {
 		return err
 	}
 	if r.Until != 0 {
@@ -444,7 +482,7 @@ func missingGroup(member, group, missing string) error {
 	return fmt.Errorf("%q is a member of %q, but group %q does not exist", member, group, missing)
 }
 
-func (b *snapshotLoader) loadMembership(r *membershipRecord) error {
+func (b *loader) loadMembership(r *membershipRecord) error {
 	if !b.memberships.IsBefore(r.Member, r.Group) {
 		return fmt.Errorf("the memberships are out of order: %q in %q", r.Member, r.Group)
 	}
@@ -452,8 +490,8 @@ func (b *snapshotLoader) loadMembership(r *membershipRecord) error {
 	return nil
 }
 
-func (b *snapshotLoader) addClosed(r *closedRecord) error {
-	if b.state.Level < levelOfEveryone || b.project.IsBuiltIn() {
+func (b *loader) addClosed(r *closedRecord) error {
+	if b.level < levelOfEveryone || b.project.IsBuiltIn() {
 		return fmt.Errorf("%q is closed in a project or level that does not support closed resources", excerpt(r.URI))
 	}
 	uri, err := index.ParseURI(r.URI)
@@ -464,18 +502,18 @@ func (b *snapshotLoader) addClosed(r *closedRecord) error {
 	return nil
 }
 
-func (b *snapshotLoader) addStopped(r *stoppedRecord) error {
-	if err := ValidatePrincipal(r.Principal, b.state.Level); err != nil {
+func (b *loader) addStopped(r *stoppedRecord) error {
+	if err := ValidatePrincipal(r.Principal, b.level); err != nil {
 		return err
 	}
-	if b.state.Level < levelOfActors || IsGroup(r.Principal) || b.project.IsStopped(r.Principal) {
+	if b.level < levelOfActors || IsGroup(r.Principal) || b.project.IsStopped(r.Principal) {
 		return fmt.Errorf("invalid or misplaced stopped principal %q", excerpt(r.Principal))
 	}
 	b.project.stopped.add(r.Principal)
 	return nil
 }
 
-func (b *snapshotLoader) finishProject() error {
+func (b *loader) finishProject() error {
 	if b.finishProvider(); b.project == nil {
 		return nil
 	}
@@ -487,19 +525,12 @@ func (b *snapshotLoader) finishProject() error {
 		return err
 	}
 	b.organisation.add(p)
-	scope := Scope{b.organisation.ID, p.ID}
-	if b.organisation.needsSweep(p) {
-		b.state.sweeps.tree.Set(scope.mapKey(), scope)
-	}
-	if first := p.expiries.first(); first != 0 {
-		b.state.expiring.tree.Set(queueKey(first, expiryName(scope.mapKey())), scope)
-	}
 	b.project = nil
 	return nil
 }
 
 // endGrants starts to build the index of the project's grants, which takes longest, on another core.
-func (b *snapshotLoader) endGrants() {
+func (b *loader) endGrants() {
 	if b.grantIndex == nil {
 		grants, done := b.grants, make(chan index.Index, 1)
 		go func() { done <- grants.Index() }()
@@ -511,7 +542,7 @@ func (b *snapshotLoader) endGrants() {
 const largeIndex = 1_000_000
 
 // finishIndexes gives the project its grants, memberships, expiries, closed resources and links.
-func (b *snapshotLoader) finishIndexes() error {
+func (b *loader) finishIndexes() error {
 	b.endGrants()
 	p := b.project
 	var loading sync.WaitGroup
@@ -534,7 +565,7 @@ func (b *snapshotLoader) finishIndexes() error {
 	return p.validateMemberships(&memberships)
 }
 
-func (b *snapshotLoader) finishOrganisation() error {
+func (b *loader) finishOrganisation() error {
 	if err := b.finishProject(); err != nil || b.organisation == nil {
 		return err
 	}
@@ -543,33 +574,45 @@ func (b *snapshotLoader) finishOrganisation() error {
 		return fmt.Errorf("organisation %s lacks the built-in project", b.organisation.ID)
 	}
 	root := ManagementURI(b.organisation.ID)
-	for pattern, principal := range p.grants.Within(root) {
-		if pattern != root {
-			break
-		}
-		value, _ := p.grants.Get(principal, pattern)
-		if slices.Contains(packed.Set(value).Numbers(), management.owner.number) && b.isLastingKeyOf(p, principal) &&
+	lasting := map[ID]bool{} // the valid keys that do not expire
+	for _, k := range b.keys[p.ID] {
+		lasting[k.ID] = !k.Invalidated && k.Until == 0 && !p.isStoppedKey(k)
+	}
+	for principal := range p.grants.On(root, "") {
+		value, _ := p.grants.Get(principal, root)
+		if id, isKey := keyOfPrincipal(principal); isKey && lasting[id] && slices.Contains(packed.Set(value).Numbers(), management.owner.number) &&
 			p.expiries.of(grantExpiry(principal, root, management.owner.number)) == 0 {
 			b.organisation.owners++
 		}
 	}
-	b.state.bytes += b.organisation.usage.Bytes
 	return nil
 }
 
-// isLastingKeyOf reports whether a principal is a valid API key of the project that does not end by itself.
-func (b *snapshotLoader) isLastingKeyOf(p *Project, principal string) bool {
-	id, isKey := keyOfPrincipal(principal)
-	k, ok := b.state.keys.ids.get(id.mapKey())
-	return isKey && ok && !k.Invalidated && k.ProjectID == p.ID && k.Until == 0 && !p.isStoppedKey(k)
+// addOrganisation adds a loaded organisation to the state and its indexes.
+func (b *snapshotLoader) addOrganisation(o *Organisation) {
+	b.state.organisations.tree.Set(o.ID.mapKey(), o)
+	b.state.bytes += o.Usage().Bytes
+	for _, provider := range o.providers {
+		b.state.reindex(nil, provider)
+	}
+	for p := range o.Projects("") {
+		scope := Scope{o.ID, p.ID}
+		if o.needsSweep(p) {
+			b.state.sweeps.tree.Set(scope.mapKey(), scope)
+		}
+		if first := p.expiries.first(); first != 0 {
+			b.state.expiring.tree.Set(queueKey(first, expiryName(scope.mapKey())), scope)
+		}
+	}
 }
 
 func (b *snapshotLoader) finish() (*State, error) {
-	if err := b.catchUp(); err != nil {
+	organisations, err := b.organisations.finish()
+	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	if err := b.finishOrganisation(); err != nil {
-		return nil, fmt.Errorf("read snapshot: %w", err)
+	for _, o := range organisations {
+		b.addOrganisation(o)
 	}
 	if b.state.organisations.tree == nil {
 		return nil, fmt.Errorf("read snapshot: the cluster record is missing")

@@ -20,9 +20,9 @@ func (w *snapshotWriter) provider(p *Provider) {
 	}
 }
 
-func (b *snapshotLoader) addProvider(settings *ProviderSettings) error {
+func (b *loader) addProvider(settings *ProviderSettings) error {
 	b.finishProvider()
-	if b.state.Level < levelOfPeople || b.organisation == nil || b.project != nil || len(b.organisation.providers) == MaxProviders {
+	if b.level < levelOfPeople || b.organisation == nil || b.project != nil || len(b.organisation.providers) == MaxProviders {
 		return fmt.Errorf("provider %q is misplaced, or the level does not support providers", excerpt(settings.Name))
 	}
 	if err := settings.validate(); err != nil {
@@ -30,21 +30,21 @@ func (b *snapshotLoader) addProvider(settings *ProviderSettings) error {
 	}
 	b.provider, b.memberships = NewProvider(b.organisation.ID, *settings), new(index.Loader)
 	for _, key := range b.provider.keys() {
-		if _, ok := b.state.providers.get(key); ok {
+		if b.providerKeys[key] {
 			return fmt.Errorf("provider %q has the same name or audience as another provider", settings.Name)
 		}
 	}
 	return nil
 }
 
-func (b *snapshotLoader) addProvisioned(e *Pushed) error {
+func (b *loader) addProvisioned(e *Pushed) error {
 	if b.provider == nil || b.provider.SCIMKey == (ID{}) {
 		return fmt.Errorf("%q does not follow a provider that uses SCIM", excerpt(e.Name))
 	}
 	if _, ok := b.provider.PushedWithID(e.IsGroup, e.ID); ok {
 		return fmt.Errorf("%q has a duplicate ID", excerpt(e.Name))
 	}
-	if err := b.provider.validateEntry(e, b.state.Level); err != nil {
+	if err := b.provider.validateEntry(e, b.level); err != nil {
 		return err
 	}
 	if e.Becoming != nil && b.provider.renaming != nil {
@@ -54,7 +54,7 @@ func (b *snapshotLoader) addProvisioned(e *Pushed) error {
 	return nil
 }
 
-func (b *snapshotLoader) addProvisionedMembership(r *membershipRecord) error {
+func (b *loader) addProvisionedMembership(r *membershipRecord) error {
 	isProvisioned := func(principal string) bool {
 		e, ok := b.provider.PushedAs(principal)
 		return ok && b.provider.Principal(e) == principal
@@ -65,11 +65,13 @@ func (b *snapshotLoader) addProvisionedMembership(r *membershipRecord) error {
 	return b.loadMembership(r)
 }
 
-func (b *snapshotLoader) finishProvider() {
+func (b *loader) finishProvider() {
 	if p := b.provider; p != nil {
 		p.memberships, b.provider = b.memberships.Index(), nil
 		b.organisation.replaceProvider(nil, p)
-		b.state.reindex(nil, p)
+		for _, key := range p.keys() {
+			b.providerKeys[key] = true
+		}
 	}
 }
 

@@ -142,10 +142,7 @@ func (s *State) Organisation(id ID) (*Organisation, bool) { return s.organisatio
 func (o *Organisation) Project(name string) (*Project, bool) { return o.projects.get(name) }
 
 // ProjectByID returns the organisation's project with this id.
-func (o *Organisation) ProjectByID(id ID) (*Project, bool) { return o.projectWith(id) }
-
-// projectWith returns the organisation's project with this id.
-func (o *Organisation) projectWith(id ID) (*Project, bool) {
+func (o *Organisation) ProjectByID(id ID) (*Project, bool) {
 	name, ok := o.names.get(id.mapKey())
 	if !ok {
 		return nil, false
@@ -156,7 +153,7 @@ func (o *Organisation) projectWith(id ID) (*Project, bool) {
 // projectIn returns the project of a scope, or an empty one if the scope has none.
 func (s *State) projectIn(scope Scope) *Project {
 	if o, ok := s.Organisation(scope.Organisation); ok {
-		if p, ok := o.projectWith(scope.Project); ok {
+		if p, ok := o.ProjectByID(scope.Project); ok {
 			return p
 		}
 	}

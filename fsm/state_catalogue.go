@@ -108,7 +108,7 @@ func (c catalogue[T]) existing(numbers []number) []T {
 }
 
 // growth returns how many bytes put would add.
-func (c *catalogue[T]) growth(t T) int64 {
+func (c catalogue[T]) growth(t T) int64 {
 	id, _, _ := t.identity()
 	if old, ok := c.byID(id); ok {
 		return c.sizeOf(t) - c.sizeOf(old)
@@ -136,4 +136,15 @@ func (c *catalogue[T]) remove(t T) {
 	c.ids.tree.Delete(id.mapKey())
 	c.numbers.Delete(n)
 	c.bytes -= c.sizeOf(t)
+}
+
+// A catalogueVersion changes with every permission and role, since each change replaces a name cache.
+type catalogueVersion struct {
+	roles       *nameCache[*Role]
+	permissions *nameCache[*Permission]
+}
+
+// catalogueVersion returns the current version of the permissions and roles.
+func (p view) catalogueVersion() catalogueVersion {
+	return catalogueVersion{p.roles.nameCache, p.permissions.nameCache}
 }

@@ -171,20 +171,6 @@ func (d *projectDraft) forgetDeletion(one *deletion) {
 	d.editDeletions(d.deletions.epoch).remove(one)
 }
 
-// deleted keeps the number of a permission or role that the current command deleted.
-func (b *batch) deleted(d *projectDraft, id ID, n number, role *deletedRole) {
-	if b.state.Level < levelOfHistory {
-		d.sweep.start()
-		return
-	}
-	if b.releaseOtherEpoch(d); b.state.Level < levelOfScopes && d.deletions.len() == maxDeletions {
-		if b.release(d, maxDeletions, false) == 0 {
-			b.release(d, 1, true)
-		}
-	}
-	d.editDeletions(b.state.Epoch).add(&deletion{Revision: b.revision, Number: n, ID: id, Role: role})
-}
-
 // isDeletedForGood returns a function that reports whether a permission or role was deleted and is not kept.
 func (p *Project) isDeletedForGood() func(number) bool {
 	return func(n number) bool { return p.isDeleted(n) && p.deletions.of(n) == nil }

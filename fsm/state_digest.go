@@ -29,16 +29,7 @@ func (s *State) Digest() [32]byte {
 		d.add("operator", id[:])
 	}
 	for o := range s.organisations.from("") {
-		d.add("organisation", o.ID[:], []byte(o.Name), number64(o.Created), number64(o.Updated))
-		if q := o.quotas; q != (Quotas{}) {
-			d.add("quotas", number64(q.Grants), number64(q.Bytes), number64(q.Keys), number64(q.Projects))
-		}
-		for _, p := range o.providers {
-			d.provider(p)
-		}
-		for p := range o.Projects("") {
-			d.project(p, s.Level)
-		}
+		d.organisation(o, s.Level)
 	}
 	d.requests("old", s.requests.old)
 	d.requests("young", s.requests.young)
@@ -179,16 +170,7 @@ func (d digest) requests(generation string, g generation) {
 	for _, q := range g.all() {
 		parts := [][]byte{q[:32], q[32:48], q[48:56], q[56:]}
 		if err, ok := g.errors.get(q.key()); ok {
-			parts = append(parts, []byte{byte(err.Code)}, []byte(err.Message))
-			if err.problem != nil {
-				parts = append(parts, []byte(err.problem.name))
-				for _, v := range err.values {
-					parts = append(parts, []byte(v))
-				}
-				if err.part > 0 {
-					parts = append(parts, number64(int64(err.part)))
-				}
-			}
+			parts = append(parts, digestParts(err)...)
 		}
 		d.add("request", parts...)
 	}
@@ -219,4 +201,18 @@ func (d digest) part(p []byte) {
 	binary.BigEndian.PutUint64(n[:], uint64(len(p)))
 	d.h.Write(n[:])
 	d.h.Write(p)
+}
+
+// organisation adds an organisation with its providers and projects.
+func (d digest) organisation(o *Organisation, level uint32) {
+	d.add("organisation", o.ID[:], []byte(o.Name), number64(o.Created), number64(o.Updated))
+	if q := o.quotas; q != (Quotas{}) {
+		d.add("quotas", number64(q.Grants), number64(q.Bytes), number64(q.Keys), number64(q.Projects))
+	}
+	for _, p := range o.providers {
+		d.provider(p)
+	}
+	for p := range o.Projects("") {
+		d.project(p, level)
+	}
 }

@@ -66,7 +66,7 @@ func recordsOf(t *testing.T, s *State) (all []storedRecord) {
 
 // loadRecords returns the state of records, or nil if the loader rejects them.
 func loadRecords(header *State, records []storedRecord) *State {
-	loader := &snapshotLoader{state: State{Level: header.Level, Epoch: header.Epoch, Revision: header.Revision}}
+	loader := &snapshotLoader{state: State{Level: header.Level, Epoch: header.Epoch, Revision: header.Revision}, organisations: newLoader(header.Level, false)}
 	for _, r := range records {
 		if loader.add(r.kind, r.data) != nil {
 			return nil

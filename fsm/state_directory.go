@@ -266,3 +266,28 @@ func merged(long iter.Seq[string], short []string) iter.Seq[string] {
 		}
 	}
 }
+
+// keepDirectory gives a new version of a provider the users and groups of the old one.
+func keepDirectory(next, old *Provider) { next.directory = old.directory }
+
+// withDeactivationsOf returns a provider, which may be nil, with those users deactivated that another version of it has deactivated.
+func withDeactivationsOf(to, from *Provider) *Provider {
+	if to == nil || from.deactivated.tree == nil {
+		return to
+	}
+	next := *to
+	for principal := range from.deactivated.from("") {
+		for _, old := range next.matchUser(must(from.PushedAs(principal))) {
+			user := *old
+			if user.Deactivated = true; old.Becoming != nil {
+				user.Becoming = new(*old.Becoming)
+				user.Becoming.Deactivated = true
+			}
+			if !old.Deactivated {
+				user.Version++
+			}
+			next.replace(old, &user)
+		}
+	}
+	return &next
+}

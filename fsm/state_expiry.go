@@ -211,13 +211,13 @@ func (d *projectDraft) forgetExpiries(principal, pattern string, left []number) 
 	}
 }
 
-// validateExpiry fails if a snapshot cannot have this expiry.
-func (b *snapshotLoader) validateExpiry(time int64) error {
+// validateStoredExpiry fails if a snapshot cannot have this expiry.
+func validateStoredExpiry(level uint32, time int64) error {
 	switch {
 	case time < 0 || time > maxExpiry:
 		return fmt.Errorf("invalid expiry time %d", time)
-	case time != 0 && b.state.Level < levelOfExpiry:
-		return fmt.Errorf("level %d does not support expiry", b.state.Level)
+	case time != 0 && level < levelOfExpiry:
+		return fmt.Errorf("level %d does not support expiry", level)
 	}
 	return nil
 }

@@ -33,11 +33,10 @@ func (b *batch) addToSum(data []byte, c *Command, r *Result) {
 		outcome |= 1 << 8
 	}
 	var usage Usage // of the command's organisation
-	switch body := c.Body.(type) {
-	case interface{ within() Scope }:
-		usage = b.usageOf(body.within().Organisation)
-	case *Transaction:
-		usage = b.usageOf(body.organisation())
+	if scope, ok := scopeOf(c.Body); ok {
+		usage = b.usageOf(scope.Organisation)
+	} else if t, ok := c.Body.(*Transaction); ok {
+		usage = b.usageOf(t.organisation())
 	}
 	id := r.id()
 	for _, word := range [...]uint64{
@@ -54,7 +53,7 @@ func (b *batch) usageOf(organisation ID) Usage {
 		return o.Usage()
 	}
 	if o, ok := b.state.Organisation(organisation); ok {
-		return o.usage
+		return o.Usage()
 	}
 	return Usage{}
 }

@@ -33,7 +33,7 @@ func withExpiries(seed uint64, draw func() *Command) func() *Command {
 		c := draw()
 		switch body := c.Body.(type) {
 		case *PutGrant, *Revoke, *AddMembers, *RemoveMembers, *CreateKey, *InvalidateKey:
-			if scopes = append(scopes, body.(interface{ within() Scope }).within()); r.IntN(3) == 0 {
+			if scopes = append(scopes, must(scopeOf(body))); r.IntN(3) == 0 {
 				c.Envelope.Until = 500 + int64(r.IntN(1500))
 			}
 		}

@@ -341,7 +341,7 @@ func (n *lawNode) snapshot(h *lawHistory, state *fsm.State) lawSnapshot {
 		}
 		switch r.kind {
 		case fsm.TypeGrant:
-			exists, v.until = p.GrantItem(fsm.Record{Type: r.kind, Who: r.who, On: r.on, ID: h.roles[r.role]})
+			exists, v.until = p.GrantItem(r.who, r.on, h.roles[r.role])
 		case fsm.TypeMembership:
 			exists = p.IsMember(r.who, r.on)
 		case fsm.TypeLink:

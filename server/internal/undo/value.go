@@ -146,7 +146,7 @@ func (p *Plan) planned(t *trail) value {
 func (p *Plan) overdueOrStored(t *trail) (v value) {
 	switch project := p.Project; {
 	case t.Type == fsm.TypeGrant:
-		v = present(project.GrantItem(t.Record))
+		v = present(project.GrantItem(t.Who, t.On, t.ID))
 	case t.Type == fsm.TypeMembership:
 		v = present(project.IsMember(t.Who, t.On), project.MembershipEnd(t.Who, t.On))
 	case t.Type == fsm.TypeResource || t.Type == fsm.TypePrincipal:
