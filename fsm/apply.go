@@ -1,6 +1,12 @@
 package fsm
 
-import "github.com/remit-io/remit/index"
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
+	"github.com/remit-io/remit/index"
+)
 
 // A Result is the outcome of a command. It is the same on every node.
 type Result struct {
@@ -31,7 +37,7 @@ func failed(err *Error) Result { return Result{Err: err} }
 // each thing that they change once.
 type batch struct {
 	state  State
-	drafts map[ID]*organisationDraft
+	drafts map[ID]*project.OrganisationDraft
 	time   int64 // of the current command
 	until  int64 // when what the current command gives ends by itself; 0 if it does not
 	// byCluster says that the current command is the cluster's own, which may do everything. All others have a caller.
@@ -48,13 +54,13 @@ type batch struct {
 	requests                                              *index.Edit // of the remembered requests; nil before the first
 	// checkpoint says that the current command was a Checkpoint: publish this state and keep it.
 	checkpoint  bool
-	changes     []Change // of the current command
-	causes      []Cause  // of these changes
-	hidden      hidden   // what else it did
-	unchanged   []Since  // since when nothing may have changed that matters to them
-	kept        int      // the bytes of deleted groups in them
-	entry       []byte   // the last entry of the history; its memory is used again
-	indexer     entryIndexer
+	changes     []Change       // of the current command
+	causes      []Cause        // of these changes
+	hidden      journal.Hidden // what else it did
+	unchanged   []Since        // since when nothing may have changed that matters to them
+	kept        int            // the bytes of deleted groups in them
+	entry       []byte         // the last entry of the history; its memory is used again
+	indexer     journal.EntryIndexer
 	escalations escalations     // of the current command
 	prepared    *preparedGrants // for the current command; may be nil
 	// failsInLog says that the current command fails and changes something all the same. So it has
@@ -65,7 +71,7 @@ type batch struct {
 }
 
 func newBatch(s *State) *batch {
-	return &batch{state: *s, drafts: map[ID]*organisationDraft{}}
+	return &batch{state: *s, drafts: map[ID]*project.OrganisationDraft{}}
 }
 
 // apply applies the command at a revision of the log. A repeated request gets the outcome of the
@@ -88,7 +94,7 @@ func (b *batch) apply(c *Command, revision uint64) Result {
 
 // execute authorizes the command and carries it out.
 func (b *batch) execute(c *Command) Result {
-	b.changes, b.causes, b.hidden, b.unchanged, b.kept, b.failsInLog = nil, nil, hidden{}, nil, 0, false
+	b.changes, b.causes, b.hidden, b.unchanged, b.kept, b.failsInLog = nil, nil, journal.Hidden{}, nil, 0, false
 	b.escalations = escalations{}
 	if err := b.authorize(c); err != nil {
 		return failed(err)
@@ -102,7 +108,7 @@ func (b *batch) execute(c *Command) Result {
 	if r.Err == nil {
 		r.Changes = b.changes
 	} else {
-		b.causes, b.hidden = nil, hidden{}
+		b.causes, b.hidden = nil, journal.Hidden{}
 	}
 	return r
 }
@@ -111,9 +117,9 @@ func (b *batch) execute(c *Command) Result {
 func (b *batch) finish(revision uint64) *State {
 	b.state.bytes = b.bytes()
 	for _, o := range b.drafts {
-		b.organisations().tree.Set(o.ID.mapKey(), o.finish(func(p *Project, firstExpiry int64) {
-			b.setSweeping(Scope{o.ID, p.ID}, o.needsSweep(p))
-			b.setFirstExpiry(Scope{o.ID, p.ID}, firstExpiry, p.expiries.first())
+		b.organisations().Tree.Set(base.MapKey(o.ID), o.Finish(func(p *Project, firstExpiry int64) {
+			b.setSweeping(Scope{Organisation: o.ID, Project: p.ID}, project.NeedsSweep(&o.Organisation, p))
+			b.setFirstExpiry(Scope{Organisation: o.ID, Project: p.ID}, firstExpiry, project.ViewOf(p).Expiries().First())
 		}))
 	}
 	b.state.Revision = revision
@@ -133,33 +139,26 @@ func (b *batch) bytes() int64 {
 	return bytes
 }
 
-func must[T any](v T, ok bool) T {
-	if !ok {
-		panic("fsm: a record that was found before is gone")
-	}
-	return v
-}
-
 // organisations returns the batch's own copy of the organisations.
-func (b *batch) organisations() orderedMap[*Organisation] {
+func (b *batch) organisations() base.OrderedMap[*Organisation] {
 	if !b.ownsOrganisations {
-		b.state.organisations, b.ownsOrganisations = b.state.organisations.copy(), true
+		b.state.organisations, b.ownsOrganisations = b.state.organisations.Copy(), true
 	}
 	return b.state.organisations
 }
 
 // setSweeping adds a project to those that Sweep commands go through, or takes it out.
 func (b *batch) setSweeping(scope Scope, sweeping bool) {
-	if _, ok := b.state.sweeps.get(scope.mapKey()); ok == sweeping {
+	if _, ok := b.state.sweeps.Get(base.ScopeMapKey(scope)); ok == sweeping {
 		return
 	}
 	if !b.ownsSweeps {
-		b.state.sweeps, b.ownsSweeps = b.state.sweeps.copy(), true
+		b.state.sweeps, b.ownsSweeps = b.state.sweeps.Copy(), true
 	}
 	if sweeping {
-		b.state.sweeps.tree.Set(scope.mapKey(), scope)
+		b.state.sweeps.Tree.Set(base.ScopeMapKey(scope), scope)
 	} else {
-		b.state.sweeps.tree.Delete(scope.mapKey())
+		b.state.sweeps.Tree.Delete(base.ScopeMapKey(scope))
 	}
 }
 
@@ -169,13 +168,13 @@ func (b *batch) setFirstExpiry(scope Scope, before, now int64) {
 		return
 	}
 	if !b.ownsExpiring {
-		b.state.expiring, b.ownsExpiring = b.state.expiring.copy(), true
+		b.state.expiring, b.ownsExpiring = b.state.expiring.Copy(), true
 	}
 	if before != 0 {
-		b.state.expiring.tree.Delete(queueKey(before, expiryName(scope.mapKey())))
+		b.state.expiring.Tree.Delete(project.QueueKey(before, project.ExpiryName(base.ScopeMapKey(scope))))
 	}
 	if now != 0 {
-		b.state.expiring.tree.Set(queueKey(now, expiryName(scope.mapKey())), scope)
+		b.state.expiring.Tree.Set(project.QueueKey(now, project.ExpiryName(base.ScopeMapKey(scope))), scope)
 	}
 }
 
@@ -187,46 +186,40 @@ func (b *batch) organisation(id ID) (*Organisation, bool) {
 	return b.state.Organisation(id)
 }
 
-// organisationDraft returns the draft of an organisation.
-func (b *batch) organisationDraft(id ID) (*organisationDraft, *Error) {
+// OrganisationDraft returns the draft of an organisation.
+func (b *batch) organisationDraft(id ID) (*project.OrganisationDraft, *Error) {
 	if draft, ok := b.drafts[id]; ok {
 		return draft, nil
 	}
 	o, ok := b.state.Organisation(id)
 	if !ok {
-		return nil, organisationNotFound.with(id)
+		return nil, base.OrganisationNotFound.With(id)
 	}
-	b.drafts[id] = editOrganisation(o)
+	b.drafts[id] = project.EditOrganisation(o)
 	return b.drafts[id], nil
 }
 
 // project returns the drafts of a project and of its organisation.
-func (b *batch) project(scope Scope) (*organisationDraft, *projectDraft, *Error) {
+func (b *batch) project(scope Scope) (*project.OrganisationDraft, *project.Draft, *Error) {
 	o, err := b.organisationDraft(scope.Organisation)
 	if err != nil {
 		return nil, nil, err
 	}
 	p, ok := o.ProjectByID(scope.Project)
 	if !ok {
-		return nil, nil, projectNotFound.with(scope.Project)
+		return nil, nil, base.ProjectNotFound.With(scope.Project)
 	}
-	return o, o.edit(p), nil
+	return o, o.Edit(p), nil
 }
 
 // editableProject returns the draft of a project whose permissions and roles may be changed.
-func (b *batch) editableProject(scope Scope) (*organisationDraft, *projectDraft, *Error) {
+func (b *batch) editableProject(scope Scope) (*project.OrganisationDraft, *project.Draft, *Error) {
 	o, p, err := b.project(scope)
 	if err == nil && p.IsBuiltIn() {
-		return nil, nil, rightsBuiltIn.with(BuiltInProject)
+		return nil, nil, base.RightsBuiltIn.With(BuiltInProject)
 	}
 	return o, p, err
 }
 
-func firstOf(errs ...*Error) *Error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
+// A number stands for a permission or role within its project.
+type number = packed.Number

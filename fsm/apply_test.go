@@ -387,7 +387,7 @@ func TestPublishedCataloguesStay_Long(t *testing.T) {
 		o, _ := k.state.Organisation(m.scope.Organisation)
 		project, _ := o.Project("production")
 		for p := range project.Permissions("") {
-			if byID, ok := project.permissions.byID(p.ID); !ok || byID != p {
+			if byID, ok := project.ViewOf(project).PermissionTable().ByID(p.ID); !ok || byID != p {
 				t.Fatalf("permission %q is not found by its id", p.Name)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -167,7 +168,7 @@ func TestDenied(t *testing.T) {
 		}
 		m := newFixtureWithKeys(t)
 		uri := "/" + strings.Repeat("x", shift) + strings.Repeat("文", 200)
-		m.refuses(by(rootID, &PutGrant{builtInScope, "u", uri, nil, []ID{roleOwner}}), because(outsideOrganisation, own()))
+		m.refuses(by(rootID, &PutGrant{builtInScope, "u", uri, nil, []ID{roleOwner}}), because(base.OutsideOrganisation, own()))
 		if _, err := m.store.State().Try(by(rootID, &PutGrant{builtInScope, "u", uri, nil, []ID{roleOwner}})); !utf8.ValidString(err.Error()) {
 			t.Errorf("not valid UTF-8: %q", err)
 		}

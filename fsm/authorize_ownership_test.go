@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // everyPermission returns all built-in permissions. An owner has more than these.
@@ -90,10 +92,10 @@ func TestWhoRemovesOwners(t *testing.T) {
 		{emptyKey, second, missingOwner(own())},
 		{viewerKey, second, missingOwner(own())},
 		{plain, second, missingOwner(own())}, // an operator is no owner
-		{editorKey, operator, because(operatorRequired)},
-		{emptyKey, operator, because(operatorRequired)},
-		{owner, operator, because(operatorRequired)},
-		{owner, rootID, because(operatorRequired)},
+		{editorKey, operator, because(base.OperatorRequired)},
+		{emptyKey, operator, because(base.OperatorRequired)},
+		{owner, operator, because(base.OperatorRequired)},
+		{owner, rootID, because(base.OperatorRequired)},
 		{owner, second, refusal{}},
 		{second, second, refusal{}},
 		{operator, second, refusal{}},
@@ -161,14 +163,14 @@ func TestWhyOwnersStay(t *testing.T) {
 	m.must(&PutGrant{acmeBuiltIn, KeyPrincipal(admin), acmeRoot, everyPermission(), nil})
 	for _, body := range []Body{&Revoke{acmeBuiltIn, KeyPrincipal(acmeKey), acmeRoot, nil, []ID{roleOwner}}, &InvalidateKey{acmeBuiltIn, acmeKey}} {
 		m.refuses(by(admin, body), missingOwner(acmeRoot))
-		m.refuses(by(acmeKey, body), because(lastOwner))
-		m.refuses(byCluster(body), because(lastOwner))
+		m.refuses(by(acmeKey, body), because(base.LastOwner))
+		m.refuses(byCluster(body), because(base.LastOwner))
 	}
 	for _, body := range ownerRemovals(rootID) { // the last of both
-		m.refuses(by(editorKey, body), because(operatorRequired))
-		last := because(lastOwner)
+		m.refuses(by(editorKey, body), because(base.OperatorRequired))
+		last := because(base.LastOwner)
 		if _, ok := body.(*InvalidateKey); ok {
-			last = because(lastOperator)
+			last = because(base.LastOperator)
 		}
 		m.refuses(by(rootID, body), last)
 	}
@@ -176,7 +178,7 @@ func TestWhyOwnersStay(t *testing.T) {
 	operator.Operator = true
 	m.must(operator)
 	for _, body := range ownerRemovals(rootID) {
-		m.refuses(by(editorKey, body), because(operatorRequired))
-		m.refuses(by(operator.ID, body), because(lastOwner))
+		m.refuses(by(editorKey, body), because(base.OperatorRequired))
+		m.refuses(by(operator.ID, body), because(base.LastOwner))
 	}
 }

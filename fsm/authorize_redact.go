@@ -1,52 +1,41 @@
 package fsm
 
-import "slices"
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 // Errors must not tell a caller a path, principal or name that it may not read. The state keeps the values of errors, so what is hidden
 // depends on the level, like the checks in authorize_restrictions.go.
-
-// hiddenValue replaces such a value.
-const hiddenValue = "(hidden)"
 
 // mayRead reports whether errors may name what takes an admin permission on a URI to read.
 func (b *batch) mayRead(permission, uri string) bool {
 	return !b.checksLifting() || b.require(permission, uri) == nil
 }
 
-// hiding returns the error without the values of these names.
-func (e *Error) hiding(names ...string) *Error {
-	values := slices.Clone(e.values)
-	for i, name := range e.problem.values {
-		if slices.Contains(names, name) {
-			values[i] = hiddenValue
-		}
-	}
-	return e.problem.message(values)
-}
-
 // hideRole hides a value of an error that names another role than the one that the caller sent, unless the caller may read that role.
-func (b *batch) hideRole(o *organisationDraft, p *projectDraft, err *Error, value, sent string) *Error {
+func (b *batch) hideRole(o *project.OrganisationDraft, p *project.Draft, err *Error, value, sent string) *Error {
 	name := err.Metadata()[value]
-	role, ok := p.roles.byName(name)
-	if !ok || name == sent || b.mayRead("role.list", ManagementURI(o.ID)) || b.mayRead("role.get", p.roleURI(o.ID, role)) {
+	role, ok := p.RoleTable().ByName(name)
+	if !ok || name == sent || b.mayRead("role.list", ManagementURI(o.ID)) || b.mayRead("role.get", p.RoleURI(o.ID, role)) {
 		return err
 	}
-	return err.hiding(value)
+	return base.HideValues(err, value)
 }
 
 // hideMoved hides whose grant below a resource cannot move, and where it is, unless the caller may read the grants there.
-func (b *batch) hideMoved(o *organisationDraft, p *projectDraft, err *Error, from string) *Error {
+func (b *batch) hideMoved(o *project.OrganisationDraft, p *project.Draft, err *Error, from string) *Error {
 	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayList(o.ID, p, from) {
 		return err
 	}
-	return err.hiding("principal", "resource", "name", "scope")
+	return base.HideValues(err, "principal", "resource", "name", "scope")
 }
 
 // requireMembership fails unless the caller may change a group that it did not name. The denial names the group only to a caller who
 // may list groups.
-func (b *batch) requireMembership(o *organisationDraft, p *projectDraft, group string) *Error {
+func (b *batch) requireMembership(o *project.OrganisationDraft, p *project.Draft, group string) *Error {
 	scope := p.ScopeOfPrincipal(group)
-	switch err := b.require("group.update", p.groupURI(o.ID, "group", group)); {
+	switch err := b.require("group.update", p.GroupURI(o.ID, "group", group)); {
 	case err == nil || b.mayList(o.ID, p, scope):
 		return err
 	case scope != "":

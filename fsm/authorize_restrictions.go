@@ -2,40 +2,38 @@ package fsm
 
 import (
 	"cmp"
-	"iter"
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
 // To lift a restriction is to grant: the caller needs the admin permissions for all that it gives back. These checks share one shape.
-// A caller who may grant every permission and role passes without a scan. For others, up to maxInspected grants, permissions and roles are
+// A caller who may grant every permission and role passes without a scan. For others, up to MaxInspected grants, permissions and roles are
 // looked at, and more than that are denied. A denial never names what was found.
 
-// levelOfLifting is the level from which on apply makes these checks. Below it, only dry runs do, so old logs keep their results.
-const levelOfLifting = 17
-
-// checksLifting reports whether the current command gets the checks of levelOfLifting.
+// checksLifting reports whether the current command gets the checks of LevelOfLifting.
 func (b *batch) checksLifting() bool {
-	return !b.byCluster && (b.isDryRun || b.state.Level >= levelOfLifting)
+	return !b.byCluster && (b.isDryRun || b.state.Level >= base.LevelOfLifting)
 }
 
 // mayNameAny fails unless the caller may grant every permission and unscoped role, and the scoped roles that can be granted on these
 // resources or below them.
-func (b *batch) mayNameAny(o *organisationDraft, p *projectDraft, uris ...string) *Error {
-	err := firstOf(b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role")))
+func (b *batch) mayNameAny(o *project.OrganisationDraft, p *project.Draft, uris ...string) *Error {
+	err := base.FirstOf(b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role")))
 	for _, uri := range uris {
-		err = firstOf(err, b.mayNameScopedRoles(o, p, uri))
+		err = base.FirstOf(err, b.mayNameScopedRoles(o, p, uri))
 	}
 	return err
 }
 
 // mayGiveBack fails unless the caller may grant the permissions and roles of the grants that a lifted restriction held back from
 // some resources.
-func (b *batch) mayGiveBack(o *organisationDraft, p *projectDraft, uris []string, heldBack func() grants) *Error {
+func (b *batch) mayGiveBack(o *project.OrganisationDraft, p *project.Draft, uris []string, heldBack func() project.CombinedGrants) *Error {
 	if !b.checksLifting() {
 		return nil
 	}
@@ -43,82 +41,50 @@ func (b *batch) mayGiveBack(o *organisationDraft, p *projectDraft, uris []string
 	if err == nil {
 		return nil
 	}
-	if found := heldBack(); !found.more {
-		return b.mayName(o, p, found.numbers)
+	if found := heldBack(); !found.More {
+		return b.mayName(o, p, found.Numbers)
 	}
 	return err
 }
 
 // mayStart fails unless the caller may grant all that a stopped principal gets back, including the admin permissions of its keys.
-func (b *batch) mayStart(o *organisationDraft, p *projectDraft, principal string) *Error {
+func (b *batch) mayStart(o *project.OrganisationDraft, p *project.Draft, principal string) *Error {
 	if !b.checksLifting() {
 		return nil
 	}
 	if !p.IsBuiltIn() {
-		if err := b.mayGiveBack(o, p, []string{"/"}, func() grants { return p.grantsReaching(o, principal) }); err != nil {
+		if err := b.mayGiveBack(o, p, []string{"/"}, func() project.CombinedGrants { return p.GrantsReaching(o, principal) }); err != nil {
 			return err
 		}
 	}
-	root, enough := ManagementURI(o.ID), management.granted[must(management.roles.byName(RoleEditor)).number]
+	root, enough := ManagementURI(o.ID), project.Management.Granted[project.NumberOf(base.Must(project.Management.Roles.ByName(RoleEditor)))]
 	if IsKeyPrincipal(principal) {
-		enough = management.granted[management.owner.number]
+		enough = project.Management.Granted[project.NumberOf(project.Management.Owner)]
 	}
 	notEnough := b.requireAll(root, enough)
 	if notEnough == nil {
 		return nil
 	}
-	builtIn, inspected := o.editBuiltIn(), 0
-	for _, key := range p.keysStoppedWith(principal) {
-		for pattern, value := range builtIn.builder.Held(key) {
+	builtIn, inspected := o.EditBuiltIn(), 0
+	for _, key := range p.KeysStoppedWith(principal) {
+		for pattern, value := range builtIn.Builder.Held(key) {
 			if inspected++; inspected > MaxBuiltInGrants {
 				return notEnough
 			}
-			if missing := management.setIn(packed.Set(value)) & management.knownAt(b.state.Level) &^ b.heldOn(pattern); missing != 0 {
-				return missing.denied(root)
+			if missing := project.Management.SetIn(packed.Set(value)) & project.Management.KnownAt(b.state.Level) &^ b.heldOn(pattern); missing != 0 {
+				return missing.Denied(root)
 			}
 		}
 	}
 	return nil
 }
 
-// keysStoppedWith returns the principals of the keys that cannot call while a principal is stopped.
-func (p *Project) keysStoppedWith(principal string) (keys []string) {
-	if IsKeyPrincipal(principal) {
-		keys = append(keys, principal)
-	}
-	for k := range p.Keys("") {
-		if k.Actor == principal && !k.Invalidated {
-			keys = append(keys, KeyPrincipal(k.ID))
-		}
-	}
-	return keys
-}
-
-// grantsReaching returns the grants of a principal, of its groups and of everyone.
-func (d *projectDraft) grantsReaching(o *organisationDraft, principal string) grants {
-	search := membershipSearch{left: maxSearched}
-	holders, _, err := search.reach(principal, func(member string) iter.Seq[string] { return d.GroupsOf(member, "") })
-	if err != nil {
-		return grants{more: true}
-	}
-	if provider := o.providers.of(principal); provider != nil && provider.SCIMKey != (ID{}) {
-		holders = slices.AppendSeq(holders, provider.Related(principal, ""))
-	} else if provider != nil { // a token can name any of the provider's groups
-		groups, _ := take(withPrefix(new(d.builder.Index()), provider.Group("")), maxInspected+1)
-		if len(groups) > maxInspected {
-			return grants{more: true}
-		}
-		holders = append(holders, groups...)
-	}
-	return d.combinedGrants(append(holders, principal, Everyone))
-}
-
 // mayOpen fails unless the caller may grant all that a closed resource inherits once it is open.
-func (b *batch) mayOpen(o *organisationDraft, p *projectDraft, uri string) *Error {
+func (b *batch) mayOpen(o *project.OrganisationDraft, p *project.Draft, uri string) *Error {
 	if !p.IsClosed(uri) {
 		return nil
 	}
-	return b.mayGiveBack(o, p, []string{uri}, func() grants {
+	return b.mayGiveBack(o, p, []string{uri}, func() project.CombinedGrants {
 		found := inheritance{project: p}
 		found.add(uri, p.ClosedAbove(eval.Parent(uri)))
 		return found.result()
@@ -127,13 +93,13 @@ func (b *batch) mayOpen(o *organisationDraft, p *projectDraft, uri string) *Erro
 
 // mayMoveOut is mayOpen for a move. It opens the closed resources that it leaves behind, and a resource that moves out of a closed one
 // inherits at its new place.
-func (b *batch) mayMoveOut(o *organisationDraft, p *projectDraft, from, to string) *Error {
-	if p.closed == nil {
+func (b *batch) mayMoveOut(o *project.OrganisationDraft, p *project.Draft, from, to string) *Error {
+	if p.ClosedSet() == nil {
 		return nil
 	}
-	return b.mayGiveBack(o, p, []string{from, to}, func() grants {
+	return b.mayGiveBack(o, p, []string{from, to}, func() project.CombinedGrants {
 		found, above := inheritance{project: p, except: from}, p.ClosedAbove(eval.Parent(from))
-		left, _ := take(p.ClosedBelow(from, ""), maxMovedClosed)
+		left, _ := base.Take(p.ClosedBelow(from, ""), maxMovedClosed)
 		for _, uri := range left {
 			found.add(uri, above)
 		}
@@ -144,10 +110,10 @@ func (b *batch) mayMoveOut(o *organisationDraft, p *projectDraft, from, to strin
 	})
 }
 
-// An inheritance collects the grants that reach resources from outside of them. What it counts against maxInspected depends on the grants
+// An inheritance collects the grants that reach resources from outside of them. What it counts against MaxInspected depends on the grants
 // alone, never on the shape of the index, which differs between nodes.
 type inheritance struct {
-	project   *projectDraft
+	project   *project.Draft
 	except    string // grants on this resource and below it are left out; may be empty
 	numbers   []number
 	seen      map[string]bool // patterns whose grants were collected
@@ -157,8 +123,8 @@ type inheritance struct {
 // add collects the grants from above a canonical URI, and those that match it with wildcards, as far as they count below a closed
 // resource, which may be empty.
 func (h *inheritance) add(uri, closed string) {
-	if h.project.isLinkedBelow(uri, closed) { // a link that takes effect can pass on anything, as in mayLink
-		h.inspected = maxInspected + 1
+	if h.project.IsLinkedBelow(uri, closed) { // a link that takes effect can pass on anything, as in mayLink
+		h.inspected = base.MaxInspected + 1
 		return
 	}
 	if h.seen == nil {
@@ -170,19 +136,19 @@ func (h *inheritance) add(uri, closed string) {
 		for _, parent := range patterns {
 			if pattern := cmp.Or(parent, "/"); eval.Counts(pattern, closed) && !h.seen[pattern] {
 				h.seen[pattern] = true
-				for principal := range h.project.builder.On(pattern, "") {
+				for principal := range h.project.Builder.On(pattern, "") {
 					if !h.collect(principal, pattern) {
 						return
 					}
 				}
 			}
 			for _, child := range [...]string{parent + "/" + segment, parent + "/" + index.Wildcard} {
-				if child != h.except && child != uri && h.project.isUsed(child) {
+				if child != h.except && child != uri && h.project.HasGrantsWithin(child) {
 					deeper = append(deeper, child)
 				}
 			}
 		}
-		if h.inspected += len(deeper); h.inspected > maxInspected {
+		if h.inspected += len(deeper); h.inspected > base.MaxInspected {
 			return
 		}
 		patterns = deeper
@@ -191,7 +157,7 @@ func (h *inheritance) add(uri, closed string) {
 		if !eval.Counts(match, closed) {
 			continue
 		}
-		for pattern, principal := range h.project.builder.Within(match) {
+		for pattern, principal := range h.project.Builder.Within(match) {
 			if !h.collect(principal, pattern) {
 				return
 			}
@@ -201,38 +167,38 @@ func (h *inheritance) add(uri, closed string) {
 
 // collect adds one grant, and reports whether there is room for more.
 func (h *inheritance) collect(principal, pattern string) bool {
-	value, _ := h.project.builder.Get(principal, pattern)
+	value, _ := h.project.Builder.Get(principal, pattern)
 	numbers := packed.Set(value).Numbers()
 	h.numbers, h.inspected = append(h.numbers, numbers...), h.inspected+1+len(numbers)
-	return h.inspected <= maxInspected
+	return h.inspected <= base.MaxInspected
 }
 
-func (h *inheritance) result() grants {
+func (h *inheritance) result() project.CombinedGrants {
 	slices.Sort(h.numbers)
-	return grants{numbers: slices.Compact(h.numbers), more: h.inspected > maxInspected}
+	return project.CombinedGrants{Numbers: slices.Compact(h.numbers), More: h.inspected > base.MaxInspected}
 }
 
 // mayAddToRole fails unless the caller may grant those of the permissions that a role does not have yet, or has only on the
 // conditions of an included role.
-func (b *batch) mayAddToRole(scope Scope, p *projectDraft, role *Role, permissions []ID) *Error {
+func (b *batch) mayAddToRole(scope Scope, p *project.Draft, role *Role, permissions []ID) *Error {
 	if !b.checksLifting() || b.require("permission.get", ManagementURI(scope.Organisation, "permission")) == nil {
 		return nil
 	}
-	had := p.flattenUnconditional(role) // if that is incomplete, the caller needs more
+	had := p.FlattenUnconditional(role) // if that is incomplete, the caller needs more
 	return b.requireNamed("permission.get", scope, p, slices.DeleteFunc(slices.Clone(permissions), func(id ID) bool {
-		permission, ok := p.permissions.byID(id)
-		return ok && eval.Role{Permissions: had}.Has(permission.number)
+		permission, ok := p.PermissionTable().ByID(id)
+		return ok && eval.Role{Permissions: had}.Has(project.NumberOf(permission))
 	}))
 }
 
 // maySetConditions fails if a role's new conditions allow a request that the old ones deny, and the caller could not put into a role
 // what this one has: its permissions, or its own ones and the roles that it includes.
-func (b *batch) maySetConditions(o *organisationDraft, p *projectDraft, old, role *Role) *Error {
-	if !b.checksLifting() || b.mayNameAny(o, p) == nil || eval.Implies(role.conditions, old.conditions) {
+func (b *batch) maySetConditions(o *project.OrganisationDraft, p *project.Draft, old, role *Role) *Error {
+	if !b.checksLifting() || b.mayNameAny(o, p) == nil || eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(old).Conditions) {
 		return nil
 	}
-	if all, isComplete := p.flatten(role); isComplete && b.mayName(o, p, all) == nil {
+	if all, isComplete := p.Flatten(role); isComplete && b.mayName(o, p, all) == nil {
 		return nil
 	}
-	return b.mayName(o, p, slices.Concat(role.own, role.includes))
+	return b.mayName(o, p, slices.Concat(project.RuleOf(role).Permissions, project.RuleOf(role).Includes))
 }

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -105,7 +106,7 @@ func TestLiftingNeedsWhatItGivesBack(t *testing.T) {
 // Below level 17, a dry run denies what the log still applies as it always did.
 func TestLiftingBeforeAndAfterTheUpgrade(t *testing.T) {
 	for _, l := range liftings {
-		m := newTeamFixture(t, levelOfLifting-1)
+		m := newTeamFixture(t, base.LevelOfLifting-1)
 		command := by(teamKey, l.prepare(m, editorID))
 		before := m.store.State()
 		if _, err := before.Try(command); !missing("role.get", own("role")).is(err) {
@@ -115,7 +116,7 @@ func TestLiftingBeforeAndAfterTheUpgrade(t *testing.T) {
 
 		m.store = newStore(t)
 		m.store.publish(before)
-		m.must(&RaiseLevel{levelOfLifting})
+		m.must(&RaiseLevel{base.LevelOfLifting})
 		m.restart()
 		m.refuses(command, missing("role.get", own("role")))
 	}
@@ -139,7 +140,7 @@ func TestLiftingIgnoresWhatItDoesNotGiveBack(t *testing.T) {
 func TestLiftingIsBounded_Long(t *testing.T) {
 	m := newTeamFixture(t, MaxLevel)
 	var grants []Body
-	for i := range maxInspected/2 + 1 {
+	for i := range base.MaxInspected/2 + 1 {
 		grants = append(grants, &PutGrant{m.scope, fmt.Sprint("u", i), "/team", nil, []ID{viewerID}}, &PutGrant{m.scope, "agent", fmt.Sprint("/r/", i), nil, []ID{viewerID}})
 	}
 	m.apply(append(grants, &CloseResource{m.scope, "/team/hr", false}, &Stop{m.scope, "agent", false})...)
@@ -220,7 +221,7 @@ func TestErrorsHideWhatTheCallerMayNotRead(t *testing.T) {
 			return &RemovePrincipal{m.scope, "anna"}
 		}, [][2]string{{"principal.list", own()}}},
 		"conditions": {func(m *machine) Body {
-			*m = *newTeamFixture(t, levelOfComparisons-1)
+			*m = *newTeamFixture(t, base.LevelOfComparisons-1)
 			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{[]ID{viewerID}}})
 			return &SetConditions{m.scope, viewerID, []string{"a = 1"}}
 		}, [][2]string{{"role.get", own("role", newID.String())}}},

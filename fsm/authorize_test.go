@@ -3,6 +3,9 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestAuthorize: the key of a command must be valid, must belong to the project, and must hold all
@@ -15,29 +18,29 @@ func TestAuthorize(t *testing.T) {
 		command *Command
 		want    refusal
 	}{
-		{by(newID, put), because(keyInvalid)},
-		{by(invalidKey, put), because(keyInvalid)},
-		{by(deletedKey, put), because(keyInvalid)},
-		{by(deletedKey, &PutPermission{Scope{m.scope.Organisation, ID{60}}, newID, "doc.print", "", nil}), because(keyInvalid)},
-		{by(ID{0, 1}, put), because(keyInvalid)},
+		{by(newID, put), because(base.KeyInvalid)},
+		{by(invalidKey, put), because(base.KeyInvalid)},
+		{by(deletedKey, put), because(base.KeyInvalid)},
+		{by(deletedKey, &PutPermission{Scope{m.scope.Organisation, ID{60}}, newID, "doc.print", "", nil}), because(base.KeyInvalid)},
+		{by(ID{0, 1}, put), because(base.KeyInvalid)},
 
 		// The key belongs to another project. It does not matter whether the named project exists.
-		{by(appKey, &PutPermission{builtInScope, newID, "doc.print", "", nil}), because(keyOfOtherProject)},
-		{by(appKey, &PutPermission{elsewhere, newID, "doc.print", "", nil}), because(keyOfOtherProject)},
-		{by(appKey, &PutGrant{acmeScope, "u", "/", []ID{readID}, nil}), because(keyOfOtherProject)},
-		{by(appKey, &PutPermission{Scope{ID{77}, m.scope.Project}, newID, "doc.print", "", nil}), because(keyOfOtherProject)},
-		{by(rootID, &PutPermission{acmeScope, newID, "doc.print", "", nil}), because(keyOfOtherProject)},
-		{by(rootID, &PutPermission{Scope{ID{77}, ID{78}}, newID, "doc.print", "", nil}), because(keyOfOtherProject)},
-		{by(acmeKey, put), because(keyOfOtherProject)},
-		{by(acmeKey, &DeletePermission{m.scope, readID}), because(keyOfOtherProject)},
-		{by(acmeKey, &InvalidateKey{builtInScope, editorKey}), because(keyOfOtherProject)},
-		{by(appKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(keyOfOtherProject)},
-		{by(acmeKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(keyOfOtherProject)},
-		{by(rootID, &UpdateOrganisation{acmeScope.Organisation, "mine"}), because(keyOfOtherProject)},
-		{by(appKey, &CreateProject{Scope{m.scope.Organisation, newID}, "mine"}), because(keyOfOtherProject)},
-		{by(appKey, &DeleteProject{builtInScope}), because(keyOfOtherProject)},
-		{by(appKey, newKey(builtInScope, newID, ID{})), because(keyOfOtherProject)},
-		{by(acmeKey, &Sweep{m.scope, 1, true}), because(keyOfOtherProject)},
+		{by(appKey, &PutPermission{builtInScope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(appKey, &PutPermission{elsewhere, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(appKey, &PutGrant{acmeScope, "u", "/", []ID{readID}, nil}), because(base.KeyOfOtherProject)},
+		{by(appKey, &PutPermission{Scope{ID{77}, m.scope.Project}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(rootID, &PutPermission{acmeScope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(rootID, &PutPermission{Scope{ID{77}, ID{78}}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(acmeKey, put), because(base.KeyOfOtherProject)},
+		{by(acmeKey, &DeletePermission{m.scope, readID}), because(base.KeyOfOtherProject)},
+		{by(acmeKey, &InvalidateKey{builtInScope, editorKey}), because(base.KeyOfOtherProject)},
+		{by(appKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
+		{by(acmeKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
+		{by(rootID, &UpdateOrganisation{acmeScope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
+		{by(appKey, &CreateProject{Scope{m.scope.Organisation, newID}, "mine"}), because(base.KeyOfOtherProject)},
+		{by(appKey, &DeleteProject{builtInScope}), because(base.KeyOfOtherProject)},
+		{by(appKey, newKey(builtInScope, newID, ID{})), because(base.KeyOfOtherProject)},
+		{by(acmeKey, &Sweep{m.scope, 1, true}), because(base.KeyOfOtherProject)},
 
 		// A right is missing.
 		{by(emptyKey, put, [2]string{"permission.create", own()}), missing("permission.create", own())},
@@ -58,11 +61,11 @@ func TestAuthorize(t *testing.T) {
 		{by(rootID, put, [2]string{"permission.get", ""}), missing("permission.get", "")},
 
 		// Only operators may do this.
-		{by(acmeKey, &CreateOrganisation{Organisation: newID, Name: "mine", BuiltIn: ID{90}, Project: ID{91}, ProjectName: "p", Key: ID{92}, KeyName: "k"}), because(operatorRequired)},
-		{by(editorKey, &DeleteOrganisation{acmeScope.Organisation}), because(operatorRequired)},
-		{by(acmeKey, &DeleteOrganisation{acmeScope.Organisation}), because(operatorRequired)},
-		{by(acmeKey, &DeleteOrganisation{newID}), because(operatorRequired)},
-		{by(invalidKey, &DeleteOrganisation{acmeScope.Organisation}), because(keyInvalid)},
+		{by(acmeKey, &CreateOrganisation{Organisation: newID, Name: "mine", BuiltIn: ID{90}, Project: ID{91}, ProjectName: "p", Key: ID{92}, KeyName: "k"}), because(base.OperatorRequired)},
+		{by(editorKey, &DeleteOrganisation{acmeScope.Organisation}), because(base.OperatorRequired)},
+		{by(acmeKey, &DeleteOrganisation{acmeScope.Organisation}), because(base.OperatorRequired)},
+		{by(acmeKey, &DeleteOrganisation{newID}), because(base.OperatorRequired)},
+		{by(invalidKey, &DeleteOrganisation{acmeScope.Organisation}), because(base.KeyInvalid)},
 	} {
 		m.refuses(c.command, c.want)
 	}
@@ -116,8 +119,8 @@ func TestGrantsInTheBuiltInProject(t *testing.T) {
 		ManagementURI(acmeScope.Organisation), ManagementURI(acmeScope.Organisation, "project", "default"), "/project/production",
 		"/organisation/" + strings.ToUpper(acmeScope.Organisation.String()),
 	} {
-		m.refuses(by(rootID, grant(uri, may)), because(outsideOrganisation, own(), uri))
-		m.refuses(byCluster(grant(uri, may)), because(outsideOrganisation, own(), uri))
+		m.refuses(by(rootID, grant(uri, may)), because(base.OutsideOrganisation, own(), uri))
+		m.refuses(byCluster(grant(uri, may)), because(base.OutsideOrganisation, own(), uri))
 	}
 	for _, c := range []struct {
 		key     ID
@@ -158,7 +161,7 @@ func TestGrantsInTheBuiltInProject(t *testing.T) {
 		}
 	}
 
-	m.refuses(by(appKey, grant(own("project", "production"), nil, roleOwner)), because(keyOfOtherProject))
+	m.refuses(by(appKey, grant(own("project", "production"), nil, roleOwner)), because(base.KeyOfOtherProject))
 
 	local := ID{47} // a key that may do anything on some URIs
 	m.must(newKey(builtInScope, local, ID{}))
@@ -211,14 +214,14 @@ func TestKeyPrincipals(t *testing.T) {
 			"key:", "key:nonsense", "key:" + newID.String(), KeyPrincipal(acmeKey), KeyPrincipal(invalidKey), KeyPrincipal(deletedKey),
 			KeyPrincipal(editorKey) + " ", "key:" + strings.ToUpper(ID{0xab}.String()), "key:" + KeyPrincipal(editorKey), KeyPrincipal(ID{}),
 		} {
-			m.refuses(byCluster(&PutGrant{scope, principal, uri, []ID{permission}, nil}), because(principalNoKey, principal))
+			m.refuses(byCluster(&PutGrant{scope, principal, uri, []ID{permission}, nil}), because(base.PrincipalNoKey, principal))
 			m.must(&Revoke{scope, principal, uri, []ID{permission}, nil}) // nothing was granted
 		}
 		for _, principal := range []string{KeyPrincipal(editorKey), KeyPrincipal(appKey), "KEY:" + newID.String(), "key", "keys:1", editorKey.String()} {
 			m.must(&PutGrant{scope, principal, uri, []ID{permission}, nil})
 		}
 	}
-	if k, ok := keyOfPrincipal(KeyPrincipal(editorKey)); !ok || k != editorKey {
+	if k, ok := project.KeyOfPrincipal(KeyPrincipal(editorKey)); !ok || k != editorKey {
 		t.Errorf("the key of its principal is %v, %v", k, ok)
 	}
 }

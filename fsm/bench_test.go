@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -174,7 +175,7 @@ var (
 	// tenThousandClosed also has as many closed resources as a project can have, beside the grants.
 	tenThousandClosed = sync.OnceValue(func() *population {
 		p := populate(10_000, tenEach)
-		p.state.Level = levelOfEveryone
+		p.state.Level = base.LevelOfEveryone
 		b := newBatch(p.state)
 		for i := range MaxClosed {
 			if r := b.apply(&Command{Body: &CloseResource{p.scope, fmt.Sprintf("/project/%d/payroll/%d", i%100, i), false}}, 0); r.Err != nil {
@@ -198,14 +199,14 @@ func aMillion() int {
 // decode, apply, and publish its share of the state. Level 2 remembers requests, and its records
 // are full. Level 3 checks quotas.
 func BenchmarkApply(b *testing.B) {
-	for _, level := range []uint32{1, 2, 3, levelOfExactUndo - 1, levelOfExactUndo} {
+	for _, level := range []uint32{1, 2, 3, base.LevelOfExactUndo - 1, base.LevelOfExactUndo} {
 		for _, size := range []int{1, 64} {
 			b.Run(fmt.Sprintf("level=%d/batch=%d", level, size), func(b *testing.B) {
 				p := million()
 				m := &machine{t: b, store: newStore(b), scope: p.scope, index: p.state.Revision}
 				r := rand.New(rand.NewPCG(uint64(size), uint64(b.N)))
 				state := *p.state
-				if state.Level = level; level >= levelOfClusters {
+				if state.Level = level; level >= base.LevelOfClusters {
 					state.requests = fullIdempotencyRecords(r)
 				}
 				m.store.publish(&state)

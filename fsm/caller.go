@@ -4,6 +4,10 @@ import (
 	"iter"
 	"slices"
 	"sync"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A Caller is who makes a call, as a state knows it: whoever shows the secret of an API key, or a person who has signed in. Rights,
@@ -39,7 +43,7 @@ func (s *State) Admit(shown *Person, now int64) (Caller, *Error) {
 	if !ok || now > shown.Until {
 		return Caller{}, ErrTokenInvalid()
 	}
-	admitted, key, err := o.admit(shown, must(o.Project(BuiltInProject)))
+	admitted, key, err := project.AdmitPerson(o, shown, base.Must(o.Project(BuiltInProject)))
 	if err != nil {
 		return Caller{}, err
 	}
@@ -47,7 +51,7 @@ func (s *State) Admit(shown *Person, now int64) (Caller, *Error) {
 }
 
 // ErrTokenInvalid is all that somebody hears whose token is refused.
-func ErrTokenInvalid() *Error { return tokenInvalid.with() }
+func ErrTokenInvalid() *Error { return base.TokenInvalid.With() }
 
 // Person returns who has signed in, or nil for a key. With SCIM, it has no groups: the projects know them.
 func (a Caller) Person() *Person {
@@ -66,7 +70,9 @@ func (a Caller) ShownPerson() *Person {
 }
 
 // Groups yields the provider's groups of a person, in order.
-func (a Caller) Groups() iter.Seq[string] { return a.Organisation.groupsOf(a.person.admitted) }
+func (a Caller) Groups() iter.Seq[string] {
+	return project.GroupsOfPerson(a.Organisation, a.person.admitted)
+}
 
 // ID tells the caller from all others. Limits and usage count by it.
 func (a Caller) ID() ID { return a.key.ID }
@@ -89,7 +95,7 @@ func (a Caller) Holders() []string {
 		return []string{a.Principal()}
 	}
 	a.person.once.Do(func() {
-		a.person.holders = a.Organisation.administering(a.person.admitted, &must(a.Organisation.Project(BuiltInProject)).grants)
+		a.person.holders = project.Administering(a.Organisation, a.person.admitted, project.ViewOf(base.Must(a.Organisation.Project(BuiltInProject))).GrantIndex())
 	})
 	return a.person.holders
 }
@@ -114,10 +120,10 @@ func (a Caller) Holds(right, uri string) bool {
 // RequireOwnership fails unless the caller has the role owner on its whole organisation.
 func (a Caller) RequireOwnership() *Error {
 	root := ManagementURI(a.Organisation.ID)
-	if slices.ContainsFunc(a.Holders(), func(holder string) bool { return a.Organisation.held(holder, root)&ownership != 0 }) {
+	if slices.ContainsFunc(a.Holders(), func(holder string) bool { return project.HeldBy(a.Organisation, holder, root)&project.Ownership != 0 }) {
 		return nil
 	}
-	return ownership.denied(root)
+	return project.Ownership.Denied(root)
 }
 
 // IsOperator reports whether the caller may operate the cluster. No person may.
@@ -148,3 +154,67 @@ func (a Caller) Sign(e *Envelope) {
 
 // Actor is who the caller's key is bound to: all its questions are about this principal, too. It is empty for most.
 func (a Caller) Actor() string { return a.key.Actor }
+
+// AdmitPerson makes somebody who has signed in the caller of the current command.
+func (b *batch) admitPerson(shown *Person) *Error {
+	o, err := b.organisationDraft(shown.Organisation)
+	if err != nil || b.time > shown.Until || shown.Name != "" && ValidateKeyName(shown.Name, b.state.Level) != nil {
+		return base.TokenInvalid.With()
+	}
+	builtIn := o.EditBuiltIn()
+	person, key, err := project.AdmitPerson(&o.Organisation, shown, builtIn.Project)
+	if err != nil {
+		return err
+	}
+	if key.ID != b.sender {
+		return base.TokenInvalid.With() // the name has changed on the way
+	}
+	b.person, b.caller, b.holders = person, key, project.Administering(&o.Organisation, person, new(builtIn.Builder.Index()))
+	return nil
+}
+
+// mayRevokeOwnership fails if the role owner is to be taken from a provider's person or group, and the caller is no owner.
+func (b *batch) mayRevokeOwnership(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number) *Error {
+	if !p.IsBuiltIn() || !o.IsOfProvider(principal) || !slices.Contains(numbers, project.NumberOf(project.Management.Owner)) {
+		return nil
+	}
+	return b.requireAll(pattern, project.Ownership)
+}
+
+// IgnoringOtherTenants returns the state for Unchanged and EffectUnchanged to skip the writes that lie wholly beside the caller's subtrees.
+// A conflict with one of them would tell that another tenant has changed the same principal.
+func (s *State) IgnoringOtherTenants(a Caller) *State {
+	if a.Holds("principal.assignment.list", ManagementURI(a.Organisation.ID, "principal")) {
+		return s
+	}
+	read := *s
+	read.ignores = func(e *Entry) bool {
+		return !slices.ContainsFunc(e.Changes, a.isConcernedByChange) && !slices.ContainsFunc(e.Causes, a.isConcernedByCause)
+	}
+	return &read
+}
+
+func (a Caller) isConcernedByChange(c Change) bool {
+	if p, ok := a.Organisation.ProjectByID(c.Project); ok && (c.Type == TypeRole || c.Type == TypeGroup || c.Type == TypeMembership) {
+		return a.isConcerned(c.Project, p.ScopeOf(c.Name))
+	}
+	return a.isConcerned(c.Project, c.Grant.URI) || c.Type == TypeLink && a.isConcerned(c.Project, c.Parent)
+}
+
+func (a Caller) isConcernedByCause(c Cause) bool {
+	switch c.Kind {
+	case ResourceMoved:
+		return a.isConcerned(c.Project, c.From) || a.isConcerned(c.Project, c.To)
+	case ResourceRemoved:
+		return a.isConcerned(c.Project, c.From)
+	case PrincipalRemovedFrom:
+		return a.isConcerned(c.Project, c.To)
+	}
+	return true
+}
+
+// isConcerned reports whether a write to a pattern, which is empty for the whole project, may matter to the caller's subtrees.
+func (a Caller) isConcerned(project ID, pattern string) bool {
+	p, ok := a.Organisation.ProjectByID(project)
+	return !ok || !p.UsesScopes() || pattern == "" || a.KnowsScope(p, eval.Plain(pattern))
+}

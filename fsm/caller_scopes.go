@@ -5,8 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -15,7 +17,7 @@ import (
 
 // HoldsWithin reports whether a project uses scopes, and the caller has an admin permission on one of its resources.
 func (a Caller) HoldsWithin(p *Project, right, uri string) bool {
-	return p.UsesScopes() && a.Holds(right, p.resourceURI(a.Organisation.ID, uri))
+	return p.UsesScopes() && a.Holds(right, project.ViewOf(p).ResourceURI(a.Organisation.ID, uri))
 }
 
 // Subtrees returns the outermost resources and patterns for which HoldsWithin is true. Some may be covered by a wildcard in another.
@@ -23,9 +25,9 @@ func (a Caller) Subtrees(p *Project, right string) []string {
 	if !p.UsesScopes() {
 		return nil
 	}
-	root := p.resourceURI(a.Organisation.ID, "/")
+	root := project.ViewOf(p).ResourceURI(a.Organisation.ID, "/")
 	var all []string
-	for pattern := range a.grantsTouching(root, management.named[right]) {
+	for pattern := range a.grantsTouching(root, project.Management.Named[right]) {
 		all = append(all, "/"+strings.TrimPrefix(index.Narrow(pattern, root)[len(root):], "/"))
 	}
 	return outermost(all)
@@ -33,7 +35,7 @@ func (a Caller) Subtrees(p *Project, right string) []string {
 
 // outermost sorts resources, and returns those that are not below another.
 func outermost(all []string) (kept []string) {
-	slices.SortFunc(all, byAncestry)
+	slices.SortFunc(all, project.ByAncestry)
 	for _, uri := range all {
 		if len(kept) == 0 || !index.Covers(kept[len(kept)-1], uri) {
 			kept = append(kept, uri)
@@ -43,13 +45,13 @@ func outermost(all []string) (kept []string) {
 }
 
 // grantsTouching yields the patterns of the caller's admin grants that give any of a set on a URI or below it.
-func (a Caller) grantsTouching(uri string, set permissionSet) iter.Seq[string] {
+func (a Caller) grantsTouching(uri string, set project.PermissionSet) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		grants := &must(a.Organisation.Project(BuiltInProject)).grants
+		grants := project.ViewOf(base.Must(a.Organisation.Project(BuiltInProject))).GrantIndex()
 		for _, holder := range a.Holders() {
 			for pattern, value := range grants.HeldBelow(holder, uri, nil, "") {
 				touches := index.Covers(pattern, uri) || index.ReachesBelow(pattern, uri)
-				if touches && management.setIn(packed.Set(value))&set != 0 && !yield(pattern) {
+				if touches && project.Management.SetIn(packed.Set(value))&set != 0 && !yield(pattern) {
 					return
 				}
 			}
@@ -58,8 +60,8 @@ func (a Caller) grantsTouching(uri string, set permissionSet) iter.Seq[string] {
 }
 
 // overScopes are the admin permissions that let a caller deal with the roles and groups of a scope.
-var overScopes = func() (set permissionSet) {
-	for name, one := range management.named {
+var overScopes = func() (set project.PermissionSet) {
+	for name, one := range project.Management.Named {
 		if kind, _, _ := strings.Cut(name, "."); kind == "role" || kind == "group" || kind == "principal" {
 			set |= one
 		}
@@ -73,7 +75,7 @@ func (a Caller) KnowsScope(p *Project, scope string) bool {
 	if scope == "" {
 		return true
 	}
-	for range a.grantsTouching(p.resourceURI(a.Organisation.ID, scope), overScopes) {
+	for range a.grantsTouching(project.ViewOf(p).ResourceURI(a.Organisation.ID, scope), overScopes) {
 		return true
 	}
 	return false
@@ -90,17 +92,17 @@ func (a Caller) Role(p *Project, idOrName string) (*Role, bool) {
 
 // ReadsRole reports whether the caller may read a role, and so grant it.
 func (a Caller) ReadsRole(p *Project, role *Role) bool {
-	return a.Holds("role.get", p.roleURI(a.Organisation.ID, role))
+	return a.Holds("role.get", project.ViewOf(p).RoleURI(a.Organisation.ID, role))
 }
 
 // ReadsGroup reports whether the caller may read a group, whether or not it exists.
 func (a Caller) ReadsGroup(p *Project, name string) bool {
-	return a.Holds("principal.assignment.list", p.groupURI(a.Organisation.ID, "principal", name))
+	return a.Holds("principal.assignment.list", project.ViewOf(p).GroupURI(a.Organisation.ID, "principal", name))
 }
 
 // ReadsGrantsOn reports whether the caller may read the grants that apply to a resource.
 func (a Caller) ReadsGrantsOn(p *Project, uri string) bool {
-	return a.Holds("principal.assignment.get", p.resourceURI(a.Organisation.ID, uri)) ||
+	return a.Holds("principal.assignment.get", project.ViewOf(p).ResourceURI(a.Organisation.ID, uri)) ||
 		a.Holds("principal.assignment.list", ManagementURI(a.Organisation.ID, "principal"))
 }
 
@@ -109,42 +111,10 @@ func (a Caller) ReadableSubtrees(p *Project, uri string) []string {
 	if a.ReadsGrantsOn(p, uri) {
 		return []string{uri}
 	}
-	root, within := p.resourceURI(a.Organisation.ID, "/"), p.resourceURI(a.Organisation.ID, uri)
+	root, within := project.ViewOf(p).ResourceURI(a.Organisation.ID, "/"), project.ViewOf(p).ResourceURI(a.Organisation.ID, uri)
 	var all []string
-	for pattern := range a.grantsTouching(within, management.named["principal.assignment.get"]) {
+	for pattern := range a.grantsTouching(within, project.Management.Named["principal.assignment.get"]) {
 		all = append(all, eval.Plain(index.Narrow(pattern, within)[len(root):]))
 	}
 	return outermost(all)
 }
-
-// A memberFilter says which groups have members in one read.
-type memberFilter struct {
-	isShown     func(group string) bool
-	keepsAccess bool // the others still count for the principals in them
-}
-
-// WithMembersOf returns the project as it would be if only some groups had members. It is for lists, never for checks.
-func (p *Project) WithMembersOf(isShown func(group string) bool) *Project {
-	return p.withFilter(&memberFilter{isShown: isShown})
-}
-
-// KeepingAccess lets the groups that WithMembersOf has emptied give access again. Their members still cannot be listed.
-func (p *Project) KeepingAccess() *Project {
-	if p.members == nil {
-		return p
-	}
-	return p.withFilter(&memberFilter{isShown: p.members.isShown, keepsAccess: true})
-}
-
-func (p *Project) withFilter(f *memberFilter) *Project {
-	read := *p
-	read.members = f
-	return &read
-}
-
-// HidesMembers reports whether WithMembersOf has left out the members of a group.
-func (p *Project) HidesMembers(group string) bool {
-	return p.members != nil && !p.members.isShown(group)
-}
-
-func (p *Project) hidesMemberships() bool { return p.members != nil && !p.members.keepsAccess }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // A clusterOperation is one command, with what the model makes of it.
@@ -31,7 +33,7 @@ var projectNames = []string{"production", "staging", "beta-2"}
 // sorted returns a map's values in order of id, so that a draw is repeatable.
 func sorted[V any](m map[ID]V) []V {
 	var all []V
-	for _, id := range slices.SortedFunc(maps.Keys(m), ID.compare) {
+	for _, id := range slices.SortedFunc(maps.Keys(m), base.CompareIDs) {
 		all = append(all, m[id])
 	}
 	return all
@@ -175,7 +177,7 @@ func inProject(send operationMaker, s projectOperation, scope Scope) clusterOper
 			return CodeNotFound
 		}
 		root := rootOf(scope.Organisation)
-		p.rights.early, p.rights.until = model.level < levelOfGroups, model.until
+		p.rights.early, p.rights.until = model.level < base.LevelOfGroups, model.until
 		switch c := s.body.(type) {
 		case *PutGroup, *RemoveMembers:
 			if p.rights.early {
@@ -226,7 +228,7 @@ func inProject(send operationMaker, s projectOperation, scope Scope) clusterOper
 			if old, ok := p.rights.roles[c.ID]; ok && p.name != "remit" && c.Name != "" && c.Name != old.name && !model.may(e, "role.update", root+"/role/"+c.Name) {
 				return CodePermissionDenied
 			}
-			if model.level >= levelOfLifting && p.rights.refusesUpdate(c) == 0 { // adding a permission is like granting it
+			if model.level >= base.LevelOfLifting && p.rights.refusesUpdate(c) == 0 { // adding a permission is like granting it
 				had := p.rights.inRole(c.ID, p.rights.isUnconditional)
 				for _, id := range c.Permissions {
 					if !had[id] && !model.mayName(e, o, p, "permission.get", id) {
@@ -372,7 +374,7 @@ func (h *clusterHistory) grantInBulk(model *clusterModel, o *organisationModel, 
 // drawOrganisation draws a command about organisations, or a sweep of keys.
 func (h *clusterHistory) drawOrganisation(model *clusterModel, o *organisationModel, send operationMaker) clusterOperation {
 	if len(model.operators) > 0 && h.r.IntN(3) == 0 {
-		send = sentBy(Envelope{Key: pick(h.r, slices.SortedFunc(maps.Keys(model.operators), ID.compare))})
+		send = sentBy(Envelope{Key: pick(h.r, slices.SortedFunc(maps.Keys(model.operators), base.CompareIDs))})
 	}
 	name := pick(h.r, []string{"acme", "Bücher", "acme", ""})
 	switch n := h.r.IntN(10); {

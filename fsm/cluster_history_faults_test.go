@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestClusterHistoriesFindFaults_Long proves that the histories can fail: they must find each of these
@@ -33,12 +35,12 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 	}
 	isBuiltIn := func(m *machine, s Scope) bool {
 		o, ok := m.store.State().Organisation(s.Organisation)
-		return ok && must(o.Project(BuiltInProject)).ID == s.Project
+		return ok && base.Must(o.Project(BuiltInProject)).ID == s.Project
 	}
 	ownsAll := func(m *machine, key ID) bool {
 		b := newBatch(m.store.State())
 		k, ok := b.validKey(key)
-		return ok && b.heldBy(k.Organisation, KeyPrincipal(k.ID), ManagementURI(k.Organisation))&ownership != 0
+		return ok && b.heldBy(k.Organisation, KeyPrincipal(k.ID), ManagementURI(k.Organisation))&project.Ownership != 0
 	}
 	owners := func(m *machine) (n int) {
 		for o := range m.store.State().Organisations(ID{}) {
@@ -68,7 +70,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
 				switch c.Body.(type) {
 				case *PutRole, *UpdateRole:
-					if because(permissionMissing, "role.update").is(r.Err) && len(c.Envelope.Requires) == 0 {
+					if because(base.PermissionMissing, "role.update").is(r.Err) && len(c.Envelope.Requires) == 0 {
 						return m.play(byCluster(c.Body))[0]
 					}
 				}
@@ -79,16 +81,16 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			return oneByOne(nil, allowed(func(m *machine, c *Command) bool {
 				g, ok := c.Body.(*PutGrant)
 				return ok && !isBuiltIn(m, g.Scope) && asksNothing(c)
-			}, because(permissionMissing, "permission.get")))
+			}, because(base.PermissionMissing, "permission.get")))
 		},
 		"a role of permissions that its maker may not see": func() testedState {
-			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*PutRole); return ok && asksNothing(c) }, because(permissionMissing, "permission.get")))
+			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*PutRole); return ok && asksNothing(c) }, because(base.PermissionMissing, "permission.get")))
 		},
 		"a permission changed under a name that is not the caller's": func() testedState {
 			return oneByOne(nil, allowed(func(m *machine, c *Command) bool {
 				u, ok := c.Body.(*UpdatePermission)
 				return ok && u.Name == "" && asksNothing(c)
-			}, because(permissionMissing, "permission.update")))
+			}, because(base.PermissionMissing, "permission.update")))
 		},
 		"a permission's new name not judged": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
@@ -99,7 +101,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			})
 		},
 		"a permission deleted under a name that is not the caller's": func() testedState {
-			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*DeletePermission); return ok && asksNothing(c) }, because(permissionMissing, "permission.delete")))
+			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*DeletePermission); return ok && asksNothing(c) }, because(base.PermissionMissing, "permission.delete")))
 		},
 		"the cluster itself asked for rights on permissions": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
@@ -118,7 +120,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 				case *CreateKey:
 					uri = ManagementURI(c.Organisation)
 				}
-				key, _ := m.store.State().keys.ids.get(c.Envelope.Key.mapKey())
+				key, _ := m.store.State().keys.ids.Get(base.MapKey(c.Envelope.Key))
 				o, _ := m.store.State().Organisation(key.Organisation)
 				for name := range ManagementPermissions() {
 					if uri == "" || !o.Holds(c.Envelope.Caller, name, uri) {
@@ -126,7 +128,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 					}
 				}
 				return true
-			}, because(roleMissing, RoleOwner)))
+			}, because(base.RoleMissing, RoleOwner)))
 		},
 		"an owner's end by who is none": func() testedState {
 			return oneByOne(nil, allowed(func(m *machine, c *Command) bool {
@@ -135,10 +137,10 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 					return true
 				}
 				return false
-			}, because(roleMissing, RoleOwner)))
+			}, because(base.RoleMissing, RoleOwner)))
 		},
 		"an operator's ownership taken by an owner who is no operator": func() testedState {
-			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*Revoke); return ok }, because(operatorRequired)))
+			return oneByOne(nil, allowed(func(m *machine, c *Command) bool { _, ok := c.Body.(*Revoke); return ok }, because(base.OperatorRequired)))
 		},
 		"an operator's ownership not taken by an operator who is no owner": func() testedState {
 			v := correctState()
@@ -148,7 +150,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 					stranger := m.store.State().IsOperator(k) && !ownsAll(m, k)
 					r := m.play(c)[0]
 					if _, ok := c.Body.(*Revoke); ok && stranger && owners(m) < before {
-						r = failed(ownership.denied(ManagementURI(ID{})))
+						r = failed(project.Ownership.Denied(ManagementURI(ID{})))
 					}
 					results = append(results, r)
 				}
@@ -158,11 +160,11 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a deletion revealed to those who may not grant": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if g, ok := c.Body.(*PutGrant); ok && len(c.Envelope.Requires) == 0 && because(permissionMissing).is(r.Err) {
+				if g, ok := c.Body.(*PutGrant); ok && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).is(r.Err) {
 					o, _ := m.store.State().Organisation(g.Organisation)
 					for _, uri := range o.deletedProjects {
 						if uri == g.URI {
-							return failed(resourceBeingDeleted.with(""))
+							return failed(base.ResourceBeingDeleted.With(""))
 						}
 					}
 				}
@@ -171,7 +173,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a principal who holds more than he may": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(tooManyGrants).is(r.Err) {
+				if because(base.TooManyGrants).is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -179,7 +181,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a key that acts on other projects": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(keyOfOtherProject).is(r.Err) {
+				if because(base.KeyOfOtherProject).is(r.Err) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -187,7 +189,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a grant of what the caller does not hold": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if g, ok := c.Body.(*PutGrant); ok && isBuiltIn(m, g.Scope) && len(c.Envelope.Requires) == 0 && because(permissionMissing).is(r.Err) {
+				if g, ok := c.Body.(*PutGrant); ok && isBuiltIn(m, g.Scope) && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).is(r.Err) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -195,7 +197,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a key with a role that its maker does not hold": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if k, ok := c.Body.(*CreateKey); ok && k.Role != (ID{}) && len(c.Envelope.Requires) == 0 && (because(permissionMissing).is(r.Err) || because(roleMissing).is(r.Err)) {
+				if k, ok := c.Body.(*CreateKey); ok && k.Role != (ID{}) && len(c.Envelope.Requires) == 0 && (because(base.PermissionMissing).is(r.Err) || because(base.RoleMissing).is(r.Err)) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -203,7 +205,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"grants outside the organisation": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(outsideOrganisation).is(r.Err) {
+				if because(base.OutsideOrganisation).is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -211,11 +213,11 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"the last owner removed": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if !because(lastOwner).is(r.Err) {
+				if !because(base.LastOwner).is(r.Err) {
 					return r
 				}
 				b := newBatch(m.store.State())
-				o, _ := b.organisationDraft(must(scopeOf(c.Body)).Organisation)
+				o, _ := b.organisationDraft(base.Must(scopeOf(c.Body)).Organisation)
 				o.owners++ // so that one more can go
 				m.store.publish(b.finish(m.index))
 				return m.play(byCluster(c.Body))[0]
@@ -239,7 +241,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			v := correctState()
 			v.play = func(m *machine, commands ...*Command) []Result {
 				raised := *m.store.State()
-				raised.Level = max(raised.Level, levelOfClusters)
+				raised.Level = max(raised.Level, base.LevelOfClusters)
 				m.store.publish(&raised)
 				return m.play(commands...)
 			}
@@ -251,14 +253,14 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 				if r.Err != nil && r.Err.Code == CodeUnavailable {
 					unavailable[c.Envelope.Request] = true
 				} else if unavailable[c.Envelope.Request] && c.Envelope.Key != (ID{}) {
-					r.Err = resourceBeingDeleted.with("")
+					r.Err = base.ResourceBeingDeleted.With("")
 				}
 				return r
 			})
 		},
 		"the last operator removed": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(lastOperator).is(r.Err) {
+				if because(base.LastOperator).is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -267,7 +269,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		"an old key revives with a project of its name": func() testedState {
 			v := correctState()
 			v.key = func(s *State, hash [32]byte) (ID, bool) {
-				k, ok := s.keys.hashes.get(string(hash[:]))
+				k, ok := s.keys.hashes.Get(string(hash[:]))
 				if !ok {
 					return ID{}, false
 				}
@@ -283,7 +285,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		"a key outlives its project": func() testedState {
 			v := correctState()
 			v.key = func(s *State, hash [32]byte) (ID, bool) {
-				k, ok := s.keys.hashes.get(string(hash[:]))
+				k, ok := s.keys.hashes.Get(string(hash[:]))
 				if !ok {
 					return ID{}, false
 				}
@@ -296,26 +298,26 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			put := func(m *machine, organisation ID, uri string) {
 				b := newBatch(m.store.State())
 				o, _ := b.organisationDraft(organisation)
-				d := o.editBuiltIn()
+				d := o.EditBuiltIn()
 				for _, a := range kept[uri] {
 					var numbers []number
 					for _, p := range a.Permissions {
-						numbers = append(numbers, p.number)
+						numbers = append(numbers, project.NumberOf(p))
 					}
 					for _, r := range a.Roles {
-						numbers = append(numbers, r.number)
+						numbers = append(numbers, project.NumberOf(r))
 					}
-					d.builder.Put(a.Principal, a.URI, string(packed.Make(numbers)))
+					d.Builder.Put(a.Principal, a.URI, string(packed.Make(numbers)))
 				}
 				m.store.publish(b.finish(m.index))
 			}
 			return oneByOne(func(m *machine, c *Command) *Command {
 				if d, ok := c.Body.(*DeleteProject); ok {
 					if o, ok := m.store.State().Organisation(d.Organisation); ok {
-						if name, ok := o.names.get(d.Project.mapKey()); ok {
-							uri, builtIn := ManagementURI(o.ID, "project", name), must(o.Project(BuiltInProject))
+						if name, ok := o.names.Get(base.MapKey(d.Project)); ok {
+							uri, builtIn := ManagementURI(o.ID, "project", name), base.Must(o.Project(BuiltInProject))
 							kept[uri] = nil
-							for pattern, principal := range builtIn.grants.Within(uri) {
+							for pattern, principal := range project.ViewOf(builtIn).GrantIndex().Within(uri) {
 								kept[uri] = append(kept[uri], builtIn.Grant(principal, pattern))
 							}
 						}

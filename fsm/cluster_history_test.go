@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -144,7 +145,7 @@ func compareWithModel(s *State, model *clusterModel, h *clusterHistory, v tested
 			}
 			who, uri, permission := h.question(p.rights)
 			want := p.rights.check(who.Principal, uri, permission, who.Groups...)
-			d, err := must(must(s.Organisation(o.id)).ProjectByID(p.id)).CheckUsing(who, []string{uri}, []string{permission}, nil)
+			d, err := base.Must(base.Must(s.Organisation(o.id)).ProjectByID(p.id)).CheckUsing(who, []string{uri}, []string{permission}, nil)
 			if d.Passed != want || err != nil && want {
 				return fmt.Errorf("check %+v %s on %s in %q is %v (%v), want %v", who, permission, uri, p.name, d.Passed, err, want)
 			}

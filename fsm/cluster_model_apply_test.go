@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // This file has the model's version of each command.
@@ -11,7 +13,7 @@ func (model *clusterModel) refuses(p *projectModel, permissions, roles []ID) Cod
 	if code := p.rights.refuses(permissions, roles); code != 0 {
 		return code
 	}
-	if model.level < levelOfGroups && slices.Contains(permissions, model.permissionIDs["group.update"]) {
+	if model.level < base.LevelOfGroups && slices.Contains(permissions, model.permissionIDs["group.update"]) {
 		return CodeNotFound
 	}
 	return 0

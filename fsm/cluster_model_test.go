@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // A clusterModel is a simple second implementation of who may do what: organisations with their
@@ -307,7 +309,7 @@ func (model *clusterModel) owners(o *organisationModel) (owners []ID) {
 			owners = append(owners, id)
 		}
 	}
-	slices.SortFunc(owners, ID.compare)
+	slices.SortFunc(owners, base.CompareIDs)
 	return owners
 }
 

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -18,7 +20,7 @@ type CloseResource struct {
 }
 
 func (c *CloseResource) apply(b *batch) Result {
-	o, p, uri, err := b.resource(c.Scope, c.URI, levelOfEveryone, rootNotClosed)
+	o, p, uri, err := b.resource(c.Scope, c.URI, base.LevelOfEveryone, base.RootNotClosed)
 	if err != nil {
 		return failed(err)
 	}
@@ -36,33 +38,33 @@ func (c *CloseResource) apply(b *batch) Result {
 }
 
 // close closes canonical URIs, all or none. Below level 18, a project can have up to most closed resources.
-func (b *batch) close(o *organisationDraft, p *projectDraft, most int, uris ...string) *Error {
+func (b *batch) close(o *project.OrganisationDraft, p *project.Draft, most int, uris ...string) *Error {
 	uris = slices.DeleteFunc(uris, p.IsClosed)
 	var bytes int64
 	for _, uri := range uris {
-		bytes += bytesOfClosed(uri)
+		bytes += project.BytesOfClosed(uri)
 	}
-	if b.state.Level < levelOfScopes && len(uris) > 0 && p.closed.Len()+len(uris) > most {
-		return tooManyClosed.with(p.Name, MaxClosed)
+	if b.state.Level < base.LevelOfScopes && len(uris) > 0 && p.ClosedSet().Len()+len(uris) > most {
+		return base.TooManyClosed.With(p.Name, MaxClosed)
 	}
 	if err := b.checkQuotas(o, Usage{Bytes: bytes}); err != nil {
 		return err
 	}
 	for _, uri := range uris {
-		p.setClosed(uri, true)
-		b.changed(Change{Action: Closed, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}})
+		p.SetClosed(uri, true)
+		b.changed(Change{Action: Closed, Type: TypeResource, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{URI: uri}})
 	}
 	return nil
 }
 
 // open opens canonical URIs. That gives access to those who were granted it above.
-func (b *batch) open(o *organisationDraft, p *projectDraft, uris ...string) {
+func (b *batch) open(o *project.OrganisationDraft, p *project.Draft, uris ...string) {
 	for _, uri := range uris {
 		if !p.IsClosed(uri) {
 			continue
 		}
-		p.setClosed(uri, false)
-		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{o.ID, p.ID}, Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
+		p.SetClosed(uri, false)
+		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
 	}
 }
 
@@ -71,25 +73,25 @@ const maxMovedClosed = 500
 
 // moveClosed closes on a resource and below it what is closed on another one and below that. Those are opened once all grants are gone
 // from there, so that nobody has access between two calls.
-func (b *batch) moveClosed(o *organisationDraft, p *projectDraft, from, to string, more bool) *Error {
+func (b *batch) moveClosed(o *project.OrganisationDraft, p *project.Draft, from, to string, more bool) *Error {
 	if err := b.mayMoveOut(o, p, from, to); err != nil {
 		return err
 	}
 	var left, moved []string
 	for uri := range p.ClosedBelow(from, "") {
 		if len(moved) == maxMovedClosed {
-			return tooManyMoved.with(excerpt(from), maxMovedClosed)
+			return base.TooManyMoved.With(base.Excerpt(from), maxMovedClosed)
 		}
 		there, err := index.ParseURI(to + strings.TrimPrefix(uri, from))
 		if err != nil {
-			return b.hideMoved(o, p, invalidURI(err), from)
+			return b.hideMoved(o, p, base.InvalidURI(err), from)
 		}
 		left, moved = append(left, uri), append(moved, there)
 	}
 	if len(moved) == 0 {
 		return nil
 	}
-	if err := firstOf(b.requireOn("principal.assignment.delete", o, p, to), b.requireOn("principal.assignment.create", o, p, from)); err != nil {
+	if err := base.FirstOf(b.requireOn("principal.assignment.delete", o, p, to), b.requireOn("principal.assignment.create", o, p, from)); err != nil {
 		return err
 	}
 	if err := b.close(o, p, MaxClosed+maxMovedClosed, moved...); err != nil { // for a moment, both are closed
@@ -100,6 +102,3 @@ func (b *batch) moveClosed(o *organisationDraft, p *projectDraft, from, to strin
 	}
 	return nil
 }
-
-// bytesOfClosed is what a closed resource takes. It is a part of level 14.
-func bytesOfClosed(uri string) int64 { return 100 + 2*textBytes(uri) }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
@@ -18,11 +19,11 @@ func TestMoveOfClosedResourcesIsWhole(t *testing.T) {
 		m.must(&CloseResource{m.scope, uri, false})
 	}
 	further := "/" + strings.Repeat("y", 200)
-	tooLong := because(uriWrong, excerpt(further+"/"+long), "TOO_LONG", len(further+"/"+long))
+	tooLong := because(base.UriWrong, base.Excerpt(further+"/"+long), "TOO_LONG", len(further+"/"+long))
 	m.refuses(byCluster(&MoveResource{m.scope, "/grants", further}), tooLong)
 	m.refuses(byCluster(&MoveResource{m.scope, "/closed", further}), tooLong)
 	m.must(&SetQuotas{m.scope.Organisation, Quotas{Bytes: m.organisation().Usage().Bytes + 1000}})
-	m.refuses(byCluster(&MoveResource{m.scope, "/many", "/new"}), because(bytesQuotaExceeded))
+	m.refuses(byCluster(&MoveResource{m.scope, "/many", "/new"}), because(base.BytesQuotaExceeded))
 }
 
 // Changes that come together copy the closed resources once, and not for each of thousands. States that others read stay as they are.
@@ -40,7 +41,7 @@ func TestCloseInOneTransaction(t *testing.T) {
 		}
 	}
 	copied := func() *eval.Closed {
-		return trial.batch.drafts[m.scope.Organisation].projectDrafts[m.scope.Project].closed
+		return trial.batch.drafts[m.scope.Organisation].ProjectDrafts[m.scope.Project].ClosedSet()
 	}
 	want := func(s *State, want ...string) {
 		t.Helper()
@@ -73,7 +74,7 @@ func TestCloseInOneTransaction(t *testing.T) {
 
 // With as many closed resources as there can be below level 18, one of them can move. From then on, there can be more.
 func TestMoveOfTheLastClosedResource_Long(t *testing.T) {
-	m := newMachineAt(t, levelOfScopes-1)
+	m := newMachineAt(t, base.LevelOfScopes-1)
 	var all []Body
 	for i := range MaxClosed {
 		all = append(all, &CloseResource{m.scope, fmt.Sprintf("/%d", i), false})
@@ -83,11 +84,11 @@ func TestMoveOfTheLastClosedResource_Long(t *testing.T) {
 			t.Fatal(r.Err)
 		}
 	}
-	m.refuses(byCluster(&CloseResource{m.scope, "/new", false}), because(tooManyClosed, m.project().Name, MaxClosed))
+	m.refuses(byCluster(&CloseResource{m.scope, "/new", false}), because(base.TooManyClosed, m.project().Name, MaxClosed))
 	m.must(&MoveResource{m.scope, "/7", "/new"})
 	if p := m.project(); !p.IsClosed("/new") || p.IsClosed("/7") {
 		t.Error("the closed resource did not move")
 	}
-	m.must(&RaiseLevel{levelOfScopes})
+	m.must(&RaiseLevel{base.LevelOfScopes})
 	m.must(&CloseResource{m.scope, "/more", false})
 }

@@ -1,30 +1,20 @@
 package fsm
 
 import (
-	"iter"
-	"maps"
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// changingExpiry returns those permissions and roles of a grant whose expiry would change, each once. The numbers must be sorted.
-func (d *projectDraft) changingExpiry(principal, pattern string, numbers []number, changes func(expiry int64) bool) []number {
-	return slices.DeleteFunc(slices.Compact(slices.Clone(numbers)), func(n number) bool {
-		return !changes(d.expiries.of(grantExpiry(principal, pattern, n)))
-	})
-}
-
-// isLater reports whether something that was given until one expiry lasts longer if it is given again. No expiry is the latest.
-func isLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
-
 // changeExpiries gives permissions and roles of a grant another expiry, and reports it.
-func (b *batch) changeExpiries(o *organisationDraft, d *projectDraft, principal, pattern string, numbers []number, escalates bool) {
-	for expiry, moved := range d.groupByExpiry(principal, pattern, numbers) {
+func (b *batch) changeExpiries(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, numbers []number, escalates bool) {
+	for expiry, moved := range d.GroupByExpiry(principal, pattern, numbers) {
 		c := Change{
-			Action: Updated, Type: TypeGrant, Scope: Scope{o.ID, d.ID},
-			Grant:   Grant{principal, pattern, d.permissions.existing(moved), d.roles.existing(moved)},
+			Action: Updated, Type: TypeGrant, Scope: Scope{Organisation: o.ID, Project: d.ID},
+			Grant:   Grant{Principal: principal, URI: pattern, Permissions: d.PermissionTable().Existing(moved), Roles: d.RoleTable().Existing(moved)},
 			Content: Content{Until: b.until}, Before: Content{Until: expiry}, Escalation: escalates && b.escalates(d, moved),
 		}
 		if b.hide(d, c, moved); c.Grant.HoldsAnything() || !b.state.HasExactHistory() {
@@ -32,34 +22,7 @@ func (b *batch) changeExpiries(o *organisationDraft, d *projectDraft, principal,
 		}
 	}
 	for _, n := range numbers {
-		d.setExpiry(grantExpiry(principal, pattern, n), b.until)
-	}
-}
-
-// groupByExpiry yields permissions and roles of a grant in groups with the same expiry, the earliest first.
-func (d *projectDraft) groupByExpiry(principal, pattern string, numbers []number) iter.Seq2[int64, []number] {
-	return func(yield func(int64, []number) bool) {
-		if len(numbers) == 0 {
-			return
-		}
-		if d.expiries.first() == 0 {
-			yield(0, numbers)
-			return
-		}
-		if len(numbers) == 1 { // as most that expire
-			yield(d.expiries.of(grantExpiry(principal, pattern, numbers[0])), numbers)
-			return
-		}
-		groups := map[int64][]number{}
-		for _, n := range numbers {
-			expiry := d.expiries.of(grantExpiry(principal, pattern, n))
-			groups[expiry] = append(groups[expiry], n)
-		}
-		for _, expiry := range slices.Sorted(maps.Keys(groups)) {
-			if !yield(expiry, groups[expiry]) {
-				return
-			}
-		}
+		d.SetExpiry(project.GrantExpiry(principal, pattern, n), b.until)
 	}
 }
 
@@ -69,10 +32,10 @@ func (b *batch) validateExpiry(c *Command) *Error {
 	if b.until == 0 {
 		return nil
 	}
-	if !kindOf(c.Body).is(withExpiry) {
-		return endUnsupported.with()
+	if !hasTrait(kindOf(c.Body), withExpiry) {
+		return base.EndUnsupported.With()
 	}
-	if err := b.requireLevel(levelOfExpiry); err != nil {
+	if err := b.requireLevel(base.LevelOfExpiry); err != nil {
 		return err
 	}
 	return b.mayExpireAt(b.until)
@@ -80,45 +43,45 @@ func (b *batch) validateExpiry(c *Command) *Error {
 
 // mayExpireAt fails if nothing can expire at this time.
 func (b *batch) mayExpireAt(until int64) *Error {
-	if until <= max(b.time, 0) || until > maxExpiry {
-		return endPassed.with(utc(min(max(until, 0), maxExpiry)), utc(min(max(b.time, 0), maxExpiry)))
+	if until <= max(b.time, 0) || until > project.MaxExpiry {
+		return base.EndPassed.With(base.UTC(min(max(until, 0), project.MaxExpiry)), base.UTC(min(max(b.time, 0), project.MaxExpiry)))
 	}
 	return nil
 }
 
 // mayGiveUntil fails if the caller has these admin permissions itself, but loses them before what it gives expires.
-func (b *batch) mayGiveUntil(uri string, set permissionSet) *Error {
+func (b *batch) mayGiveUntil(uri string, set project.PermissionSet) *Error {
 	if b.byCluster {
 		return nil
 	}
 	if expiry := b.heldUntil(uri, set); expiry != 0 && (b.until == 0 || b.until > expiry) {
-		return givenTooLong.with(utc(expiry))
+		return base.GivenTooLong.With(base.UTC(expiry))
 	}
 	return nil
 }
 
 // heldUntil returns when the caller loses the first of these admin permissions, or 0 if it keeps them.
-func (b *batch) heldUntil(uri string, set permissionSet) int64 {
+func (b *batch) heldUntil(uri string, set project.PermissionSet) int64 {
 	expiry := b.caller.Until
 	o, err := b.organisationDraft(b.caller.Organisation)
 	if err != nil {
 		return expiry
 	}
-	d := o.editBuiltIn()
-	if d.expiries.first() == 0 {
+	d := o.EditBuiltIn()
+	if d.Expiries().First() == 0 {
 		return expiry
 	}
-	const never = maxExpiry + 1
+	const never = project.MaxExpiry + 1
 	var last [64]int64 // for each admin permission, when the last grant of it expires
 	for _, principal := range b.holders {
-		for pattern, value := range d.builder.Covering(principal, uri) {
+		for pattern, value := range d.Builder.Covering(principal, uri) {
 			for _, n := range packed.Set(value).Numbers() {
-				until := d.expiries.of(grantExpiry(principal, pattern, n))
+				until := d.Expiries().Of(project.GrantExpiry(principal, pattern, n))
 				if until == 0 {
 					until = never
 				}
 				for place := range last {
-					if management.granted[n]&set&(1<<place) != 0 {
+					if project.Management.Granted[n]&set&(1<<place) != 0 {
 						last[place] = max(last[place], until)
 					}
 				}
@@ -141,14 +104,14 @@ type EndAccess struct {
 }
 
 func (c *EndAccess) apply(b *batch) Result {
-	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfExpiry)); err != nil {
+	if err := base.FirstOf(b.requireOperator(), b.requireLevel(base.LevelOfExpiry)); err != nil {
 		return failed(err)
 	}
 	o, p, err := b.project(c.Scope)
 	if err != nil {
 		return failed(err)
 	}
-	b.expireDue(o, p, c.Time, maxExpiredAtOnce)
+	b.expireDue(o, p, c.Time, base.MaxExpiredAtOnce)
 	return Result{}
 }
 
@@ -164,34 +127,34 @@ type EndAccessInProjects struct {
 func (c *EndAccessInProjects) within() Scope { return Scope{Organisation: c.Organisation} }
 
 func (c *EndAccessInProjects) apply(b *batch) Result {
-	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfScopes)); err != nil {
+	if err := base.FirstOf(b.requireOperator(), b.requireLevel(base.LevelOfScopes)); err != nil {
 		return failed(err)
 	}
 	o, err := b.organisationDraft(c.Organisation)
 	if err != nil {
 		return failed(err)
 	}
-	left := maxExpiredAtOnce
-	for _, id := range c.Projects[:min(len(c.Projects), maxExpiredAtOnce)] {
+	left := base.MaxExpiredAtOnce
+	for _, id := range c.Projects[:min(len(c.Projects), base.MaxExpiredAtOnce)] {
 		if p, ok := o.ProjectByID(id); ok && left > 0 {
-			left = b.expireDue(o, o.edit(p), c.Time, left)
+			left = b.expireDue(o, o.Edit(p), c.Time, left)
 		}
 	}
 	return Result{}
 }
 
 // expireDue removes up to so many things that expire by a time, and returns what is left of that number.
-func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64, most int) (left int) {
-	due, left := take(p.expiries.due(by), most)
+func (b *batch) expireDue(o *project.OrganisationDraft, p *project.Draft, by int64, most int) (left int) {
+	due, left := base.Take(p.Expiries().Due(by), most)
 	for len(due) > 0 {
 		switch due[0][0] {
-		case grantTag:
+		case project.GrantTag:
 			due = b.expireGrant(o, p, due)
 			continue
-		case membershipTag:
+		case project.MembershipTag:
 			b.expireMembership(o, p, due[0])
-		case keyTag:
-			b.invalidate(o, p, must(p.KeyAt(due[0].keyPlace())))
+		case project.KeyTag:
+			b.invalidate(o, p, base.Must(p.KeyAt(due[0].KeyPlace())))
 		}
 		due = due[1:]
 	}
@@ -199,11 +162,11 @@ func (b *batch) expireDue(o *organisationDraft, p *projectDraft, by int64, most 
 }
 
 // expireGrant removes the first permission or role, with others of the same grant that follow. It returns what is left.
-func (b *batch) expireGrant(o *organisationDraft, p *projectDraft, due []expiryName) (left []expiryName) {
-	principal, pattern, _ := due[0].grant()
+func (b *batch) expireGrant(o *project.OrganisationDraft, p *project.Draft, due []project.ExpiryName) (left []project.ExpiryName) {
+	principal, pattern, _ := due[0].Grant()
 	var numbers []number
-	for of := grantExpiryPrefix(principal, pattern); len(due) > 0 && strings.HasPrefix(string(due[0]), of); due = due[1:] {
-		_, _, n := due[0].grant()
+	for of := project.GrantExpiryPrefix(principal, pattern); len(due) > 0 && strings.HasPrefix(string(due[0]), of); due = due[1:] {
+		_, _, n := due[0].Grant()
 		numbers = append(numbers, n)
 	}
 	slices.Sort(numbers)
@@ -211,9 +174,9 @@ func (b *batch) expireGrant(o *organisationDraft, p *projectDraft, due []expiryN
 	return due
 }
 
-func (b *batch) expireMembership(o *organisationDraft, p *projectDraft, e expiryName) {
-	member, group := e.membership()
+func (b *batch) expireMembership(o *project.OrganisationDraft, p *project.Draft, e project.ExpiryName) {
+	member, group := e.Membership()
 	next := p.Memberships().Build()
-	b.removeMember(Scope{o.ID, p.ID}, p, next, member, group)
-	p.setMemberships(next)
+	b.removeMember(Scope{Organisation: o.ID, Project: p.ID}, p, next, member, group)
+	p.SetMemberships(next)
 }

@@ -3,6 +3,9 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestOwnersForGood: an organisation keeps an owner that does not expire, and the cluster a key.
@@ -45,7 +48,7 @@ func TestOwnersForGood(t *testing.T) {
 				expiring(70, ownership(rootID)), byCluster(ownership(rootID)), expiring(70, &InvalidateKey{builtInScope, rootID}), byCluster(&InvalidateKey{builtInScope, rootID}),
 			} {
 				if c.owners == 1 {
-					m.refuses(command, because(lastOwner))
+					m.refuses(command, because(base.LastOwner))
 				} else if _, err := m.store.State().Try(command); err != nil {
 					t.Errorf("%T until %d comes to %v", command.Body, command.Envelope.Until, err)
 				}
@@ -62,20 +65,20 @@ func TestOperatorsForGood(t *testing.T) {
 	second.Operator = true
 	m.mustBy(expiring(50, second))
 	for range 2 {
-		m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(lastOperator))
-		m.refuses(expiring(60, &InvalidateKey{builtInScope, rootID}), because(lastOperator))
+		m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(base.LastOperator))
+		m.refuses(expiring(60, &InvalidateKey{builtInScope, rootID}), because(base.LastOperator))
 		m.restart()
 	}
 	if _, err := m.store.State().Try(byCluster(&InvalidateKey{builtInScope, ID{91}})); err != nil {
 		t.Errorf("a cluster key that ends cannot go: %v", err)
 	}
-	m.refuses(expiringBy(ID{90}, 40, &InvalidateKey{builtInScope, ID{91}}), because(operatorRequired))
+	m.refuses(expiringBy(ID{90}, 40, &InvalidateKey{builtInScope, ID{91}}), because(base.OperatorRequired))
 
 	third := newKey(builtInScope, ID{92}, ID{})
 	third.Operator = true
 	m.must(third)
 	m.mustBy(expiring(60, &InvalidateKey{builtInScope, rootID}))
-	m.refuses(expiring(60, &InvalidateKey{builtInScope, ID{92}}), because(lastOperator))
+	m.refuses(expiring(60, &InvalidateKey{builtInScope, ID{92}}), because(base.LastOperator))
 	m.must(&EndAccess{builtInScope, 60})
 	if s := m.store.State(); len(s.operators) != 1 || !s.IsOperator(ID{92}) {
 		t.Errorf("the operators are %v", s.operators)
@@ -125,8 +128,8 @@ func TestGivenForTooLong(t *testing.T) {
 				}
 				continue
 			}
-			m.refuses(by(c.key, give), because(givenTooLong, utc(c.most)))
-			m.refuses(expiringBy(c.key, c.most+1, give), because(givenTooLong, utc(c.most)))
+			m.refuses(by(c.key, give), because(base.GivenTooLong, base.UTC(c.most)))
+			m.refuses(expiringBy(c.key, c.most+1, give), because(base.GivenTooLong, base.UTC(c.most)))
 			if _, err := m.store.State().Try(expiringBy(c.key, c.most, give)); err != nil {
 				t.Errorf("%x cannot give %s on %s until %d: %v", c.key[:1], c.role, c.uri, c.most, err)
 			}
@@ -142,8 +145,8 @@ func TestGivenForTooLong(t *testing.T) {
 	} {
 		for i, scope := range []Scope{builtInScope, m.scope} {
 			create := newKey(scope, ID{70, byte(i)}, c.role)
-			m.refuses(by(c.key, create), because(givenTooLong, utc(c.most)))
-			m.refuses(expiringBy(c.key, c.most+1, create), because(givenTooLong, utc(c.most)))
+			m.refuses(by(c.key, create), because(base.GivenTooLong, base.UTC(c.most)))
+			m.refuses(expiringBy(c.key, c.most+1, create), because(base.GivenTooLong, base.UTC(c.most)))
 			if _, err := m.store.State().Try(expiringBy(c.key, c.most, create)); err != nil {
 				t.Errorf("%x cannot create a key until %d: %v", c.key[:1], c.most, err)
 			}
@@ -155,11 +158,11 @@ func TestGivenForTooLong(t *testing.T) {
 	if !m.allows("u", "/a", "doc.read") {
 		t.Error("a grant ended with the key of its author")
 	}
-	m.refuses(by(brief, &PutGrant{m.scope, "u", "/a", []ID{readID}, nil}), because(keyInvalid))
+	m.refuses(by(brief, &PutGrant{m.scope, "u", "/a", []ID{readID}, nil}), because(base.KeyInvalid))
 	if got, want := m.organisation().Holds(KeyPrincipal(lasting), "role.get", production), true; got != want {
 		t.Errorf("what lasts is held: %v", got)
 	}
-	if got := fmt.Sprint(m.organisation().held(KeyPrincipal(lasting), own())); got != "0" {
+	if got := fmt.Sprint(project.HeldBy(m.organisation(), KeyPrincipal(lasting), own())); got != "0" {
 		t.Errorf("what ended gives %s", got)
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -65,11 +67,11 @@ func (h *expiryHistory) next() clusterOperation {
 	if len(h.queue) == 0 && h.r.IntN(6) == 0 {
 		o := pick(h.r, sorted(h.model.organisations))
 		c := &EndAccess{Scope{o.id, pick(h.r, sorted(o.projects)).id}, h.clock()}
-		if scopes := slices.Collect(h.store.State().EndingBy(maxExpiry)); len(scopes) > 0 && h.r.IntN(4) > 0 {
+		if scopes := slices.Collect(h.store.State().EndingBy(project.MaxExpiry)); len(scopes) > 0 && h.r.IntN(4) > 0 {
 			c.Scope = pick(h.r, scopes)
 		}
 		return sentByCluster(c, func(model *clusterModel) Code {
-			if model.level < levelOfExpiry {
+			if model.level < base.LevelOfExpiry {
 				return CodeFailedPrecondition
 			}
 			return model.expire(c.Scope, c.Time)
@@ -166,7 +168,7 @@ func (h *expiryHistory) run(v testedState) error {
 		case 1:
 			h.backup, h.saved = snapshotOf(h.t, h.store.State().Backup()), h.model.clone()
 		case 2, 3:
-			if h.backup != nil && h.model.level >= levelOfClusters {
+			if h.backup != nil && h.model.level >= base.LevelOfClusters {
 				if err := h.restore(); err != nil {
 					return err
 				}
@@ -187,7 +189,7 @@ func (h *expiryHistory) compare(v testedState) error {
 	}
 	h.total.listed += len(want)
 	for _, o := range h.model.organisations {
-		if got, want := must(s.Organisation(o.id)).owners, len(h.model.lastingOwners(o)); got != want || want == 0 {
+		if got, want := base.Must(s.Organisation(o.id)).owners, len(h.model.lastingOwners(o)); got != want || want == 0 {
 			return fmt.Errorf("%d owners last, want %d", got, want)
 		}
 	}

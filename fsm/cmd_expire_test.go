@@ -7,6 +7,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // machineWithExpiries returns a fixture in which something of every kind expires at 100 or later.
@@ -91,7 +95,7 @@ func TestDeletionsRemoveExpiries(t *testing.T) {
 				if got := expiriesIn(m.store.State()); got != c.left {
 					t.Errorf("%s: it ends\n%s, want\n%s", name, got, c.left)
 				}
-				if n := m.store.State().CountEndings(maxExpiry, 1000); n != strings.Count(c.left, ",")+1 {
+				if n := m.store.State().CountEndings(project.MaxExpiry, 1000); n != strings.Count(c.left, ",")+1 {
 					t.Errorf("%s: there are %d ends, want %s", name, n, c.left)
 				}
 				m.checkExpiries()
@@ -141,7 +145,7 @@ func TestDeletedRolesExpire(t *testing.T) {
 
 // TestManyExpiries: what expires together is removed in steps.
 func TestManyExpiries(t *testing.T) {
-	const all = 2*maxExpiredAtOnce + 500
+	const all = 2*base.MaxExpiredAtOnce + 500
 	m := newFixture(t)
 	m.must(&PutGroup{m.scope, "group:a", ""})
 	var commands []*Command
@@ -164,7 +168,7 @@ func TestManyExpiries(t *testing.T) {
 			t.Errorf("something ends in %v", scopes)
 		}
 		m.must(&EndAccess{m.scope, 70})
-		left = max(0, left-maxExpiredAtOnce)
+		left = max(0, left-base.MaxExpiredAtOnce)
 	}
 	if r := m.must(&EndAccess{m.scope, 70}); r.Changes != nil || m.store.State().FirstEnd() != 0 || m.organisation().Usage().Keys != 1 {
 		t.Errorf("something is left: %+v", r.Changes)
@@ -242,14 +246,14 @@ func TestHistoryOfExpiries(t *testing.T) {
 func TestRestoreOfExpiries(t *testing.T) {
 	source := machineWithExpiries(t)
 	source.mustBy(expiring(100, newKey(acmeScope, newID, ID{})))
-	for i := range maxExpiredAtOnce + 200 {
+	for i := range base.MaxExpiredAtOnce + 200 {
 		source.mustBy(expiring(105, &PutGrant{source.scope, fmt.Sprint("many ", i), "/", []ID{readID}, nil}))
 	}
 	backup := snapshotOf(t, source.store.State())
 	for _, c := range []struct {
 		time, first int64
-		left        int // that expire, of maxExpiredAtOnce + 211
-	}{{0, 100, maxExpiredAtOnce + 211}, {-7, 100, maxExpiredAtOnce + 211}, {99, 100, maxExpiredAtOnce + 211}, {100, 105, maxExpiredAtOnce + 208}, {105, 110, 8}, {145, 150, 3}, {1 << 60, 0, 0}} {
+		left        int // that expire, of MaxExpiredAtOnce + 211
+	}{{0, 100, base.MaxExpiredAtOnce + 211}, {-7, 100, base.MaxExpiredAtOnce + 211}, {99, 100, base.MaxExpiredAtOnce + 211}, {100, 105, base.MaxExpiredAtOnce + 208}, {105, 110, 8}, {145, 150, 3}, {1 << 60, 0, 0}} {
 		m := newFixtureWithKeys(t)
 		for _, command := range restoreOf(rootID, backup, MaxChunkBytes) {
 			if commit, ok := command.Body.(*CommitRestore); ok {
@@ -262,7 +266,7 @@ func TestRestoreOfExpiries(t *testing.T) {
 			}
 			m.mustBy(command)
 		}
-		if got := m.store.State().CountEndings(maxExpiry, 10_000); got != c.left || m.store.State().FirstEnd() != c.first {
+		if got := m.store.State().CountEndings(project.MaxExpiry, 10_000); got != c.left || m.store.State().FirstEnd() != c.first {
 			t.Errorf("restored at %d, there are %d ends, and the first is at %d; want %d and %d", c.time, got, m.store.State().FirstEnd(), c.left, c.first)
 		}
 		if got := m.allows("many 7", "/", "doc.read"); got != (c.time < 105) {
@@ -279,26 +283,28 @@ func TestRestoreOfExpiries(t *testing.T) {
 func TestCraftedExpiries(t *testing.T) {
 	base := func(key int64) []rawRecord {
 		return []rawRecord{
-			raw(t, recordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, recordKey, &keyRecord{ID: ID{4}, Name: "k", Organisation: ID{2}, Project: "p", ProjectID: ID{3}, Until: key}),
-			raw(t, recordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}), raw(t, recordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
-			raw(t, recordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8}), raw(t, recordPermission, &permissionRecord{ID{5}, "a", "", 0, false}),
-			raw(t, recordGroup, &groupRecord{"group:a", ""}),
+			raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, codec.RecordKey, &keyRecord{ID: ID{4}, Name: "k", Organisation: ID{2}, Project: "p", ProjectID: ID{3}, Until: key}),
+			raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}), raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
+			raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8}), raw(t, codec.RecordPermission, &permissionRecord{ID{5}, "a", "", 0, false}),
+			raw(t, codec.RecordGroup, &groupRecord{"group:a", ""}),
 		}
 	}
 	grant := func(expiries ...expiryRecord) rawRecord {
-		return raw(t, recordGrant, &grantRecord{"u", "/a", []byte("\x00\x03"), expiries})
+		return raw(t, codec.RecordGrant, &grantRecord{"u", "/a", []byte("\x00\x03"), expiries})
 	}
-	member := func(until int64) rawRecord { return raw(t, recordMembership, &membershipRecord{"u", "group:a", until}) }
+	member := func(until int64) rawRecord {
+		return raw(t, codec.RecordMembership, &membershipRecord{"u", "group:a", until})
+	}
 	for name, c := range map[string]struct {
 		key    int64
 		record rawRecord
 		wrong  string
 	}{
 		"all well":              {50, grant(expiryRecord{0, 50}, expiryRecord{3, 40}), ""},
-		"a membership":          {maxExpiry, member(50), ""},
-		"a key too late":        {maxExpiry + 1, member(0), "invalid expiry time 253402300800000"},
+		"a membership":          {project.MaxExpiry, member(50), ""},
+		"a key too late":        {project.MaxExpiry + 1, member(0), "invalid expiry time 253402300800000"},
 		"a key too early":       {-1, member(0), "invalid expiry time -1"},
-		"a membership too late": {0, member(maxExpiry + 1), "invalid expiry time 253402300800000"},
+		"a membership too late": {0, member(project.MaxExpiry + 1), "invalid expiry time 253402300800000"},
 		"a grant too early":     {0, grant(expiryRecord{0, -1}), "invalid expiry time -1"},
 		"no end":                {0, grant(expiryRecord{0, 0}), "number 0 in"},
 		"twice":                 {0, grant(expiryRecord{3, 50}, expiryRecord{3, 50}), "number 3 in"},
@@ -310,8 +316,8 @@ func TestCraftedExpiries(t *testing.T) {
 		if (err != nil) != (c.wrong != "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
 			t.Errorf("%s: %v, want %q", name, err, c.wrong)
 		}
-		if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, levelOfExpiry-1, records...))); err == nil {
-			t.Errorf("%s: it is read below level %d", name, levelOfExpiry)
+		if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, base.LevelOfExpiry-1, records...))); err == nil {
+			t.Errorf("%s: it is read below level %d", name, base.LevelOfExpiry)
 		}
 	}
 }
@@ -321,7 +327,7 @@ func TestExpiryInSeveralProjects(t *testing.T) {
 	m := newMachine(t)
 	var projects []ID
 	var commands []*Command
-	for i, grants := range []int{1, maxExpiredAtOnce, 1} {
+	for i, grants := range []int{1, base.MaxExpiredAtOnce, 1} {
 		scope := Scope{m.scope.Organisation, ID{0x70, byte(i)}}
 		projects = append(projects, scope.Project)
 		m.apply(&CreateProject{scope, fmt.Sprint("p", i)}, &PutPermission{scope, ID{0x71, byte(i)}, "read", "", nil})
@@ -331,13 +337,13 @@ func TestExpiryInSeveralProjects(t *testing.T) {
 	}
 	m.play(commands...)
 	expire := &EndAccessInProjects{m.scope.Organisation, append([]ID{{0x72}}, projects...), 100}
-	for _, want := range []int{maxExpiredAtOnce, 2, 0} {
+	for _, want := range []int{base.MaxExpiredAtOnce, 2, 0} {
 		if changes := m.must(expire).Changes; len(changes) != want {
 			t.Errorf("%d grants expired, want %d", len(changes), want)
 		}
 	}
 	m.checkExpiries()
-	if early := newMachineAt(t, levelOfScopes-1); early.apply(expire)[0].Err == nil {
+	if early := newMachineAt(t, base.LevelOfScopes-1); early.apply(expire)[0].Err == nil {
 		t.Error("the command was applied below its level")
 	}
 }

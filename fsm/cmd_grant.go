@@ -3,7 +3,9 @@ package fsm
 import (
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func (c *PutGrant) apply(b *batch) Result {
@@ -16,22 +18,22 @@ func (c *PutGrant) apply(b *batch) Result {
 
 // putGrant authorizes a grant, and makes it. Outside of the built-in project, readable says whether the caller may read what it grants, if
 // that is not known yet.
-func (b *batch) putGrant(o *organisationDraft, p *projectDraft, principal, pattern string, numbers []number, readable func() *Error) *Error {
+func (b *batch) putGrant(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number, readable func() *Error) *Error {
 	if _, err := b.validKeyOf(o.ID, principal); err != nil {
 		return err
 	}
-	if err := p.requireGrantInScope(principal, pattern, numbers); err != nil {
+	if err := p.RequireGrantInScope(principal, pattern, numbers); err != nil {
 		return err
 	}
-	if p.isDeletedGroup(principal) {
-		return groupBeingDeleted.with(principal)
+	if p.IsDeletedGroup(principal) {
+		return base.GroupBeingDeleted.With(principal)
 	}
-	if err := o.requireSpelling(principal); err != nil {
+	if err := project.RequireSpelling(&o.Organisation, principal); err != nil {
 		return err
 	}
-	all, added, growth := p.union(principal, pattern, numbers)
+	all, added, growth := p.Union(principal, pattern, numbers)
 	if b.until != 0 {
-		growth.Bytes += p.expiries.growth(int64(len(added)) * grantExpiry(principal, pattern, 0).bytes())
+		growth.Bytes += p.Expiries().Growth(int64(len(added)) * project.GrantExpiry(principal, pattern, 0).Bytes())
 	}
 	var err *Error
 	if p.IsBuiltIn() {
@@ -41,45 +43,35 @@ func (b *batch) putGrant(o *organisationDraft, p *projectDraft, principal, patte
 			err = readable()
 		}
 		if err == nil {
-			err = p.checkSize(principal, pattern, all)
+			err = p.CheckSize(principal, pattern, all)
 		}
 	}
-	if err := firstOf(err, b.checkQuotas(o, growth)); err != nil {
+	if err := base.FirstOf(err, b.checkQuotas(o, growth)); err != nil {
 		return err
 	}
 	if len(added) < len(numbers) {
 		held := packed.Without(numbers, added)
-		b.grantNoOps(p, principal, pattern, p.changingExpiry(principal, pattern, held, func(expiry int64) bool { return !isLater(b.until, expiry) }))
+		b.grantNoOps(p, principal, pattern, p.ChangingExpiry(principal, pattern, held, func(expiry int64) bool { return !project.IsLater(b.until, expiry) }))
 	}
 	b.give(o, p, principal, pattern, all, added, numbers)
 	return nil
 }
 
-// checkSize fails if a grant would have too much.
-func (p *Project) checkSize(principal, pattern string, all packed.Set) *Error {
-	if all.Len() > MaxGrantRights { // some of them may be deleted
-		if n := len(slices.DeleteFunc(all.Numbers(), p.isDeleted)); n > MaxGrantRights {
-			return grantTooLarge.with(principal, n, excerpt(pattern), MaxGrantRights)
-		}
-	}
-	return nil
-}
-
 // give grants what was authorized: all is what the grant has then, and added what is new to it. What the principal had lasts longer
 // if this expires later.
-func (b *batch) give(o *organisationDraft, d *projectDraft, principal, pattern string, all packed.Set, added, numbers []number) {
+func (b *batch) give(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, all packed.Set, added, numbers []number) {
 	b.countingOwner(o, d, principal, pattern, func() {
 		var longer []number
-		if d.expiries.first() != 0 {
-			longer = d.changingExpiry(principal, pattern, numbers, func(expiry int64) bool { return isLater(b.until, expiry) })
-			if old, _ := d.builder.Get(principal, pattern); packed.Set(old).Len()+len(added) > all.Len() {
-				d.forgetExpiries(principal, pattern, all.Numbers()) // of what was deleted for good
+		if d.Expiries().First() != 0 {
+			longer = d.ChangingExpiry(principal, pattern, numbers, func(expiry int64) bool { return project.IsLater(b.until, expiry) })
+			if old, _ := d.Builder.Get(principal, pattern); packed.Set(old).Len()+len(added) > all.Len() {
+				d.ForgetExpiries(principal, pattern, all.Numbers()) // of what was deleted for good
 			}
 		}
-		d.builder.Put(principal, pattern, string(all))
+		d.Builder.Put(principal, pattern, string(all))
 		if b.until != 0 {
 			for _, n := range added {
-				d.setExpiry(grantExpiry(principal, pattern, n), b.until)
+				d.SetExpiry(project.GrantExpiry(principal, pattern, n), b.until)
 			}
 		}
 		b.grantChanged(Granted, o, d, principal, pattern, added)
@@ -87,36 +79,21 @@ func (b *batch) give(o *organisationDraft, d *projectDraft, principal, pattern s
 	})
 }
 
-// union returns all that a grant would have with more permissions and roles, which of them
-// are new to it, and by how much the organisation would grow.
-func (d *projectDraft) union(principal, pattern string, more []number) (all packed.Set, added []number, growth Usage) {
-	value, exists := d.builder.Get(principal, pattern)
-	held := d.withNewestDeleted(d.withoutDeletedForGood(packed.Set(value)))
-	slices.Sort(more)
-	added = packed.Without(more, held)
-	all = packed.Make(append(held, added...))
-	growth.Bytes = d.builder.GrowthBy(d.estimate, principal, pattern, string(all))
-	if !exists {
-		growth.Grants = 1
-	}
-	return all, added, growth
-}
-
 func (c *Revoke) apply(b *batch) Result {
 	o, p, pattern, numbers, err := b.grantParts(c.Scope, c.Principal, c.URI, c.Permissions, c.Roles)
 	if err != nil {
 		return failed(err)
 	}
-	owner := management.owner.number
-	value, _ := p.builder.Get(c.Principal, pattern)
+	owner := project.NumberOf(project.Management.Owner)
+	value, _ := p.Builder.Get(c.Principal, pattern)
 	isOwned := p.IsBuiltIn() && slices.Contains(packed.Set(value).Numbers(), owner)
 	if isOwned && slices.Contains(numbers, owner) && b.isOwner(o, c.Principal, pattern) {
 		key, _ := b.validKeyOf(o.ID, c.Principal)
 		if err := b.mayRemoveOwner(o, key); err != nil {
 			return failed(err)
 		}
-		if o.ownerCount() == 1 && b.ownsForGood(o, c.Principal) {
-			return failed(lastOwner.with(BuiltInProject))
+		if o.OwnerCount() == 1 && b.ownsForGood(o, c.Principal) {
+			return failed(base.LastOwner.With(BuiltInProject))
 		}
 	}
 	if err := b.mayRevokeOwnership(o, p, c.Principal, pattern, numbers); err != nil {
@@ -127,13 +104,13 @@ func (c *Revoke) apply(b *batch) Result {
 }
 
 // revoke takes away what was authorized, as far as the principal has it: at once, or at the time until which it still holds.
-func (b *batch) revoke(o *organisationDraft, p *projectDraft, principal, pattern string, numbers []number) {
-	value, ok := p.builder.Get(principal, pattern)
-	if !ok || p.isDeletedGroup(principal) {
+func (b *batch) revoke(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number) {
+	value, ok := p.Builder.Get(principal, pattern)
+	if !ok || p.IsDeletedGroup(principal) {
 		b.grantNoOps(p, principal, pattern, numbers)
 		return
 	}
-	held := p.withoutDeletedForGood(packed.Set(value))
+	held := p.WithoutDeletedForGood(packed.Set(value))
 	slices.Sort(numbers)
 	left := packed.Without(held, numbers)
 	taken := packed.Without(held, left)
@@ -144,37 +121,37 @@ func (b *batch) revoke(o *organisationDraft, p *projectDraft, principal, pattern
 		b.leave(o, p, principal, pattern, taken, left)
 		return
 	}
-	sooner := p.changingExpiry(principal, pattern, taken, func(expiry int64) bool { return isLater(expiry, b.until) })
+	sooner := p.ChangingExpiry(principal, pattern, taken, func(expiry int64) bool { return project.IsLater(expiry, b.until) })
 	b.grantNoOps(p, principal, pattern, packed.Without(numbers, sooner))
 	b.countingOwner(o, p, principal, pattern, func() { b.changeExpiries(o, p, principal, pattern, sooner, false) })
 }
 
 // take takes permissions and roles out of a grant.
-func (b *batch) take(o *organisationDraft, d *projectDraft, principal, pattern string, numbers []number) {
-	value, _ := d.builder.Get(principal, pattern)
-	held := d.withoutDeletedForGood(packed.Set(value))
+func (b *batch) take(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, numbers []number) {
+	value, _ := d.Builder.Get(principal, pattern)
+	held := d.WithoutDeletedForGood(packed.Set(value))
 	left := packed.Without(held, numbers)
 	b.leave(o, d, principal, pattern, packed.Without(held, left), left)
 }
 
 // leave is take for those who know what the grant has: what is taken, and what is left.
-func (b *batch) leave(o *organisationDraft, d *projectDraft, principal, pattern string, taken, left []number) {
+func (b *batch) leave(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, taken, left []number) {
 	b.countingOwner(o, d, principal, pattern, func() {
-		if !d.isDeletedGroup(principal) {
+		if !d.IsDeletedGroup(principal) {
 			b.grantChanged(Revoked, o, d, principal, pattern, taken)
 		}
-		d.setItems(principal, pattern, left)
+		d.SetItems(principal, pattern, left)
 	})
 }
 
 // grantParts validates what PutGrant and Revoke have in common.
-func (b *batch) grantParts(scope Scope, principal, uri string, permissions, roles []ID) (*organisationDraft, *projectDraft, string, []number, *Error) {
+func (b *batch) grantParts(scope Scope, principal, uri string, permissions, roles []ID) (*project.OrganisationDraft, *project.Draft, string, []number, *Error) {
 	o, p, err := b.project(scope)
 	if err != nil {
 		return nil, nil, "", nil, err
 	}
-	pattern, err := validatePattern(uri)
-	if err := firstOf(validateGrantee(p.Project, principal, b.state.Level), err); err != nil {
+	pattern, err := base.ValidatePattern(uri)
+	if err := base.FirstOf(project.ValidateGrantee(p.Project, principal, b.state.Level), err); err != nil {
 		return nil, nil, "", nil, err
 	}
 	numbers, err := b.resolveItems(p, permissions, roles)
@@ -182,32 +159,29 @@ func (b *batch) grantParts(scope Scope, principal, uri string, permissions, role
 }
 
 // resolveItems returns the numbers of permissions and roles of a project.
-func (b *batch) resolveItems(p *projectDraft, permissions, roles []ID) ([]number, *Error) {
+func (b *batch) resolveItems(p *project.Draft, permissions, roles []ID) ([]number, *Error) {
 	if len(permissions)+len(roles) == 0 {
-		return nil, rightsNotNamed.with()
+		return nil, base.RightsNotNamed.With()
 	}
-	numbers, err := p.itemsOf(permissions, roles)
-	return numbers, firstOf(err, b.requireKnown(permissions, roles))
+	numbers, err := p.ItemsOf(permissions, roles)
+	return numbers, base.FirstOf(err, b.requireKnown(permissions, roles))
 }
 
-// itemsOf returns the numbers of permissions and roles, which must all exist.
-func (p *Project) itemsOf(permissions, roles []ID) ([]number, *Error) {
-	numbers, err := numbersOf(p.permissions, permissionNotFound, permissions)
-	more, roleErr := numbersOf(p.roles, roleNotFound, roles)
-	return append(numbers, more...), firstOf(err, roleErr)
-}
-
-// withoutDeletedForGood returns the numbers of permissions and roles that exist, or that may come back.
-func (d *projectDraft) withoutDeletedForGood(r packed.Set) []number {
-	return slices.DeleteFunc(r.Numbers(), d.isDeletedForGood())
-}
-
-// setItems replaces the permissions and roles of a grant, or deletes it if there are none.
-func (d *projectDraft) setItems(principal, pattern string, left []number) {
-	d.forgetExpiries(principal, pattern, left)
-	if len(left) == 0 {
-		d.builder.Delete(principal, pattern)
-	} else {
-		d.builder.Put(principal, pattern, string(packed.Make(left)))
+// requireKnown fails for a built-in permission or role that the cluster's level does not have, like a node does that
+// has never heard of it.
+func (b *batch) requireKnown(permissions, roles []ID) *Error {
+	if b.state.Level >= project.BuiltIns[len(project.BuiltIns)-1].Since { // the newest is known, so all are
+		return nil
 	}
+	for _, id := range permissions {
+		if permission, ok := project.Management.Permissions.ByID(id); ok && project.BuiltInSince(project.NumberOf(permission)) > b.state.Level {
+			return base.PermissionNotFound.With(id)
+		}
+	}
+	for _, id := range roles {
+		if role, ok := project.Management.Roles.ByID(id); ok && project.BuiltInSince(project.NumberOf(role)) > b.state.Level {
+			return base.RoleNotFound.With(id)
+		}
+	}
+	return nil
 }

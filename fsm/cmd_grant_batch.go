@@ -9,12 +9,11 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// levelOfManyGrants is the level from which on one command can make many grants, and the history keeps many changes in few bytes.
-const levelOfManyGrants = 13
 
 // grantsAtATime take some tenths of a millisecond. Then checks go first.
 const grantsAtATime = 128
@@ -51,10 +50,10 @@ type compressedGrants struct {
 
 // CanChangeGrants reports whether one command can change many grants of a project.
 func (s *State) CanChangeGrants(p *Project) bool {
-	return s.Level >= levelOfManyGrants && !p.IsBuiltIn()
+	return s.Level >= base.LevelOfManyGrants && !p.IsBuiltIn()
 }
 
-func (c *ChangeGrants) apply(b *batch) Result { return b.atomically(levelOfManyGrants, c.put) }
+func (c *ChangeGrants) apply(b *batch) Result { return b.atomically(base.LevelOfManyGrants, c.put) }
 
 func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 	o, p, err := b.editableProject(c.Scope)
@@ -68,14 +67,14 @@ func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 		}
 	}
 	if done := b.prepared; done != nil {
-		o.projectDrafts[p.ID], b.changes, b.hidden = done.draft, done.result.Changes, done.hidden
+		o.ProjectDrafts[p.ID], b.changes, b.hidden = done.draft, done.result.Changes, done.hidden
 		return done.result, nil
 	}
 	return c.putRows(b, o, p, numbers)
 }
 
 // putRows changes the grants in the project's draft. See preparedGrants for what it may depend on.
-func (c *ChangeGrants) putRows(b *batch, o *organisationDraft, p *projectDraft, numbers [][]number) (result Result, _ *Error) {
+func (c *ChangeGrants) putRows(b *batch, o *project.OrganisationDraft, p *project.Draft, numbers [][]number) (result Result, _ *Error) {
 	result.Parts = make([]Result, len(c.Grants))
 	bounds := make([]int, len(c.Grants)) // where the changes of each grant stop
 	b.changes = slices.Grow(b.changes, len(c.Grants))
@@ -86,9 +85,9 @@ func (c *ChangeGrants) putRows(b *batch, o *organisationDraft, p *projectDraft, 
 		g := &c.Grants[i]
 		items := &c.Rights[g.Rights]
 		b.until = items.Until
-		pattern, err := validatePattern(g.URI)
+		pattern, err := base.ValidatePattern(g.URI)
 		if i == 0 || g.Principal != c.Grants[i-1].Principal {
-			err = firstOf(validateGrantee(p.Project, g.Principal, b.state.Level), err)
+			err = base.FirstOf(project.ValidateGrantee(p.Project, g.Principal, b.state.Level), err)
 		}
 		switch {
 		case err != nil:
@@ -106,24 +105,24 @@ func (c *ChangeGrants) putRows(b *batch, o *organisationDraft, p *projectDraft, 
 	for i, to := range bounds {
 		result.Parts[i].Changes, from = b.changes[from:to:to], to
 	}
-	if c.mostBytes(p) <= maxEntryBytes { // as nearly always, and much quicker to find out
+	if c.mostBytes(p) <= base.MaxEntryBytes { // as nearly always, and much quicker to find out
 		return result, nil
 	}
 	return result, fitsEntry(b.entryBytes(b.changes, b.causes))
 }
 
 // mostBytes is at least what entryBytes would be.
-func (c *ChangeGrants) mostBytes(p *projectDraft) int {
+func (c *ChangeGrants) mostBytes(p *project.Draft) int {
 	const change, item = 64, 24 // without names, principals and URIs
 	each := make([]int, len(c.Rights))
 	for i, g := range c.Rights {
 		each[i] = change + len(p.Name)
 		for _, id := range g.Permissions {
-			permission, _ := p.permissions.byID(id)
+			permission, _ := p.PermissionTable().ByID(id)
 			each[i] += item + len(permission.Name)
 		}
 		for _, id := range g.Roles {
-			role, _ := p.roles.byID(id)
+			role, _ := p.RoleTable().ByID(id)
 			each[i] += item + len(role.Name)
 		}
 	}
@@ -135,7 +134,7 @@ func (c *ChangeGrants) mostBytes(p *projectDraft) int {
 }
 
 // shared validates and authorizes what several grants get or lose, and returns its numbers.
-func (b *batch) shared(scope Scope, p *projectDraft, items *SharedRights) ([]number, *Error) {
+func (b *batch) shared(scope Scope, p *project.Draft, items *SharedRights) ([]number, *Error) {
 	numbers, err := b.resolveItems(p, items.Permissions, items.Roles)
 	if err == nil && items.Until != 0 {
 		err = b.mayExpireAt(items.Until)
@@ -159,7 +158,7 @@ func (c *ChangeGrants) EncodeMsgpack(e *msgpack.Encoder) error {
 		rows = packed.AppendText(rows, uri, g.URI)
 		principal, uri = g.Principal, g.URI
 		if size += len(principal) + len(uri); size > maxTransactionBytes {
-			return commandTooLarge.with(size, maxTransactionBytes)
+			return base.CommandTooLarge.With(size, maxTransactionBytes)
 		}
 	}
 	compressed, err := codec.Compress(func(w io.Writer) error {

@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // putPermissions creates n permissions and returns their ids.
@@ -29,7 +31,7 @@ func (m *machine) putPermissions(n int) (ids []ID) {
 // sweep applies Sweep commands until no deletion is kept, and returns how many.
 func (m *machine) sweep(limit int) (steps int) {
 	m.t.Helper()
-	for m.store.State().IsSweeping(m.scope) || m.project().deletions != nil {
+	for m.store.State().IsSweeping(m.scope) || project.ViewOf(m.project()).KeptDeletions() != nil {
 		m.must(&Sweep{m.scope, limit, true})
 		if steps++; steps > 100_000 {
 			m.t.Fatal("the sweep does not end")
@@ -40,17 +42,21 @@ func (m *machine) sweep(limit int) (steps int) {
 
 // deletedNumbers counts the deleted numbers that are still stored.
 func (m *machine) deletedNumbers() (n int) {
-	d := projectDraft{view: viewOf(m.project())}
+	d := project.Draft{View: project.ViewOf(m.project())}
 	count := func(numbers []number) {
 		for _, number := range numbers {
-			if d.isDeleted(number) {
+			if d.IsDeleted(number) {
 				n++
 			}
 		}
 	}
-	d.roles.numbers.Scan(func(_ number, r *Role) bool { count(r.own); count(r.includes); return true })
-	for principal := range d.grants.Principals("") {
-		for _, value := range d.grants.Held(principal, "") {
+	d.RoleTable().numbers.Scan(func(_ number, r *Role) bool {
+		count(project.RuleOf(r).Permissions)
+		count(project.RuleOf(r).Includes)
+		return true
+	})
+	for principal := range d.GrantIndex().Principals("") {
+		for _, value := range d.GrantIndex().Held(principal, "") {
 			count(packed.Set(value).Numbers())
 		}
 	}
@@ -87,7 +93,7 @@ func TestGrantLimit_Long(t *testing.T) {
 	}
 	before := content(t, m.store.State())
 	r := m.apply(&PutGrant{m.scope, "u", "/a", nil, []ID{editorID}})[0]
-	if !because(grantTooLarge, "u", 10_001).is(r.Err) {
+	if !because(base.GrantTooLarge, "u", 10_001).is(r.Err) {
 		t.Fatalf("the 10,001st right: %+v", r.Err)
 	}
 	if !bytes.Equal(before, content(t, m.store.State())) {

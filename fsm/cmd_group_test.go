@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func (m *machine) group(name string, members ...string) {
@@ -50,7 +52,7 @@ func TestDeletedGroup(t *testing.T) {
 		for _, body := range []Body{
 			&PutGroup{m.scope, "group:all", ""}, &PutGrant{m.scope, "group:all", "/a", []ID{readID}, nil}, &AddMembers{m.scope, "group:staff", []string{"group:all"}},
 		} {
-			m.refuses(byCluster(body), because(groupBeingDeleted, "group:all"))
+			m.refuses(byCluster(body), because(base.GroupBeingDeleted, "group:all"))
 		}
 		m.restart()
 	}
@@ -64,7 +66,7 @@ func TestDeletedGroup(t *testing.T) {
 	if m.mayRead("usr_7", "/handbook") || m.mayRead("usr_7", "/rules") {
 		t.Error("the new group has what the old one had")
 	}
-	if usage := must(m.store.State().Organisation(m.scope.Organisation)).Usage(); usage != recount(must(m.store.State().Organisation(m.scope.Organisation))) {
+	if usage := base.Must(m.store.State().Organisation(m.scope.Organisation)).Usage(); usage != recount(base.Must(m.store.State().Organisation(m.scope.Organisation))) {
 		t.Errorf("the usage is %+v", usage)
 	}
 }
@@ -98,7 +100,7 @@ func TestDeletingTakesAway(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	m.group("group:eng", "usr_1")
 	m.must(&PutGrant{m.scope, "group:eng", "/a", []ID{readID}, nil})
-	m.refuses(by(viewerKey, &DeleteGroup{m.scope, "group:eng", false}), because(permissionMissing, "principal.assignment.delete"))
+	m.refuses(by(viewerKey, &DeleteGroup{m.scope, "group:eng", false}), because(base.PermissionMissing, "principal.assignment.delete"))
 	m.must(&DeleteGroup{m.scope, "group:eng", false})
 	// Grants to a group that was never created end, too.
 	m.must(&PutGrant{m.scope, "group:idp", "/a", []ID{readID}, nil})
@@ -123,15 +125,15 @@ func TestGroupLimits_Long(t *testing.T) {
 	}
 	m.must(&AddMembers{m.scope, fmt.Sprint("group:", half), []string{fmt.Sprint("group:", half+1)}})
 	last, next := fmt.Sprint("group:", MaxGroupDepth-1), fmt.Sprint("group:", MaxGroupDepth)
-	m.refuses(byCluster(&AddMembers{m.scope, last, []string{next}}), because(groupTooDeep, next, last, MaxGroupDepth+1, MaxGroupDepth))
-	m.refuses(byCluster(&AddMembers{m.scope, next, []string{"group:0"}}), because(groupTooDeep, "group:0", next, MaxGroupDepth+1, MaxGroupDepth))
+	m.refuses(byCluster(&AddMembers{m.scope, last, []string{next}}), because(base.GroupTooDeep, next, last, MaxGroupDepth+1, MaxGroupDepth))
+	m.refuses(byCluster(&AddMembers{m.scope, next, []string{"group:0"}}), because(base.GroupTooDeep, "group:0", next, MaxGroupDepth+1, MaxGroupDepth))
 	m.must(&AddMembers{m.scope, last, []string{"usr_1"}})
 	m.must(&PutGrant{m.scope, "group:0", "/top", []ID{readID}, nil})
 	if !m.mayRead("usr_1", "/top") {
 		t.Error("the deepest member does not have what the highest group has")
 	}
 	for _, member := range []string{"group:0", "group:3"} {
-		m.refuses(byCluster(&AddMembers{m.scope, "group:3", []string{"usr_9", member}}), because(groupInItself, member, "group:3"))
+		m.refuses(byCluster(&AddMembers{m.scope, "group:3", []string{"usr_9", member}}), because(base.GroupInItself, member, "group:3"))
 	}
 	if m.mayRead("usr_9", "/top") {
 		t.Error("a call that failed added a member")
@@ -141,29 +143,29 @@ func TestGroupLimits_Long(t *testing.T) {
 	for i := range many {
 		many[i] = fmt.Sprint("usr_", i)
 	}
-	m.refuses(byCluster(&AddMembers{m.scope, "group:0", many}), because(membersNotNamed, len(many), MaxCallMembers))
-	m.refuses(byCluster(&RemoveMembers{m.scope, "group:0", nil}), because(membersNotNamed, 0, MaxCallMembers))
-	m.refuses(byCluster(&PutGroup{m.scope, "eng", ""}), because(groupNameWrong, "eng", GroupPrefix))
-	m.refuses(byCluster(&PutGroup{m.scope, "group:", ""}), because(groupNameWrong, "group:", GroupPrefix))
-	m.refuses(byCluster(&PutGroup{Scope{m.scope.Organisation, remitID}, "group:eng", ""}), because(groupsInBuiltIn, BuiltInProject))
+	m.refuses(byCluster(&AddMembers{m.scope, "group:0", many}), because(base.MembersNotNamed, len(many), MaxCallMembers))
+	m.refuses(byCluster(&RemoveMembers{m.scope, "group:0", nil}), because(base.MembersNotNamed, 0, MaxCallMembers))
+	m.refuses(byCluster(&PutGroup{m.scope, "eng", ""}), because(base.GroupNameWrong, "eng", GroupPrefix))
+	m.refuses(byCluster(&PutGroup{m.scope, "group:", ""}), because(base.GroupNameWrong, "group:", GroupPrefix))
+	m.refuses(byCluster(&PutGroup{Scope{m.scope.Organisation, remitID}, "group:eng", ""}), because(base.GroupsInBuiltIn, BuiltInProject))
 
 	var bodies []Body
 	for i := range MaxMemberships {
 		bodies = append(bodies, &PutGroup{m.scope, fmt.Sprint("group:x", i), ""}, &AddMembers{m.scope, fmt.Sprint("group:x", i), []string{"busy"}})
 	}
 	m.apply(bodies...)
-	m.refuses(byCluster(&AddMembers{m.scope, "group:0", []string{"busy"}}), because(tooManyMemberships, "busy", MaxMemberships))
+	m.refuses(byCluster(&AddMembers{m.scope, "group:0", []string{"busy"}}), because(base.TooManyMemberships, "busy", MaxMemberships))
 
 	asserted := slices.Repeat([]string{"group:x1"}, MaxSubjectGroups)
 	if m.mayRead("other", "/top", asserted...) {
 		t.Error("a group that has nothing gives something")
 	}
 	_, err := m.project().CheckUsing(Subject{Principal: "u", Groups: append(asserted, "group:0")}, []string{"/"}, []string{"doc.read"}, nil)
-	if !because(tooManyAsserted, MaxSubjectGroups+1, MaxSubjectGroups).is(err.(*Error)) {
+	if !because(base.TooManyAsserted, MaxSubjectGroups+1, MaxSubjectGroups).is(err.(*Error)) {
 		t.Errorf("too many groups: %v", err)
 	}
 	_, err = m.project().CheckUsing(Subject{Principal: "u", Groups: []string{"usr_1"}}, []string{"/"}, []string{"doc.read"}, nil)
-	if !because(groupNameWrong, "usr_1", GroupPrefix).is(err.(*Error)) {
+	if !because(base.GroupNameWrong, "usr_1", GroupPrefix).is(err.(*Error)) {
 		t.Errorf("a user in place of a group: %v", err)
 	}
 }
@@ -172,11 +174,11 @@ func TestGroupLimits_Long(t *testing.T) {
 func TestMembershipQuota(t *testing.T) {
 	m := newFixture(t)
 	m.group("group:eng", "usr_1")
-	o := must(m.store.State().Organisation(m.scope.Organisation))
+	o := base.Must(m.store.State().Organisation(m.scope.Organisation))
 	m.must(&SetQuotas{o.ID, Quotas{Grants: o.Usage().Grants + 1}})
-	m.refuses(byCluster(&AddMembers{m.scope, "group:eng", []string{"usr_2", "usr_3"}}), because(grantQuotaExceeded))
+	m.refuses(byCluster(&AddMembers{m.scope, "group:eng", []string{"usr_2", "usr_3"}}), because(base.GrantQuotaExceeded))
 	m.must(&AddMembers{m.scope, "group:eng", []string{"usr_1", "usr_2"}})
-	m.refuses(byCluster(&PutGrant{m.scope, "usr_9", "/", []ID{readID}, nil}), because(grantQuotaExceeded))
+	m.refuses(byCluster(&PutGrant{m.scope, "usr_9", "/", []ID{readID}, nil}), because(base.GrantQuotaExceeded))
 	m.must(&RemoveMembers{m.scope, "group:eng", []string{"usr_2", "nobody"}})
 	m.must(&PutGrant{m.scope, "usr_9", "/", []ID{readID}, nil})
 }
@@ -202,7 +204,7 @@ func TestMembershipEscalates(t *testing.T) {
 
 // TestRolesInRoles: what a role gets, those that include it get too, until it is deleted. The limits are those of level 17.
 func TestRolesInRoles(t *testing.T) {
-	m := newFixtureAt(t, levelOfScopes-1)
+	m := newFixtureAt(t, base.LevelOfScopes-1)
 	in := func(roles ...ID) *IncludedRoles { return &IncludedRoles{roles} }
 	owner, boss := ID{30}, ID{31}
 	m.must(&PutRole{m.scope, owner, "owner", "", []ID{shareID}, in(editorID)})
@@ -211,7 +213,7 @@ func TestRolesInRoles(t *testing.T) {
 	holds := func(want string) {
 		t.Helper()
 		for range 2 {
-			role := must(m.project().Role("boss"))
+			role := base.Must(m.project().Role("boss"))
 			if got := permissionNames(m.project().RolePermissions(role)); got != want {
 				t.Errorf("the boss has %q, want %q", got, want)
 			}
@@ -233,9 +235,9 @@ func TestRolesInRoles(t *testing.T) {
 		m.must(&Sweep{m.scope, 3, true})
 	}
 	holds("")
-	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", nil, in(boss)}), because(roleInItself, "viewer"))
-	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(boss)}), because(roleInItself, "boss"))
-	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(editorID)}), because(roleNotFound, editorID))
+	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", nil, in(boss)}), because(base.RoleInItself, "viewer"))
+	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(boss)}), because(base.RoleInItself, "boss"))
+	m.refuses(byCluster(&UpdateRole{m.scope, boss, "", "", nil, in(editorID)}), because(base.RoleNotFound, editorID))
 
 	var bodies []Body
 	var all []ID
@@ -244,8 +246,8 @@ func TestRolesInRoles(t *testing.T) {
 		bodies = append(bodies, &PutRole{m.scope, all[i], fmt.Sprint("role ", i), "", nil, in(viewerID)})
 	}
 	m.apply(bodies...)
-	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(all[:MaxIncludedRoles+1]...)}), because(tooManyIncluded, MaxIncludedRoles+1, MaxIncludedRoles))
-	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(viewerID)}), because(tooManyComposed, "production", MaxComposedRoles))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(all[:MaxIncludedRoles+1]...)}), because(base.TooManyIncluded, MaxIncludedRoles+1, MaxIncludedRoles))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "x", "", nil, in(viewerID)}), because(base.TooManyComposed, "production", MaxComposedRoles))
 	bodies = nil
 	for i := range MaxRolePermissions {
 		bodies = append(bodies, &PutPermission{m.scope, ID{60, byte(i), byte(i >> 8)}, fmt.Sprint("p", i), "", nil})
@@ -256,5 +258,5 @@ func TestRolesInRoles(t *testing.T) {
 	for _, body := range bodies {
 		most = append(most, body.(*PutPermission).ID)
 	}
-	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", most, nil}), because(roleTooLarge, "role 0", MaxRolePermissions+1, MaxRolePermissions))
+	m.refuses(byCluster(&UpdateRole{m.scope, viewerID, "", "", most, nil}), because(base.RoleTooLarge, "role 0", MaxRolePermissions+1, MaxRolePermissions))
 }

@@ -1,133 +1,65 @@
 package fsm
 
 import (
-	"bytes"
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// A Key is an API key. Whoever shows its secret acts as the principal "key:{id}". A key works in
-// its project, or, if that is the built-in one, in all projects of the organisation. Only the
-// SHA-256 of the secret is stored.
-type Key struct {
-	ID           ID
-	Name         string
-	Hash         [32]byte
-	Organisation ID
-	Project      string // its name
-	ProjectID    ID     // tells the project from a later one with the same name
-	Created      int64  // Unix milliseconds
-	Invalidated  bool
-	RateLimits   RateLimits
-	Until        int64  // when it expires, in Unix milliseconds; 0 if it does not
-	Actor        string // who acts with it: all requests are also about this principal
-}
-
-func (k *Key) content() Content {
-	return Content{Name: k.Name, RateLimits: k.RateLimits, Until: k.Until, Actor: k.Actor}
-}
-
-// actsOn reports whether the key works in this project.
-func (k *Key) actsOn(s Scope) bool {
-	return k.Organisation == s.Organisation && (k.Project == BuiltInProject || k.ProjectID == s.Project)
-}
-
-// place returns the key's place in Project.Keys.
-func (k *Key) place() string { return KeyPlace(k.Name, k.ID) }
-
-// KeyPlace returns a text by which Project.Keys is sorted: by name, then by id.
-func KeyPlace(name string, id ID) string { return name + "\x00" + id.mapKey() }
 
 // A keyring holds all API keys. Those of deleted projects stay until they are swept.
 type keyring struct {
-	ids    orderedMap[*Key]
-	hashes orderedMap[*Key] // by SHA-256 of the secret; only valid keys
+	ids    base.OrderedMap[*Key]
+	hashes base.OrderedMap[*Key] // by SHA-256 of the secret; only valid keys
 }
 
-func (r keyring) copy() keyring { return keyring{r.ids.copy(), r.hashes.copy()} }
+func (r keyring) copy() keyring { return keyring{r.ids.Copy(), r.hashes.Copy()} }
 
 func (r keyring) add(k *Key) {
-	r.ids.tree.Set(k.ID.mapKey(), k)
+	r.ids.Tree.Set(base.MapKey(k.ID), k)
 	if !k.Invalidated {
-		r.hashes.tree.Set(string(k.Hash[:]), k)
+		r.hashes.Tree.Set(string(k.Hash[:]), k)
 	}
 }
 
 func (r keyring) remove(k *Key) {
-	r.ids.tree.Delete(k.ID.mapKey())
-	if valid, ok := r.hashes.get(string(k.Hash[:])); ok && valid.ID == k.ID { // an invalid key may have had the same secret
-		r.hashes.tree.Delete(string(k.Hash[:]))
+	r.ids.Tree.Delete(base.MapKey(k.ID))
+	if valid, ok := r.hashes.Get(string(k.Hash[:])); ok && valid.ID == k.ID { // an invalid key may have had the same secret
+		r.hashes.Tree.Delete(string(k.Hash[:]))
 	}
 }
 
 // Key returns the valid key whose secret has this SHA-256, and its organisation.
 func (s *State) Key(hash [32]byte) (*Key, *Organisation, bool) {
-	k, ok := s.keys.hashes.get(string(hash[:]))
+	k, ok := s.keys.hashes.Get(string(hash[:]))
 	if !ok {
 		return nil, nil, false
 	}
 	o, ok := s.Organisation(k.Organisation)
-	return k, o, ok && o.hasProjectOf(k) && !must(o.Project(k.Project)).isStoppedKey(k)
+	return k, o, ok && project.HasProjectOf(o, k) && !project.ViewOf(base.Must(o.Project(k.Project))).IsStoppedKey(k)
 }
 
 // IsStoppedKey reports whether the key whose secret has this SHA-256 only cannot call since it is stopped, or who it is bound to.
 func (s *State) IsStoppedKey(hash [32]byte) bool {
-	k, ok := s.keys.hashes.get(string(hash[:]))
+	k, ok := s.keys.hashes.Get(string(hash[:]))
 	if !ok {
 		return false
 	}
 	o, ok := s.Organisation(k.Organisation)
-	return ok && o.hasProjectOf(k) && must(o.Project(k.Project)).isStoppedKey(k)
+	return ok && project.HasProjectOf(o, k) && project.ViewOf(base.Must(o.Project(k.Project))).IsStoppedKey(k)
 }
-
-// hasProjectOf reports whether the key's project still exists.
-func (o *Organisation) hasProjectOf(k *Key) bool {
-	p, ok := o.Project(k.Project)
-	return ok && p.ID == k.ProjectID
-}
-
-// A keyList holds the keys of one project, sorted by KeyPlace, and counts them.
-type keyList struct {
-	orderedMap[*Key]
-	valid, bytes int64
-}
-
-func (l keyList) copy() keyList { return keyList{l.orderedMap.copy(), l.valid, l.bytes} }
-
-// put adds a key, or replaces the one at its place.
-func (l *keyList) put(k *Key) {
-	l.remove(k)
-	l.tree.Set(k.place(), k)
-	l.bytes += k.bytes()
-	if !k.Invalidated {
-		l.valid++
-	}
-}
-
-func (l *keyList) remove(k *Key) {
-	old, ok := l.tree.Delete(k.place())
-	if !ok {
-		return
-	}
-	l.bytes -= old.bytes()
-	if !old.Invalidated {
-		l.valid--
-	}
-}
-
-func (id ID) compare(other ID) int { return bytes.Compare(id[:], other[:]) }
 
 // validKey returns a key if it is valid, with the changes of this batch.
 func (b *batch) validKey(id ID) (*Key, bool) {
-	k, ok := b.state.keys.ids.get(id.mapKey())
+	k, ok := b.state.keys.ids.Get(base.MapKey(id))
 	return k, ok && !k.Invalidated && b.hasProject(k)
 }
 
 // hasProject reports whether the key's organisation and project still exist.
 func (b *batch) hasProject(k *Key) bool {
 	o, ok := b.organisation(k.Organisation)
-	return ok && o.hasProjectOf(k)
+	return ok && project.HasProjectOf(o, k)
 }
 
 // keyring returns the batch's own copy of the keys.
@@ -140,52 +72,35 @@ func (b *batch) keyring() keyring {
 
 // addKey adds a key to a project of the organisation. It fails if the quotas have no room for the
 // key and for what it is granted.
-func (b *batch) addKey(o *organisationDraft, p *projectDraft, k *Key, granted Usage) *Error {
+func (b *batch) addKey(o *project.OrganisationDraft, p *project.Draft, k *Key, granted Usage) *Error {
 	if err := ValidateKeyName(k.Name, b.state.Level); err != nil {
 		return err
 	}
 	if k.ID == (ID{}) {
-		return keyIDNotNamed.with() // the zero ID stands for the cluster itself
+		return base.KeyIDNotNamed.With() // the zero ID stands for the cluster itself
 	}
-	if _, ok := b.state.keys.ids.get(k.ID.mapKey()); ok {
-		return keyIDTaken.with(k.ID)
+	if _, ok := b.state.keys.ids.Get(base.MapKey(k.ID)); ok {
+		return base.KeyIDTaken.With(k.ID)
 	}
-	if _, ok := b.state.keys.hashes.get(string(k.Hash[:])); ok {
-		return secretTaken.with()
+	if _, ok := b.state.keys.hashes.Get(string(k.Hash[:])); ok {
+		return base.SecretTaken.With()
 	}
-	oldest, err := p.keyToForget()
+	oldest, err := p.KeyToForget()
 	if err != nil {
 		return err
 	}
-	if err := b.checkQuotas(o, granted.plus(Usage{Keys: 1, Bytes: k.bytes() - oldest.bytes()})); err != nil {
+	if err := b.checkQuotas(o, project.AddUsage(granted, Usage{Keys: 1, Bytes: project.BytesOf(k) - project.BytesOf(oldest)})); err != nil {
 		return err
 	}
 	if oldest != nil {
 		b.keyring().remove(oldest)
-		b.changed(Change{Action: Deleted, Type: TypeKey, Scope: Scope{o.ID, p.ID}, ID: oldest.ID, Content: oldest.content()})
+		b.changed(Change{Action: Deleted, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: oldest.ID, Content: project.ContentOf(oldest)})
 	}
 	k.Organisation, k.Project, k.ProjectID, k.Created = o.ID, p.Name, p.ID, b.time
 	b.keyring().add(k)
-	p.putKey(k, oldest)
-	b.changed(Change{Action: Created, Type: TypeKey, Scope: Scope{o.ID, p.ID}, ID: k.ID, Content: k.content()})
+	p.PutKey(k, oldest)
+	b.changed(Change{Action: Created, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: k.ID, Content: project.ContentOf(k)})
 	return nil
-}
-
-// keyToForget returns the oldest invalid key if the project is full, and nil if it has room for
-// another key.
-func (p *Project) keyToForget() (oldest *Key, err *Error) {
-	if p.keys.len() < MaxProjectKeys {
-		return nil, nil
-	}
-	for k := range p.keys.from("") {
-		if k.Invalidated && (oldest == nil || k.Created < oldest.Created) {
-			oldest = k
-		}
-	}
-	if oldest == nil {
-		return nil, tooManyKeys.with(p.Name, MaxProjectKeys)
-	}
-	return oldest, nil
 }
 
 func (c *CreateKey) apply(b *batch) Result {
@@ -196,32 +111,32 @@ func (c *CreateKey) apply(b *batch) Result {
 	var granted []number
 	var growth Usage
 	if c.Role != (ID{}) {
-		granted, err = numbersOf(management.roles, roleNotFound, []ID{c.Role})
-		if err := firstOf(err, b.requireKnown(nil, []ID{c.Role})); err != nil {
+		granted, err = project.NumbersOf(project.Management.Roles, base.RoleNotFound, []ID{c.Role})
+		if err := base.FirstOf(err, b.requireKnown(nil, []ID{c.Role})); err != nil {
 			return failed(err)
 		}
 		if err := b.mayGrant(o, KeyPrincipal(c.ID), ManagementURI(o.ID), granted); err != nil {
 			return failed(err)
 		}
-		_, _, growth = o.editBuiltIn().union(KeyPrincipal(c.ID), ManagementURI(o.ID), granted)
+		_, _, growth = o.EditBuiltIn().Union(KeyPrincipal(c.ID), ManagementURI(o.ID), granted)
 	}
 	if c.Operator {
 		if err := b.requireOperator(); err != nil {
 			return failed(err)
 		}
 		if !p.IsBuiltIn() {
-			return failed(operatorKeyProject.with(BuiltInProject, p.Name))
+			return failed(base.OperatorKeyProject.With(BuiltInProject, p.Name))
 		}
 	}
 	if expiry := b.callerExpiry(); expiry != 0 && (b.until == 0 || b.until > expiry) {
-		return failed(givenTooLong.with(utc(expiry)))
+		return failed(base.GivenTooLong.With(base.UTC(expiry)))
 	}
 	if c.Actor != "" {
-		if err := firstOf(b.requireLevel(levelOfActors), ValidatePrincipal(c.Actor, b.state.Level)); err != nil {
+		if err := base.FirstOf(b.requireLevel(base.LevelOfActors), ValidatePrincipal(c.Actor, b.state.Level)); err != nil {
 			return failed(err)
 		}
 		if p.IsBuiltIn() || IsGroup(c.Actor) {
-			return failed(actorNotBound.with(excerpt(c.Actor), BuiltInProject))
+			return failed(base.ActorNotBound.With(base.Excerpt(c.Actor), BuiltInProject))
 		}
 	}
 	key := &Key{ID: c.ID, Name: c.Name, Hash: c.Hash, Until: b.until, Actor: c.Actor}
@@ -229,12 +144,12 @@ func (c *CreateKey) apply(b *batch) Result {
 		key.Actor = b.caller.Actor
 	}
 	if b.until != 0 {
-		growth.Bytes += p.expiries.growth(keyExpiry(key).bytes())
+		growth.Bytes += p.Expiries().Growth(project.KeyExpiry(key).Bytes())
 	}
 	if err := b.addKey(o, p, key, growth); err != nil {
 		return failed(err)
 	}
-	p.setExpiry(keyExpiry(key), key.Until)
+	p.SetExpiry(project.KeyExpiry(key), key.Until)
 	b.until = 0 // its grants expire with the key
 	b.changes[len(b.changes)-1].Escalation = c.Operator
 	if granted != nil {
@@ -242,15 +157,15 @@ func (c *CreateKey) apply(b *batch) Result {
 	}
 	if c.Operator {
 		b.state.operators = append(slices.Clone(b.state.operators), key.ID)
-		slices.SortFunc(b.state.operators, ID.compare)
+		slices.SortFunc(b.state.operators, base.CompareIDs)
 	}
 	return Result{Key: key}
 }
 
 // grantBuiltIn grants permissions and roles of the built-in project.
-func (b *batch) grantBuiltIn(o *organisationDraft, principal, pattern string, numbers []number) {
-	d := o.editBuiltIn()
-	all, added, _ := d.union(principal, pattern, numbers)
+func (b *batch) grantBuiltIn(o *project.OrganisationDraft, principal, pattern string, numbers []number) {
+	d := o.EditBuiltIn()
+	all, added, _ := d.Union(principal, pattern, numbers)
 	b.give(o, d, principal, pattern, all, added, numbers)
 }
 
@@ -267,11 +182,11 @@ func (c *InvalidateKey) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	key, ok := b.state.keys.ids.get(c.ID.mapKey())
+	key, ok := b.state.keys.ids.Get(base.MapKey(c.ID))
 	if !ok || key.ProjectID != p.ID || key.Organisation != o.ID {
-		return failed(keyNotFound.with(c.ID, p.Name))
+		return failed(base.KeyNotFound.With(c.ID, p.Name))
 	}
-	if key.Invalidated || b.until != 0 && !isLater(key.Until, b.until) {
+	if key.Invalidated || b.until != 0 && !project.IsLater(key.Until, b.until) {
 		return Result{Key: key}
 	}
 	if err = b.mayDisableKey(o, key); err == nil && !b.isStoppedKey(key) { // a stopped key is not the one that has to stay
@@ -286,13 +201,13 @@ func (c *InvalidateKey) apply(b *batch) Result {
 	expiring := *key
 	expiring.Until = b.until
 	b.replaceKey(o, p, key, &expiring)
-	p.setExpiry(keyExpiry(key), expiring.Until)
-	b.changed(Change{Action: Updated, Type: TypeKey, Scope: c.Scope, ID: key.ID, Content: expiring.content(), Before: key.content()})
+	p.SetExpiry(project.KeyExpiry(key), expiring.Until)
+	b.changed(Change{Action: Updated, Type: TypeKey, Scope: c.Scope, ID: key.ID, Content: project.ContentOf(&expiring), Before: project.ContentOf(key)})
 	return Result{Key: &expiring}
 }
 
 // mayDisableKey fails unless the caller may invalidate, stop or start a key that is an operator or an owner.
-func (b *batch) mayDisableKey(o *organisationDraft, key *Key) *Error {
+func (b *batch) mayDisableKey(o *project.OrganisationDraft, key *Key) *Error {
 	if b.state.IsOperator(key.ID) || b.ownsOrganisation(o, key) {
 		return b.mayRemoveOwner(o, key)
 	}
@@ -300,23 +215,23 @@ func (b *batch) mayDisableKey(o *organisationDraft, key *Key) *Error {
 }
 
 // invalidate invalidates a key, and revokes its admin permissions.
-func (b *batch) invalidate(o *organisationDraft, p *projectDraft, key *Key) *Key {
+func (b *batch) invalidate(o *project.OrganisationDraft, p *project.Draft, key *Key) *Key {
 	b.state.operators = slices.DeleteFunc(slices.Clone(b.state.operators), func(id ID) bool { return id == key.ID })
 	invalid := *key
 	invalid.Invalidated = true
 	b.replaceKey(o, p, key, &invalid)
-	p.setExpiry(keyExpiry(key), 0)
+	p.SetExpiry(project.KeyExpiry(key), 0)
 	b.removeGrantsOf(o, KeyPrincipal(key.ID))
-	b.changed(Change{Action: Invalidated, Type: TypeKey, Scope: Scope{o.ID, p.ID}, ID: key.ID, Content: key.content()})
+	b.changed(Change{Action: Invalidated, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: key.ID, Content: project.ContentOf(key)})
 	return &invalid
 }
 
 // replaceKey replaces what is known of a key.
-func (b *batch) replaceKey(o *organisationDraft, p *projectDraft, key, next *Key) {
-	b.countingOwner(o, o.editBuiltIn(), KeyPrincipal(key.ID), ManagementURI(o.ID), func() {
+func (b *batch) replaceKey(o *project.OrganisationDraft, p *project.Draft, key, next *Key) {
+	b.countingOwner(o, o.EditBuiltIn(), KeyPrincipal(key.ID), ManagementURI(o.ID), func() {
 		b.keyring().remove(key)
 		b.keyring().add(next)
-		p.putKey(next, nil)
+		p.PutKey(next, nil)
 	})
 }
 
@@ -331,7 +246,7 @@ func (b *batch) lastingOperators() (n int) {
 }
 
 // countingOwner makes a change to what a principal has, and keeps the number of owners.
-func (b *batch) countingOwner(o *organisationDraft, d *projectDraft, principal, pattern string, change func()) {
+func (b *batch) countingOwner(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, change func()) {
 	if !d.IsBuiltIn() || pattern != ManagementURI(o.ID) {
 		change()
 		return
@@ -340,30 +255,76 @@ func (b *batch) countingOwner(o *organisationDraft, d *projectDraft, principal, 
 	change()
 	switch after := b.ownsForGood(o, principal); {
 	case after && !before:
-		o.countOwners(1)
+		o.CountOwners(1)
 	case before && !after:
-		o.countOwners(-1)
+		o.CountOwners(-1)
 	}
 }
 
 // ownsForGood reports whether a principal counts as one of the organisation's owners. It does not if that expires: somebody
 // has to be left then.
-func (b *batch) ownsForGood(o *organisationDraft, principal string) bool {
+func (b *batch) ownsForGood(o *project.OrganisationDraft, principal string) bool {
 	key, err := b.validKeyOf(o.ID, principal)
 	if err != nil || key == nil || key.Until != 0 || !b.ownsOrganisation(o, key) || b.isStoppedKey(key) {
 		return false
 	}
-	d := o.editBuiltIn()
-	return d.expiries.of(grantExpiry(principal, ManagementURI(o.ID), management.owner.number)) == 0
+	d := o.EditBuiltIn()
+	return d.Expiries().Of(project.GrantExpiry(principal, ManagementURI(o.ID), project.NumberOf(project.Management.Owner))) == 0
 }
 
 // ownsOrganisation reports whether the key owns the organisation.
-func (b *batch) ownsOrganisation(o *organisationDraft, key *Key) bool {
+func (b *batch) ownsOrganisation(o *project.OrganisationDraft, key *Key) bool {
 	principal, root := KeyPrincipal(key.ID), ManagementURI(o.ID)
 	if !b.isOwner(o, principal, root) {
 		return false
 	}
-	d := o.editBuiltIn()
-	value, _ := d.builder.Get(principal, root)
-	return slices.Contains(packed.Set(value).Numbers(), management.owner.number)
+	d := o.EditBuiltIn()
+	value, _ := d.Builder.Get(principal, root)
+	return slices.Contains(packed.Set(value).Numbers(), project.NumberOf(project.Management.Owner))
+}
+
+// NewOperator returns the command that creates a new cluster key. The key also owns the
+// organisation of the oldest operator. It returns false if the cluster has no operator.
+func (s *State) NewOperator(id ID, name string, hash [32]byte) (*CreateKey, bool) {
+	var oldest *Key
+	for _, id := range s.operators {
+		k, ok := s.keys.ids.Get(base.MapKey(id))
+		if !ok || oldest != nil && oldest.Created <= k.Created {
+			continue
+		}
+		if _, _, valid := s.Key(k.Hash); valid {
+			oldest = k
+		}
+	}
+	if oldest == nil {
+		return nil, false
+	}
+	return &CreateKey{
+		Scope: Scope{Organisation: oldest.Organisation, Project: oldest.ProjectID},
+		ID:    id, Name: name, Hash: hash, Role: project.Management.Owner.ID, Operator: true,
+	}, true
+}
+
+// operatorBytes is more than a key and its grant take in memory.
+const operatorBytes = 16 << 10
+
+// RoomForOperator returns the command that raises the quotas if they have no room for NewOperator's
+// key. It returns false if they have.
+func (s *State) RoomForOperator(create *CreateKey) (*SetQuotas, bool) {
+	o, ok := s.Organisation(create.Scope.Organisation)
+	if !ok || s.Level < base.LevelOfQuotas {
+		return nil, false
+	}
+	raised, now, used := o.OwnQuotas(), o.Quotas(), o.Usage()
+	for _, f := range []struct {
+		quota       *int64
+		now, needed int64
+	}{
+		{&raised.Keys, now.Keys, used.Keys + 1}, {&raised.Grants, now.Grants, used.Grants + 1}, {&raised.Bytes, now.Bytes, used.Bytes + operatorBytes},
+	} {
+		if f.now < f.needed {
+			*f.quota = f.needed
+		}
+	}
+	return &SetQuotas{Organisation: o.ID, Quotas: raised}, raised != o.OwnQuotas()
 }

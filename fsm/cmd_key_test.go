@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func (m *machine) finds(key ID) bool {
@@ -15,7 +17,7 @@ func (m *machine) finds(key ID) bool {
 	return ok
 }
 
-func (m *machine) builtIn() *Project { return must(m.organisation().Project(BuiltInProject)) }
+func (m *machine) builtIn() *Project { return base.Must(m.organisation().Project(BuiltInProject)) }
 
 func TestCreateKey(t *testing.T) {
 	m := newFixtureWithKeys(t)
@@ -44,12 +46,12 @@ func TestCreateKey(t *testing.T) {
 		t.Error("the project's key is no editor")
 	}
 	m.mustBy(by(ID{98}, &PutPermission{m.scope, ID{97}, "doc.print", "", nil}, [2]string{"permission.create", own()}))
-	m.refuses(by(ID{98}, &PutGrant{builtInScope, "u", own(), nil, []ID{roleViewer}}), because(keyOfOtherProject))
+	m.refuses(by(ID{98}, &PutGrant{builtInScope, "u", own(), nil, []ID{roleViewer}}), because(base.KeyOfOtherProject))
 
 	operator := newKey(builtInScope, ID{96}, ID{})
 	operator.Operator = true
 	m.mustBy(by(rootID, operator))
-	if !m.store.State().IsOperator(ID{96}) || !slices.IsSortedFunc(m.store.State().operators, ID.compare) {
+	if !m.store.State().IsOperator(ID{96}) || !slices.IsSortedFunc(m.store.State().operators, base.CompareIDs) {
 		t.Errorf("the operators are %v", m.store.State().operators)
 	}
 	if m.holdsRight(ID{96}, "role.get", own()) {
@@ -68,22 +70,22 @@ func TestCreateKeyErrors(t *testing.T) {
 		command *Command
 		want    refusal
 	}{
-		{byCluster(newKey(Scope{ID{1}, ID{77}}, newID, ID{})), because(projectNotFound)},
-		{byCluster(newKey(Scope{ID{77}, remitID}, newID, ID{})), because(organisationNotFound)},
-		{byCluster(newKey(Scope{ID{1}, ID{60}}, newID, ID{})), because(projectNotFound)}, // deleted
-		{byCluster(newKey(builtInScope, newID, newID)), because(roleNotFound, newID)},
-		{byCluster(newKey(builtInScope, newID, editorID)), because(roleNotFound, editorID)}, // of another project
-		{byCluster(newKey(m.scope, newID, editorID)), because(roleNotFound, editorID)},
-		{byCluster(newKey(builtInScope, newID, permissionID("role.get"))), because(roleNotFound)},
-		{byCluster(with(func(c *CreateKey) { c.Name = "" })), because(nameEmpty, "key name")},
-		{byCluster(with(func(c *CreateKey) { c.Name = "a\u200b" })), because(nameInvisible, "U+200B")},
-		{byCluster(with(func(c *CreateKey) { c.Name = strings.Repeat("x", 257) })), because(nameTooLong, 257)},
-		{byCluster(with(func(c *CreateKey) { c.ID = ID{} })), because(keyIDNotNamed)},
-		{byCluster(with(func(c *CreateKey) { c.ID = editorKey })), because(keyIDTaken, editorKey)},
-		{byCluster(with(func(c *CreateKey) { c.ID = acmeKey })), because(keyIDTaken, acmeKey)},
-		{byCluster(with(func(c *CreateKey) { c.ID = invalidKey })), because(keyIDTaken, invalidKey)},
-		{byCluster(with(func(c *CreateKey) { c.Hash = hashOf(acmeKey) })), because(secretTaken)},
-		{byCluster(with(func(c *CreateKey) { c.Scope, c.Operator = m.scope, true })), because(operatorKeyProject, "remit", "production")},
+		{byCluster(newKey(Scope{ID{1}, ID{77}}, newID, ID{})), because(base.ProjectNotFound)},
+		{byCluster(newKey(Scope{ID{77}, remitID}, newID, ID{})), because(base.OrganisationNotFound)},
+		{byCluster(newKey(Scope{ID{1}, ID{60}}, newID, ID{})), because(base.ProjectNotFound)}, // deleted
+		{byCluster(newKey(builtInScope, newID, newID)), because(base.RoleNotFound, newID)},
+		{byCluster(newKey(builtInScope, newID, editorID)), because(base.RoleNotFound, editorID)}, // of another project
+		{byCluster(newKey(m.scope, newID, editorID)), because(base.RoleNotFound, editorID)},
+		{byCluster(newKey(builtInScope, newID, permissionID("role.get"))), because(base.RoleNotFound)},
+		{byCluster(with(func(c *CreateKey) { c.Name = "" })), because(base.NameEmpty, "key name")},
+		{byCluster(with(func(c *CreateKey) { c.Name = "a\u200b" })), because(base.NameInvisible, "U+200B")},
+		{byCluster(with(func(c *CreateKey) { c.Name = strings.Repeat("x", 257) })), because(base.NameTooLong, 257)},
+		{byCluster(with(func(c *CreateKey) { c.ID = ID{} })), because(base.KeyIDNotNamed)},
+		{byCluster(with(func(c *CreateKey) { c.ID = editorKey })), because(base.KeyIDTaken, editorKey)},
+		{byCluster(with(func(c *CreateKey) { c.ID = acmeKey })), because(base.KeyIDTaken, acmeKey)},
+		{byCluster(with(func(c *CreateKey) { c.ID = invalidKey })), because(base.KeyIDTaken, invalidKey)},
+		{byCluster(with(func(c *CreateKey) { c.Hash = hashOf(acmeKey) })), because(base.SecretTaken)},
+		{byCluster(with(func(c *CreateKey) { c.Scope, c.Operator = m.scope, true })), because(base.OperatorKeyProject, "remit", "production")},
 
 		// Nobody grants what they do not hold.
 		{by(viewerKey, newKey(builtInScope, newID, roleOwner)), missingOwner(own())},
@@ -92,8 +94,8 @@ func TestCreateKeyErrors(t *testing.T) {
 		{by(emptyKey, newKey(builtInScope, newID, roleViewer)), missing("permission.get", own())},
 		{by(editorKey, newKey(m.scope, newID, roleOwner)), missingOwner(own())},
 		{by(appKey, newKey(m.scope, newID, roleViewer)), missing("permission.get", own())}, // holds it only on the project
-		{by(editorKey, with(func(c *CreateKey) { c.Operator = true })), because(operatorRequired)},
-		{by(acmeKey, &CreateKey{acmeBuiltIn, newID, "k", hashOf(newID), roleOwner, true, ""}), because(operatorRequired)},
+		{by(editorKey, with(func(c *CreateKey) { c.Operator = true })), because(base.OperatorRequired)},
+		{by(acmeKey, &CreateKey{acmeBuiltIn, newID, "k", hashOf(newID), roleOwner, true, ""}), because(base.OperatorRequired)},
 	} {
 		m.refuses(c.command, c.want)
 	}
@@ -118,8 +120,8 @@ func TestInvalidateKey(t *testing.T) {
 	if m.finds(editorKey) || m.holdsRight(editorKey, "role.get", own()) || m.holdsRight(editorKey, "apiKeys.create", own("role", "x")) {
 		t.Error("it is not at its end")
 	}
-	m.refuses(by(editorKey, &Sweep{builtInScope, 1, false}), because(keyInvalid))
-	m.refuses(byCluster(&PutGrant{builtInScope, KeyPrincipal(editorKey), own(), nil, []ID{roleViewer}}), because(principalNoKey))
+	m.refuses(by(editorKey, &Sweep{builtInScope, 1, false}), because(base.KeyInvalid))
+	m.refuses(byCluster(&PutGrant{builtInScope, KeyPrincipal(editorKey), own(), nil, []ID{roleViewer}}), because(base.PrincipalNoKey))
 	listed := 0
 	for k := range m.builtIn().Keys("") {
 		if k.ID == editorKey && k.Invalidated {
@@ -149,14 +151,14 @@ func TestInvalidateKey(t *testing.T) {
 		body *InvalidateKey
 		want refusal
 	}{
-		{&InvalidateKey{builtInScope, ID{77}}, because(keyNotFound, ID{77}, "remit")},
-		{&InvalidateKey{m.scope, viewerKey}, because(keyNotFound, viewerKey, "production")},
-		{&InvalidateKey{builtInScope, appKey}, because(keyNotFound, appKey, "remit")},
-		{&InvalidateKey{builtInScope, acmeKey}, because(keyNotFound, acmeKey)},
-		{&InvalidateKey{acmeBuiltIn, viewerKey}, because(keyNotFound, viewerKey)},
-		{&InvalidateKey{builtInScope, deletedKey}, because(keyNotFound, deletedKey)},
-		{&InvalidateKey{Scope{ID{1}, ID{60}}, deletedKey}, because(projectNotFound, ID{60})},
-		{&InvalidateKey{Scope{ID{77}, remitID}, viewerKey}, because(organisationNotFound, ID{77})},
+		{&InvalidateKey{builtInScope, ID{77}}, because(base.KeyNotFound, ID{77}, "remit")},
+		{&InvalidateKey{m.scope, viewerKey}, because(base.KeyNotFound, viewerKey, "production")},
+		{&InvalidateKey{builtInScope, appKey}, because(base.KeyNotFound, appKey, "remit")},
+		{&InvalidateKey{builtInScope, acmeKey}, because(base.KeyNotFound, acmeKey)},
+		{&InvalidateKey{acmeBuiltIn, viewerKey}, because(base.KeyNotFound, viewerKey)},
+		{&InvalidateKey{builtInScope, deletedKey}, because(base.KeyNotFound, deletedKey)},
+		{&InvalidateKey{Scope{ID{1}, ID{60}}, deletedKey}, because(base.ProjectNotFound, ID{60})},
+		{&InvalidateKey{Scope{ID{77}, remitID}, viewerKey}, because(base.OrganisationNotFound, ID{77})},
 	} {
 		m.refuses(byCluster(c.body), c.want)
 	}
@@ -175,7 +177,7 @@ func TestSecretOfInvalidKey(t *testing.T) {
 	m.must(&DeleteProject{m.scope})
 	m.must(&SweepKeys{1000})
 	m.must(&SweepKeys{1000})
-	if _, ok := m.store.State().keys.ids.get(first.ID.mapKey()); ok {
+	if _, ok := m.store.State().keys.ids.Get(base.MapKey(first.ID)); ok {
 		t.Error("the first key was not swept")
 	}
 	if k, _, ok := m.store.State().Key(first.Hash); !ok || k.ID != second.ID {
@@ -186,7 +188,7 @@ func TestSecretOfInvalidKey(t *testing.T) {
 // TestLastOwner: an organisation always has a valid key that owns it.
 func TestLastOwner(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	last := because(lastOwner)
+	last := because(base.LastOwner)
 	revoke := func(key ID) *Revoke { return &Revoke{builtInScope, KeyPrincipal(key), own(), nil, []ID{roleOwner}} }
 	refusedAll := func() {
 		t.Helper()
@@ -254,20 +256,20 @@ func TestLastOperator(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	owner, operator := ID{95}, ID{96}
 	m.must(newKey(builtInScope, owner, roleOwner))
-	m.refuses(by(owner, &InvalidateKey{builtInScope, rootID}), because(operatorRequired))
-	m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(lastOperator))
-	m.refuses(by(rootID, &InvalidateKey{builtInScope, rootID}), because(lastOperator))
+	m.refuses(by(owner, &InvalidateKey{builtInScope, rootID}), because(base.OperatorRequired))
+	m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(base.LastOperator))
+	m.refuses(by(rootID, &InvalidateKey{builtInScope, rootID}), because(base.LastOperator))
 	c := newKey(builtInScope, operator, ID{})
 	c.Operator = true
 	m.mustBy(by(rootID, c))
-	m.refuses(by(owner, &InvalidateKey{builtInScope, operator}), because(operatorRequired))
+	m.refuses(by(owner, &InvalidateKey{builtInScope, operator}), because(base.OperatorRequired))
 	m.mustBy(by(operator, &InvalidateKey{builtInScope, rootID}))
 	if s := m.store.State(); s.IsOperator(rootID) || !s.IsOperator(operator) || len(s.operators) != 1 {
 		t.Errorf("the operators are %v", s.operators)
 	}
 	m.restart()
-	m.refuses(by(operator, &InvalidateKey{builtInScope, operator}), because(lastOperator))
-	m.refuses(by(rootID, &DeleteOrganisation{acmeScope.Organisation}), because(keyInvalid))
+	m.refuses(by(operator, &InvalidateKey{builtInScope, operator}), because(base.LastOperator))
+	m.refuses(by(rootID, &DeleteOrganisation{acmeScope.Organisation}), because(base.KeyInvalid))
 	// An operator whose admin permissions are revoked is still an operator.
 	m.must(&Revoke{builtInScope, KeyPrincipal(operator), own(), nil, []ID{roleOwner}})
 	m.mustBy(by(operator, &DeleteOrganisation{acmeScope.Organisation}))

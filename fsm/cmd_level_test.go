@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func TestRaiseLevel(t *testing.T) {
@@ -25,7 +27,7 @@ func TestRaiseLevel(t *testing.T) {
 		m.restart()
 	}
 	m = newFixtureWithKeys(t)
-	m.refuses(by(editorKey, &RaiseLevel{2}), because(operatorRequired))
+	m.refuses(by(editorKey, &RaiseLevel{2}), because(base.OperatorRequired))
 	m.mustBy(by(rootID, &RaiseLevel{2}))
 	empty := &machine{t: t, store: newStore(t)}
 	if r := empty.apply(&RaiseLevel{2})[0]; r.Err == nil || r.Err.Code != CodeFailedPrecondition || empty.store.State().Level != 0 {
@@ -51,14 +53,14 @@ func TestLevelsAreInTheDocs(t *testing.T) {
 func TestNothingOfLevel2BeforeIt(t *testing.T) {
 	m := newMachineAt(t, 1)
 	for _, body := range []Body{&Checkpoint{}, &BeginRestore{ID{1}, 5}, &RestoreChunk{ID{1}, 0, []byte("x")}, &CommitRestore{ID: ID{1}, Epoch: ID{7}}} {
-		m.refuses(by(rootID, body), because(levelTooLow, 2, 1))
+		m.refuses(by(rootID, body), because(base.LevelTooLow, 2, 1))
 	}
 }
 
 // TestNothingOfLevel3BeforeIt: level 2 rejects quotas, in commands and in snapshots.
 func TestNothingOfLevel3BeforeIt(t *testing.T) {
 	m := newMachineAt(t, 2)
-	m.refuses(by(rootID, &SetQuotas{m.scope.Organisation, Quotas{Keys: 1}}), because(levelTooLow, 3, 2))
+	m.refuses(by(rootID, &SetQuotas{m.scope.Organisation, Quotas{Keys: 1}}), because(base.LevelTooLow, 3, 2))
 	m.must(&RaiseLevel{3})
 	m.must(&SetQuotas{m.scope.Organisation, Quotas{Keys: 1}})
 	early := *m.store.State()
@@ -143,8 +145,8 @@ func TestCheckpoint(t *testing.T) {
 
 func TestCheckpointIsNotKept(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	m.refuses(by(editorKey, &Checkpoint{}), because(operatorRequired))
-	if _, err := checkpointBy(m, m.index); !because(checkpointNotKept).is(err) {
+	m.refuses(by(editorKey, &Checkpoint{}), because(base.OperatorRequired))
+	if _, err := checkpointBy(m, m.index); !because(base.CheckpointNotKept).is(err) {
 		t.Errorf("of a command that is no checkpoint: %v", err)
 	}
 	if _, err := checkpointBy(m, m.index+1); codeOf(err) != CodeUnavailable || m.store.waiting() != 0 {

@@ -4,12 +4,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
-
-// levelOfLinks is the level from which on resources can have links and display names.
-const levelOfLinks = 19
 
 // LinkResource makes a resource inherit from a parent. With Previous, it also unlinks that parent, which must be one.
 type LinkResource struct {
@@ -34,10 +33,10 @@ func (c *LinkResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	parents := p.links.Parents(link.Child)
+	parents := p.LinkIndex().Parents(link.Child)
 	var removed, added []Link
 	if c.Previous != nil {
-		previous, err := parseLink(link.Child, *c.Previous)
+		previous, err := project.CanonicalLink(link.Child, *c.Previous)
 		if err == nil {
 			err = b.mayUnlink(o, p, previous)
 		}
@@ -45,14 +44,14 @@ func (c *LinkResource) apply(b *batch) Result {
 		case err != nil:
 			return failed(err)
 		case !slices.Contains(parents, previous.Parent):
-			return failed(notAParent.with(excerpt(link.Child), excerpt(previous.Parent)))
+			return failed(base.NotAParent.With(base.Excerpt(link.Child), base.Excerpt(previous.Parent)))
 		case previous != link:
 			removed = []Link{previous}
 		}
 	}
 	if !slices.Contains(parents, link.Parent) {
 		if len(parents)-len(removed) >= MaxParents {
-			return failed(tooManyParents.with(excerpt(link.Child), MaxParents))
+			return failed(base.TooManyParents.With(base.Excerpt(link.Child), MaxParents))
 		}
 		if err := b.requireNoCycle(o, p, link); err != nil {
 			return failed(err)
@@ -70,8 +69,8 @@ func (c *LinkResource) apply(b *batch) Result {
 }
 
 // changeLinks removes and adds up to one link each, if the quotas allow it.
-func (b *batch) changeLinks(o *organisationDraft, p *projectDraft, removed, added []Link) *Error {
-	return p.changeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) })
+func (b *batch) changeLinks(o *project.OrganisationDraft, p *project.Draft, removed, added []Link) *Error {
+	return p.ChangeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) })
 }
 
 func (c *UnlinkResource) apply(b *batch) Result {
@@ -88,57 +87,33 @@ func (c *UnlinkResource) apply(b *batch) Result {
 }
 
 // link validates the link of a command, and returns its canonical form.
-func (b *batch) link(scope Scope, child, parent string) (o *organisationDraft, p *projectDraft, link Link, err *Error) {
+func (b *batch) link(scope Scope, child, parent string) (o *project.OrganisationDraft, p *project.Draft, link Link, err *Error) {
 	if o, p, err = b.linkableProject(scope); err == nil {
-		link, err = parseLink(child, parent)
+		link, err = project.CanonicalLink(child, parent)
 	}
 	return o, p, link, err
 }
 
 // linkableProject returns the draft of a project whose resources can have links and display names.
-func (b *batch) linkableProject(scope Scope) (*organisationDraft, *projectDraft, *Error) {
+func (b *batch) linkableProject(scope Scope) (*project.OrganisationDraft, *project.Draft, *Error) {
 	o, p, err := b.project(scope)
-	if err = firstOf(err, b.requireLevel(levelOfLinks)); err == nil && p.IsBuiltIn() {
-		err = linksInBuiltIn.with(BuiltInProject)
+	if err = base.FirstOf(err, b.requireLevel(base.LevelOfLinks)); err == nil && p.IsBuiltIn() {
+		err = base.LinksInBuiltIn.With(BuiltInProject)
 	}
 	return o, p, err
 }
 
-func parseLink(child, parent string) (Link, *Error) {
-	uri, err := index.ParseURI(child)
-	if err != nil {
-		return Link{}, invalidURI(err)
-	}
-	return parseParent(uri, parent)
-}
-
-// parseParent is parseLink for a canonical child.
-func parseParent(child, parent string) (Link, *Error) {
-	link := Link{Child: child}
-	if parent == "" {
-		return link, parentNotNamed.with(excerpt(child))
-	}
-	var err error
-	if link.Parent, err = index.ParseURI(parent); err != nil {
-		return link, invalidURI(err)
-	}
-	if link.Child == "/" || link.Parent == "/" {
-		return link, rootLinked.with(excerpt(link.Child), excerpt(link.Parent))
-	}
-	return link, nil
-}
-
 // mayLink fails unless the caller may grant everything on the child, since the link passes on whatever the parent gets later, and may
 // grant on the parent.
-func (b *batch) mayLink(o *organisationDraft, p *projectDraft, link Link) *Error {
-	return firstOf(
+func (b *batch) mayLink(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
+	return base.FirstOf(
 		b.requireOn("principal.assignment.create", o, p, link.Child), b.requireOn("principal.assignment.create", o, p, link.Parent),
 		b.mayNameAny(o, p, link.Child),
 	)
 }
 
 // mayUnlink fails unless the caller may revoke on one end of the link.
-func (b *batch) mayUnlink(o *organisationDraft, p *projectDraft, link Link) *Error {
+func (b *batch) mayUnlink(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
 	if b.requireOn("principal.assignment.delete", o, p, link.Parent) == nil {
 		return nil
 	}
@@ -147,47 +122,47 @@ func (b *batch) mayUnlink(o *organisationDraft, p *projectDraft, link Link) *Err
 
 // requireNoCycle fails if the parent inherits from the child, by paths or links. It ignores closed resources, which can be reopened. It
 // looks only upwards, so its cost does not depend on the child's descendants.
-func (b *batch) requireNoCycle(o *organisationDraft, p *projectDraft, link Link) *Error {
-	graph := eval.Graph{Stored: p.links, MaxFollowed: MaxAncestorLinks}
+func (b *batch) requireNoCycle(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
+	graph := eval.Graph{Stored: p.LinkIndex(), MaxFollowed: MaxAncestorLinks}
 	all := graph.Ancestors(nil, link.Parent)
 	if i := slices.IndexFunc(all, func(a eval.Ancestor) bool { return index.Covers(link.Child, a.URI) }); i >= 0 {
-		return linkCycle.with(excerpt(link.Child), excerpt(link.Parent), b.describeCycle(o, p, link, all.Chain(i)))
+		return base.LinkCycle.With(base.Excerpt(link.Child), base.Excerpt(link.Parent), b.describeCycle(o, p, link, all.Chain(i)))
 	}
 	if graph.Followed > MaxAncestorLinks {
-		return tooManyAncestors.with(excerpt(link.Parent), MaxAncestorLinks)
+		return base.TooManyAncestors.With(base.Excerpt(link.Parent), MaxAncestorLinks)
 	}
 	return nil
 }
 
 // describeCycle lists the resources of a cycle, each of which inherits from the next. Of a long one it names both ends.
-func (b *batch) describeCycle(o *organisationDraft, p *projectDraft, link Link, chain []Link) string {
+func (b *batch) describeCycle(o *project.OrganisationDraft, p *project.Draft, link Link, chain []Link) string {
 	const atEachEnd = 6
 	uris := []string{link.Parent}
 	for _, l := range chain {
 		uris = append(uris, l.Child, l.Parent)
 	}
 	uris = slices.Compact(append(uris, link.Child))
-	names := []string{excerpt(link.Child)}
+	names := []string{base.Excerpt(link.Child)}
 	for i, uri := range uris {
 		switch {
 		case i > atEachEnd && i < len(uris)-atEachEnd:
 		case i == atEachEnd && i < len(uris)-atEachEnd:
 			names = append(names, "…")
 		case uri == link.Child || uri == link.Parent || b.mayRead("principal.assignment.get", resourceURI(o, p, uri)):
-			names = append(names, excerpt(uri))
+			names = append(names, base.Excerpt(uri))
 		default:
-			names = append(names, hiddenValue)
+			names = append(names, base.HiddenValue)
 		}
 	}
 	return strings.Join(names, " -> ")
 }
 
-func (b *batch) unlink(scope Scope, p *projectDraft, links []Link) {
-	p.removeLinks(links)
+func (b *batch) unlink(scope Scope, p *project.Draft, links []Link) {
+	p.RemoveLinks(links)
 	b.linksChanged(Unlinked, scope, p, links)
 }
 
-func (b *batch) linksChanged(action Action, scope Scope, p *projectDraft, links []Link) {
+func (b *batch) linksChanged(action Action, scope Scope, p *project.Draft, links []Link) {
 	for _, link := range links {
 		b.changed(Change{
 			Action: action, Type: TypeLink, Scope: scope, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent},
@@ -197,14 +172,14 @@ func (b *batch) linksChanged(action Action, scope Scope, p *projectDraft, links 
 }
 
 // unlinkWithin removes the links that have an end on or below a resource, in at most so many changes, and reports whether more remain.
-func (b *batch) unlinkWithin(scope Scope, p *projectDraft, uri string, left int) (more bool) {
-	if p.links == nil {
+func (b *batch) unlinkWithin(scope Scope, p *project.Draft, uri string, left int) (more bool) {
+	if p.LinkIndex() == nil {
 		return false
 	}
 	var found []Link
-	room := maxEntryBytes / 8
-	fromOutside := where(p.links.To(uri, Link{}), func(l Link) bool { return !index.Covers(uri, l.Child) })
-	for link := range chained(p.links.From(uri, Link{}), fromOutside) {
+	room := base.MaxEntryBytes / 8
+	fromOutside := base.Where(p.LinkIndex().To(uri, Link{}), func(l Link) bool { return !index.Covers(uri, l.Child) })
+	for link := range base.Chained(p.LinkIndex().From(uri, Link{}), fromOutside) {
 		if more = len(found) >= left || room <= 0; more {
 			break
 		}
@@ -212,22 +187,4 @@ func (b *batch) unlinkWithin(scope Scope, p *projectDraft, uri string, left int)
 	}
 	b.unlink(scope, p, found)
 	return more
-}
-
-// requireNoLinks fails if a link has an end on or below a resource. A path move works in parts, so it could not keep links consistent.
-func (p *Project) requireNoLinks(uri string) *Error {
-	for range chained(p.links.From(uri, Link{}), p.links.To(uri, Link{})) {
-		return linksMoved.with(excerpt(uri))
-	}
-	return nil
-}
-
-// isLinkedBelow reports whether a resource has parents, or one above it has that is below a closed resource, which may be empty.
-func (p *Project) isLinkedBelow(uri, closed string) bool {
-	for ; p.links != nil && len(uri) > max(len(closed), 1); uri = eval.Parent(uri) {
-		if len(p.links.Parents(uri)) > 0 {
-			return true
-		}
-	}
-	return false
 }

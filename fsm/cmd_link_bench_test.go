@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func benchUUID(kind, n int) string {
@@ -74,7 +75,7 @@ func BenchmarkCheckThroughLinks(b *testing.B) {
 	before := heapBytes()
 	p := linkedTenants(b, tenants).project()
 	b.Logf("%d links; the project takes %d MiB of heap, and its links count as %d bytes each",
-		p.LinkCount(), (heapBytes()-before)>>20, p.links.Bytes(estimateAt(MaxLevel))/int64(p.LinkCount()))
+		p.LinkCount(), (heapBytes()-before)>>20, project.ViewOf(p).LinkIndex().Bytes(project.EstimateAt(MaxLevel))/int64(p.LinkCount()))
 	for kind, name := range []string{"direct grant", "denial with five groups"} {
 		r, permissions := rand.New(rand.NewPCG(1, 2)), []string{"doc.read"}
 		requests := make([][2]string, 1<<16)

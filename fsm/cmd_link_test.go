@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func (m *machine) link(child, parent string) {
@@ -17,7 +20,7 @@ func (m *machine) link(child, parent string) {
 func (m *machine) stepsOf(read func(*Project)) int {
 	p := m.project().WithBudget(NewBudget(1<<24, func() (int, error) { return 0, errors.New("too much work") }))
 	read(p)
-	return p.budget.Used()
+	return project.ViewOf(p).Budget().Used()
 }
 
 func TestLinksThatAreRejected(t *testing.T) {
@@ -32,19 +35,19 @@ func TestLinksThatAreRejected(t *testing.T) {
 		body Body
 		want refusal
 	}{
-		{&LinkResource{m.scope, "/a", "/a/", nil}, because(linkCycle, "/a -> /a")},
-		{&LinkResource{m.scope, "/a", "/a/b", nil}, because(linkCycle, "/a -> /a/b -> /a")},
-		{&LinkResource{m.scope, "/a", "/c", nil}, because(linkCycle, "/a -> /c -> /b/closed -> /b -> /a/x -> /a")},
-		{&LinkResource{m.scope, "/b", "/c", new("/a/x")}, because(linkCycle)},
-		{&LinkResource{m.scope, "/b", "/d", new("/a")}, because(notAParent, "/b", "/a")},
-		{&LinkResource{m.scope, "/b", "/d", new("")}, because(parentNotNamed)},
-		{&LinkResource{m.scope, "/full", "/d", nil}, because(tooManyParents, MaxParents)},
-		{&LinkResource{m.scope, "/a", "/", nil}, because(rootLinked)},
-		{&UnlinkResource{m.scope, "/", "/a"}, because(rootLinked)},
-		{&LinkResource{builtInScope, "/a", "/b", nil}, because(linksInBuiltIn)},
-		{&SetDisplayName{m.scope, "/a", "line\nbreak"}, because(nameInvisible)},
-		{&MoveResource{m.scope, "/a", "/z"}, because(linksMoved, "/a")},
-		{&MoveResource{m.scope, "/z", "/c"}, because(linksMoved, "/c")},
+		{&LinkResource{m.scope, "/a", "/a/", nil}, because(base.LinkCycle, "/a -> /a")},
+		{&LinkResource{m.scope, "/a", "/a/b", nil}, because(base.LinkCycle, "/a -> /a/b -> /a")},
+		{&LinkResource{m.scope, "/a", "/c", nil}, because(base.LinkCycle, "/a -> /c -> /b/closed -> /b -> /a/x -> /a")},
+		{&LinkResource{m.scope, "/b", "/c", new("/a/x")}, because(base.LinkCycle)},
+		{&LinkResource{m.scope, "/b", "/d", new("/a")}, because(base.NotAParent, "/b", "/a")},
+		{&LinkResource{m.scope, "/b", "/d", new("")}, because(base.ParentNotNamed)},
+		{&LinkResource{m.scope, "/full", "/d", nil}, because(base.TooManyParents, MaxParents)},
+		{&LinkResource{m.scope, "/a", "/", nil}, because(base.RootLinked)},
+		{&UnlinkResource{m.scope, "/", "/a"}, because(base.RootLinked)},
+		{&LinkResource{builtInScope, "/a", "/b", nil}, because(base.LinksInBuiltIn)},
+		{&SetDisplayName{m.scope, "/a", "line\nbreak"}, because(base.NameInvisible)},
+		{&MoveResource{m.scope, "/a", "/z"}, because(base.LinksMoved, "/a")},
+		{&MoveResource{m.scope, "/z", "/c"}, because(base.LinksMoved, "/c")},
 	} {
 		m.refuses(byCluster(c.body), c.want)
 	}
@@ -60,8 +63,8 @@ func TestQuotaStopsOnlyGrowingLinks(t *testing.T) {
 	m := newFixture(t)
 	m.link("/a", "/b")
 	m.store.publish(withQuotas(m.store.State(), m.scope.Organisation, Quotas{Bytes: 1}))
-	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/c", nil}), because(bytesQuotaExceeded))
-	m.refuses(byCluster(&SetDisplayName{m.scope, "/a", "Salaries"}), because(bytesQuotaExceeded))
+	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/c", nil}), because(base.BytesQuotaExceeded))
+	m.refuses(byCluster(&SetDisplayName{m.scope, "/a", "Salaries"}), because(base.BytesQuotaExceeded))
 	m.must(&LinkResource{m.scope, "/a", "/c", new("/b")})
 	m.must(&UnlinkResource{m.scope, "/a", "/c"})
 }
@@ -123,9 +126,9 @@ func TestSearchForCyclesIsBounded(t *testing.T) {
 	}
 	m.apply(chain...)
 	m.link("/a", "/1")
-	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/0", nil}), because(tooManyAncestors, MaxAncestorLinks))
+	m.refuses(byCluster(&LinkResource{m.scope, "/a", "/0", nil}), because(base.TooManyAncestors, MaxAncestorLinks))
 	m.refuses(byCluster(&LinkResource{m.scope, "/99", "/0", nil}),
-		because(linkCycle, "/99 -> /0 -> /1 -> /2 -> /3 -> /4 -> /5 -> … -> /94 -> /95 -> /96 -> /97 -> /98 -> /99"))
+		because(base.LinkCycle, "/99 -> /0 -> /1 -> /2 -> /3 -> /4 -> /5 -> … -> /94 -> /95 -> /96 -> /97 -> /98 -> /99"))
 }
 
 func TestCheckThroughLinksDoesNotAllocate(t *testing.T) {
@@ -163,8 +166,8 @@ func TestRemovingAndMovingManyLongResources(t *testing.T) {
 	}
 	m.restart()
 	p := m.project()
-	if moved := len(slices.Collect(p.NamedResources("/new", ""))); p.LinkCount() != 1 || p.displayNames.len() != 400 || moved != 400 {
-		t.Errorf("%d links and %d names remain, and %d have moved", p.LinkCount(), p.displayNames.len(), moved)
+	if moved := len(slices.Collect(p.NamedResources("/new", ""))); p.LinkCount() != 1 || p.displayNames.Len() != 400 || moved != 400 {
+		t.Errorf("%d links and %d names remain, and %d have moved", p.LinkCount(), p.displayNames.Len(), moved)
 	}
 }
 

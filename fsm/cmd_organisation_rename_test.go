@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // TestAdminPermissionsDoNotFollowARename: an admin permission on a permission's name depends on the name at the time when
 // the command is applied.
@@ -69,9 +73,9 @@ func TestAdminPermissionsOnNames(t *testing.T) {
 	m.mustBy(by(caller, &PutGrant{m.scope, "u", "/a", nil, []ID{editorID}}))
 	m.mustBy(by(caller, &PutGrant{m.scope, "u", "/a", []ID{readID}, []ID{editorID}}))
 	m.mustBy(by(caller, &PutRole{m.scope, newID, "printer", "", nil, nil}))
-	m.refuses(by(caller, &PutGrant{m.scope, "u", "/a", []ID{{77}}, nil}), because(permissionNotFound, ID{77}))
-	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "scanner", "", []ID{{77}}, nil}), because(permissionNotFound, ID{77}))
-	m.refuses(by(caller, &UpdatePermission{m.scope, ID{77}, "", "", nil}), because(permissionNotFound, ID{77}))
+	m.refuses(by(caller, &PutGrant{m.scope, "u", "/a", []ID{{77}}, nil}), because(base.PermissionNotFound, ID{77}))
+	m.refuses(by(caller, &PutRole{m.scope, ID{98}, "scanner", "", []ID{{77}}, nil}), because(base.PermissionNotFound, ID{77}))
+	m.refuses(by(caller, &UpdatePermission{m.scope, ID{77}, "", "", nil}), because(base.PermissionNotFound, ID{77}))
 	m.mustBy(by(caller, &DeletePermission{m.scope, ID{77}})) // any number of times
 	// Revoking, and describing a role, need no admin permissions on permissions.
 	m.mustBy(by(caller, &Revoke{m.scope, "u", "/a", []ID{writeID}, nil}))

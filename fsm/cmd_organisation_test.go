@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func TestCreateOrganisation(t *testing.T) {
@@ -41,8 +43,8 @@ func TestCreateOrganisation(t *testing.T) {
 	// there.
 	scope := Scope{c.Organisation, c.Project}
 	m.mustBy(by(c.Key, &PutPermission{scope, ID{84}, "doc.read", "", nil}, [2]string{"permission.create", ManagementURI(c.Organisation)}))
-	m.refuses(by(c.Key, &PutPermission{m.scope, newID, "doc.print", "", nil}), because(keyOfOtherProject))
-	m.refuses(by(rootID, &PutPermission{scope, newID, "doc.print", "", nil}), because(keyOfOtherProject))
+	m.refuses(by(c.Key, &PutPermission{m.scope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject))
+	m.refuses(by(rootID, &PutPermission{scope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject))
 }
 
 func TestOrganisationErrors(t *testing.T) {
@@ -59,42 +61,42 @@ func TestOrganisationErrors(t *testing.T) {
 		body Body
 		want refusal
 	}{
-		{with(func(c *CreateOrganisation) { c.Name = "" }), because(nameEmpty, "organisation name")},
-		{with(func(c *CreateOrganisation) { c.Name = strings.Repeat("x", 257) }), because(nameTooLong, 257)},
-		{with(func(c *CreateOrganisation) { c.Name = "a\u202eb" }), because(nameInvisible, "U+202E")},
-		{with(func(c *CreateOrganisation) { c.ProjectName = "remit" }), because(projectNameReserved)},
-		{with(func(c *CreateOrganisation) { c.ProjectName = "Default" }), because(projectNameWrong, "Default")},
-		{with(func(c *CreateOrganisation) { c.ProjectName = "" }), because(projectNameWrong, "")},
-		{with(func(c *CreateOrganisation) { c.BuiltIn = c.Project }), because(projectIDsEqual)},
-		{with(func(c *CreateOrganisation) { c.Organisation = m.scope.Organisation }), because(organisationIDTaken, m.scope.Organisation)},
-		{with(func(c *CreateOrganisation) { c.Key = acmeKey }), because(keyIDTaken, acmeKey)},
-		{with(func(c *CreateOrganisation) { c.KeyHash = hashOf(acmeKey) }), because(secretTaken)},
-		{with(func(c *CreateOrganisation) { c.KeyName = "" }), because(nameEmpty, "key name")},
-		{&UpdateOrganisation{ID{77}, "new"}, because(organisationNotFound, ID{77})},
-		{&UpdateOrganisation{m.scope.Organisation, ""}, because(nameEmpty, "organisation name")},
-		{&UpdateOrganisation{m.scope.Organisation, "a\tb"}, because(nameInvisible, "U+0009")},
-		{&DeleteOrganisation{ID{77}}, because(organisationNotFound, ID{77})},
-		{&DeleteOrganisation{m.scope.Organisation}, because(hasOperatorKey)},
-		{&CreateProject{Scope{ID{77}, newID}, "new"}, because(organisationNotFound)},
-		{&CreateProject{Scope{m.scope.Organisation, newID}, "remit"}, because(projectNameReserved, "remit")},
-		{&CreateProject{Scope{m.scope.Organisation, newID}, "production"}, because(projectExists, "production")},
-		{&CreateProject{Scope{m.scope.Organisation, m.scope.Project}, "new"}, because(projectIDTaken, m.scope.Project)},
-		{&CreateProject{Scope{m.scope.Organisation, remitID}, "new"}, because(projectIDTaken, remitID)},
-		{&DeleteProject{Scope{m.scope.Organisation, newID}}, because(projectNotFound, newID)},
-		{&DeleteProject{Scope{ID{77}, m.scope.Project}}, because(organisationNotFound)},
-		{&DeleteProject{Scope{m.scope.Organisation, acmeScope.Project}}, because(projectNotFound)},
-		{&DeleteProject{builtInScope}, because(projectBuiltIn, "remit")},
+		{with(func(c *CreateOrganisation) { c.Name = "" }), because(base.NameEmpty, "organisation name")},
+		{with(func(c *CreateOrganisation) { c.Name = strings.Repeat("x", 257) }), because(base.NameTooLong, 257)},
+		{with(func(c *CreateOrganisation) { c.Name = "a\u202eb" }), because(base.NameInvisible, "U+202E")},
+		{with(func(c *CreateOrganisation) { c.ProjectName = "remit" }), because(base.ProjectNameReserved)},
+		{with(func(c *CreateOrganisation) { c.ProjectName = "Default" }), because(base.ProjectNameWrong, "Default")},
+		{with(func(c *CreateOrganisation) { c.ProjectName = "" }), because(base.ProjectNameWrong, "")},
+		{with(func(c *CreateOrganisation) { c.BuiltIn = c.Project }), because(base.ProjectIDsEqual)},
+		{with(func(c *CreateOrganisation) { c.Organisation = m.scope.Organisation }), because(base.OrganisationIDTaken, m.scope.Organisation)},
+		{with(func(c *CreateOrganisation) { c.Key = acmeKey }), because(base.KeyIDTaken, acmeKey)},
+		{with(func(c *CreateOrganisation) { c.KeyHash = hashOf(acmeKey) }), because(base.SecretTaken)},
+		{with(func(c *CreateOrganisation) { c.KeyName = "" }), because(base.NameEmpty, "key name")},
+		{&UpdateOrganisation{ID{77}, "new"}, because(base.OrganisationNotFound, ID{77})},
+		{&UpdateOrganisation{m.scope.Organisation, ""}, because(base.NameEmpty, "organisation name")},
+		{&UpdateOrganisation{m.scope.Organisation, "a\tb"}, because(base.NameInvisible, "U+0009")},
+		{&DeleteOrganisation{ID{77}}, because(base.OrganisationNotFound, ID{77})},
+		{&DeleteOrganisation{m.scope.Organisation}, because(base.HasOperatorKey)},
+		{&CreateProject{Scope{ID{77}, newID}, "new"}, because(base.OrganisationNotFound)},
+		{&CreateProject{Scope{m.scope.Organisation, newID}, "remit"}, because(base.ProjectNameReserved, "remit")},
+		{&CreateProject{Scope{m.scope.Organisation, newID}, "production"}, because(base.ProjectExists, "production")},
+		{&CreateProject{Scope{m.scope.Organisation, m.scope.Project}, "new"}, because(base.ProjectIDTaken, m.scope.Project)},
+		{&CreateProject{Scope{m.scope.Organisation, remitID}, "new"}, because(base.ProjectIDTaken, remitID)},
+		{&DeleteProject{Scope{m.scope.Organisation, newID}}, because(base.ProjectNotFound, newID)},
+		{&DeleteProject{Scope{ID{77}, m.scope.Project}}, because(base.OrganisationNotFound)},
+		{&DeleteProject{Scope{m.scope.Organisation, acmeScope.Project}}, because(base.ProjectNotFound)},
+		{&DeleteProject{builtInScope}, because(base.ProjectBuiltIn, "remit")},
 	} {
 		m.refuses(byCluster(c.body), c.want)
 	}
-	m.refuses(by(ID{96}, &DeleteProject{builtInScope}), because(projectBuiltIn))
-	m.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(clusterExists))
+	m.refuses(by(ID{96}, &DeleteProject{builtInScope}), because(base.ProjectBuiltIn))
+	m.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(base.ClusterExists))
 	// The first command of a cluster may be rejected. It leaves nothing behind.
 	empty := &machine{t: t, store: newStore(t)}
-	empty.refuses(byCluster(&Init{CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(clusterIDNotNamed))
-	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.Name = "" })}), because(nameEmpty, "organisation name"))
-	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.KeyName = "" })}), because(nameEmpty, "key name"))
-	empty.refuses(by(ID{83}, &Init{Cluster: ID{7}, CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(keyInvalid))
+	empty.refuses(byCluster(&Init{CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(base.ClusterIDNotNamed))
+	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.Name = "" })}), because(base.NameEmpty, "organisation name"))
+	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.KeyName = "" })}), because(base.NameEmpty, "key name"))
+	empty.refuses(by(ID{83}, &Init{Cluster: ID{7}, CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(base.KeyInvalid))
 }
 
 // TestProjectNames: a name fits into a path, and can be written in one way only.
@@ -107,34 +109,34 @@ func TestProjectNames(t *testing.T) {
 		"remit2",
 		strings.Repeat("a", 63),
 	}, []textCase{
-		{strings.Repeat("a", 64), because(projectNameWrong, 63)},
-		{strings.Repeat("ü", 5000), because(projectNameWrong, 63)},
-		{"", because(projectNameWrong, 63)},
-		{"-a", because(projectNameWrong, 63)},
-		{"A", because(projectNameWrong, 63)},
-		{"a_b", because(projectNameWrong, 63)},
-		{"a.b", because(projectNameWrong, 63)},
-		{"..", because(projectNameWrong, 63)},
-		{"a/b", because(projectNameWrong, 63)},
-		{"a%2Fb", because(projectNameWrong, 63)},
-		{"*", because(projectNameWrong, 63)},
-		{"a\x00", because(projectNameWrong, 63)},
-		{"a\u200b", because(projectNameWrong, 63)},
-		{"remit", because(projectNameReserved)},
+		{strings.Repeat("a", 64), because(base.ProjectNameWrong, 63)},
+		{strings.Repeat("ü", 5000), because(base.ProjectNameWrong, 63)},
+		{"", because(base.ProjectNameWrong, 63)},
+		{"-a", because(base.ProjectNameWrong, 63)},
+		{"A", because(base.ProjectNameWrong, 63)},
+		{"a_b", because(base.ProjectNameWrong, 63)},
+		{"a.b", because(base.ProjectNameWrong, 63)},
+		{"..", because(base.ProjectNameWrong, 63)},
+		{"a/b", because(base.ProjectNameWrong, 63)},
+		{"a%2Fb", because(base.ProjectNameWrong, 63)},
+		{"*", because(base.ProjectNameWrong, 63)},
+		{"a\x00", because(base.ProjectNameWrong, 63)},
+		{"a\u200b", because(base.ProjectNameWrong, 63)},
+		{"remit", because(base.ProjectNameReserved)},
 	})
 	testTexts(t, before9(ValidateOrganisationName), []string{
 		"acme",
 		"Bücher & Söhne",
 	}, append([]textCase{
-		{"", because(nameEmpty, "organisation name")},
-		{strings.Repeat("x", 257), because(nameTooLong, 256)},
+		{"", because(base.NameEmpty, "organisation name")},
+		{strings.Repeat("x", 257), because(base.NameTooLong, 256)},
 	}, invisibleTexts...))
 	testTexts(t, before9(ValidateKeyName), []string{
 		"ci",
 		"a/b",
 	}, append([]textCase{
-		{"", because(nameEmpty, "key name")},
-		{strings.Repeat("x", 257), because(nameTooLong, 256)},
+		{"", because(base.NameEmpty, "key name")},
+		{strings.Repeat("x", 257), because(base.NameTooLong, 256)},
 	}, invisibleTexts...))
 }
 
@@ -185,9 +187,9 @@ func TestDeleteOrganisation(t *testing.T) {
 			if n := len(slices.Collect(s.Sweeping())); n != 0 || !s.SweepingKeys() {
 				t.Errorf("%d of its projects are to be swept; its keys: %v", n, s.SweepingKeys())
 			}
-			m.refuses(by(acmeKey, &UpdateOrganisation{acmeScope.Organisation, "back"}), because(keyInvalid))
-			m.refuses(byCluster(&PutPermission{acmeScope, newID, "doc.read", "", nil}), because(organisationNotFound))
-			m.refuses(byCluster(deletion), because(organisationNotFound))
+			m.refuses(by(acmeKey, &UpdateOrganisation{acmeScope.Organisation, "back"}), because(base.KeyInvalid))
+			m.refuses(byCluster(&PutPermission{acmeScope, newID, "doc.read", "", nil}), because(base.OrganisationNotFound))
+			m.refuses(byCluster(deletion), because(base.OrganisationNotFound))
 			m.restart()
 		}
 		if !m.allows("usr_1", "/project/456", "doc.read") || !m.finds(editorKey) {
@@ -201,7 +203,7 @@ func TestDeleteOrganisation(t *testing.T) {
 			if m.finds(acmeKey) || m.finds(other.ID) || !m.finds(ID{58}) || o.Holds(KeyPrincipal(acmeKey), "role.get", ManagementURI(o.ID)) {
 				t.Error("a key has come back")
 			}
-			if n := len(slices.Collect(must(o.Project("default")).Permissions(""))); n != 0 {
+			if n := len(slices.Collect(base.Must(o.Project("default")).Permissions(""))); n != 0 {
 				t.Errorf("%d permissions have come back", n)
 			}
 			m.restart()
@@ -255,7 +257,7 @@ func TestDeleteWhatIsSwept(t *testing.T) {
 	if s := m.store.State(); s.IsSweeping(m.scope) || len(slices.Collect(s.Sweeping()))+len(slices.Collect(s.Keeping())) > 0 {
 		t.Error("a project that is gone is to be swept")
 	}
-	m.refuses(byCluster(&Sweep{m.scope, 1, true}), because(projectNotFound))
+	m.refuses(byCluster(&Sweep{m.scope, 1, true}), because(base.ProjectNotFound))
 }
 
 // TestDeletedProjectStaysDeleted: a new project with the name of a deleted one inherits nothing
@@ -301,15 +303,15 @@ func TestDeletedProjectStaysDeleted(t *testing.T) {
 				sweep()
 			}
 			o := m.organisation()
-			p := must(o.Project("production"))
+			p := base.Must(o.Project("production"))
 			if p.ID != newID || len(slices.Collect(p.Permissions("")))+len(slices.Collect(p.Roles("")))+len(slices.Collect(p.Principals("")))+len(slices.Collect(p.Keys(""))) > 0 {
 				t.Error("the new project is not empty")
 			}
 			if m.finds(appKey) || m.finds(ID{70}) {
 				t.Error("a key has come back")
 			}
-			m.refuses(by(appKey, &PutPermission{again, readID, "doc.read", "", nil}), because(keyInvalid))
-			m.refuses(byCluster(&PutGrant{builtInScope, KeyPrincipal(ID{70}), own(), nil, []ID{roleViewer}}), because(principalNoKey))
+			m.refuses(by(appKey, &PutPermission{again, readID, "doc.read", "", nil}), because(base.KeyInvalid))
+			m.refuses(byCluster(&PutGrant{builtInScope, KeyPrincipal(ID{70}), own(), nil, []ID{roleViewer}}), because(base.PrincipalNoKey))
 			for _, principal := range []string{"u", KeyPrincipal(appKey), KeyPrincipal(emptyKey)} {
 				if o.Holds(principal, "project.delete", uri+"/resource/a/x") {
 					t.Errorf("%s has a grant back", principal)
@@ -329,7 +331,7 @@ func TestDeletedProjectStaysDeleted(t *testing.T) {
 				t.Error("the sweep took what is alive")
 			}
 			// The management of the organisation is not affected.
-			if _, ok := m.store.State().keys.ids.get(appKey.mapKey()); ok {
+			if _, ok := m.store.State().keys.ids.Get(base.MapKey(appKey)); ok {
 				t.Error("the deleted project's key was not swept")
 			}
 		})

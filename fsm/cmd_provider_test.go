@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func settingsOf(name string, change ...func(*ProviderSettings)) ProviderSettings {
@@ -64,51 +67,51 @@ func TestProviderErrors(t *testing.T) {
 		body Body
 		want refusal
 	}{
-		{rootID, m.provider("a"), because(nameInUse, "a/x", "production")},
-		{rootID, m.provider("b"), because(nameInUse, "group:b/x", "remit")},
-		{rootID, m.provider("c"), because(nameInUse, "group:c/x")},
-		{rootID, &PutProvider{Organisation: m.scope.Organisation, Settings: settingsOf("d"), SamePeople: true}, because(nameInUse, "d/x")},
-		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.Issuer += "/other" }), because(otherPeople, "corp/anna")},
-		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.SubjectClaim = "email" }), because(otherPeople)},
-		{rootID, m.provider("corp"), because(providerHasPushed)},
-		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.UsersByExternalID = true }), because(providerHasPushed)},
-		{rootID, m.provider("e", withSCIM), because(scimKeyWrong)},
-		{rootID, m.provider("e", func(s *ProviderSettings) { s.SCIMKey = appKey }), because(scimKeyWrong)},
-		{rootID, m.provider("e", func(s *ProviderSettings) { s.SCIMKey = acmeKey }), because(scimKeyWrong)},
-		{rootID, m.provider("e", func(s *ProviderSettings) { s.ClientID = "" }), because(audienceNotNamed)},
-		{rootID, m.provider("e", func(s *ProviderSettings) { s.Audiences = []string{"a\nb"} }), because(settingWrong, "audiences")},
-		{rootID, m.provider("e", func(s *ProviderSettings) { s.RequiredClaims = []string{"hd"} }), because(requiredClaimWrong)},
-		{rootID, m.provider("group:e"), because(providerNameWrong)},
-		{acmeKey, other, because(issuerTaken, "console")},
-		{acmeKey, m.provider("e"), because(keyOfOtherProject)},
+		{rootID, m.provider("a"), because(base.NameInUse, "a/x", "production")},
+		{rootID, m.provider("b"), because(base.NameInUse, "group:b/x", "remit")},
+		{rootID, m.provider("c"), because(base.NameInUse, "group:c/x")},
+		{rootID, &PutProvider{Organisation: m.scope.Organisation, Settings: settingsOf("d"), SamePeople: true}, because(base.NameInUse, "d/x")},
+		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.Issuer += "/other" }), because(base.OtherPeople, "corp/anna")},
+		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.SubjectClaim = "email" }), because(base.OtherPeople)},
+		{rootID, m.provider("corp"), because(base.ProviderHasPushed)},
+		{rootID, m.provider("corp", withSCIM, func(s *ProviderSettings) { s.UsersByExternalID = true }), because(base.ProviderHasPushed)},
+		{rootID, m.provider("e", withSCIM), because(base.ScimKeyWrong)},
+		{rootID, m.provider("e", func(s *ProviderSettings) { s.SCIMKey = appKey }), because(base.ScimKeyWrong)},
+		{rootID, m.provider("e", func(s *ProviderSettings) { s.SCIMKey = acmeKey }), because(base.ScimKeyWrong)},
+		{rootID, m.provider("e", func(s *ProviderSettings) { s.ClientID = "" }), because(base.AudienceNotNamed)},
+		{rootID, m.provider("e", func(s *ProviderSettings) { s.Audiences = []string{"a\nb"} }), because(base.SettingWrong, "audiences")},
+		{rootID, m.provider("e", func(s *ProviderSettings) { s.RequiredClaims = []string{"hd"} }), because(base.RequiredClaimWrong)},
+		{rootID, m.provider("group:e"), because(base.ProviderNameWrong)},
+		{acmeKey, other, because(base.IssuerTaken, "console")},
+		{acmeKey, m.provider("e"), because(base.KeyOfOtherProject)},
 		{editorKey, m.provider("e"), missingOwner(own())},
 		{editorKey, &DeleteProvider{m.scope.Organisation, "corp"}, missingOwner(own())},
 		{editorKey, &Stop{builtInScope, "corp/Anna", false}, missingOwner(own())},
-		{rootID, m.push(2, "ben"), because(scimKeyRequired)},
-		{rootID, &DeletePushed{m.scope.Organisation, ID{1}, false}, because(scimKeyRequired)},
-		{emptyKey, m.push(2, "ANNA"), because(pushedExists, ID{1})},
-		{emptyKey, outdated, because(pushedChanged)},
-		{emptyKey, m.push(2, ""), because(nameEmpty)},
-		{emptyKey, m.push(2, strings.Repeat("x", MaxNameBytes)), because(nameTooLong)},
-		{emptyKey, m.push(2, "ben", ID{1}), because(pushedMembersWrong)},
-		{emptyKey, m.push(100, "staff", make([]ID, MaxPushedMembers+1)...), because(pushedMembersWrong)},
-		{emptyKey, &Push{Organisation: m.scope.Organisation, ID: ID{1}, IsGroup: true}, because(pushedNotFound)},
-		{emptyKey, &Push{Organisation: m.scope.Organisation, ID: ID{1}, Fields: &PushedFields{Name: "a", Attributes: strings.Repeat("x", MaxAttributesBytes+1)}}, because(attributesWrong)},
-		{rootID, &PutGroup{m.scope, "group:corp/new", ""}, because(groupOfProvider)},
-		{rootID, &DeleteGroup{m.scope, "group:corp/staff", false}, because(groupOfProvider)},
-		{rootID, &AddMembers{m.scope, "group:corp/staff", []string{"ben"}}, because(groupOfProvider)},
-		{rootID, &RemoveMembers{m.scope, "group:corp/staff", []string{"corp/Anna"}}, because(groupOfProvider)},
-		{rootID, &AddMembers{m.scope, "group:c/x", []string{"group:corp/staff"}}, because(groupOfProviderNested)},
+		{rootID, m.push(2, "ben"), because(base.ScimKeyRequired)},
+		{rootID, &DeletePushed{m.scope.Organisation, ID{1}, false}, because(base.ScimKeyRequired)},
+		{emptyKey, m.push(2, "ANNA"), because(base.PushedExists, ID{1})},
+		{emptyKey, outdated, because(base.PushedChanged)},
+		{emptyKey, m.push(2, ""), because(base.NameEmpty)},
+		{emptyKey, m.push(2, strings.Repeat("x", MaxNameBytes)), because(base.NameTooLong)},
+		{emptyKey, m.push(2, "ben", ID{1}), because(base.PushedMembersWrong)},
+		{emptyKey, m.push(100, "staff", make([]ID, MaxPushedMembers+1)...), because(base.PushedMembersWrong)},
+		{emptyKey, &Push{Organisation: m.scope.Organisation, ID: ID{1}, IsGroup: true}, because(base.PushedNotFound)},
+		{emptyKey, &Push{Organisation: m.scope.Organisation, ID: ID{1}, Fields: &PushedFields{Name: "a", Attributes: strings.Repeat("x", MaxAttributesBytes+1)}}, because(base.AttributesWrong)},
+		{rootID, &PutGroup{m.scope, "group:corp/new", ""}, because(base.GroupOfProvider)},
+		{rootID, &DeleteGroup{m.scope, "group:corp/staff", false}, because(base.GroupOfProvider)},
+		{rootID, &AddMembers{m.scope, "group:corp/staff", []string{"ben"}}, because(base.GroupOfProvider)},
+		{rootID, &RemoveMembers{m.scope, "group:corp/staff", []string{"corp/Anna"}}, because(base.GroupOfProvider)},
+		{rootID, &AddMembers{m.scope, "group:c/x", []string{"group:corp/staff"}}, because(base.GroupOfProviderNested)},
 	} {
 		m.refuses(by(test.key, test.body), test.want)
 	}
 	for i := range MaxProviders - 1 {
 		m.must(m.provider(fmt.Sprint("p", i)))
 	}
-	m.refuses(by(rootID, m.provider("e")), because(tooManyProviders))
+	m.refuses(by(rootID, m.provider("e")), because(base.TooManyProviders))
 
-	old := newMachineAt(t, levelOfPeople-1)
-	old.refuses(by(rootID, old.provider("corp")), because(levelTooLow))
+	old := newMachineAt(t, base.LevelOfPeople-1)
+	old.refuses(by(rootID, old.provider("corp")), because(base.LevelTooLow))
 }
 
 func TestProviderKeepsItsSecretToItself(t *testing.T) {
@@ -171,11 +174,11 @@ func TestPeopleInTheLog(t *testing.T) {
 	m.refuses(changed(m.as("partner/anna", nil, body, needs), func(e *Envelope) {
 		e.Person.Groups = []string{"group:corp/editors", "group:plain", KeyPrincipal(rootID)}
 	}), denied)
-	m.refuses(changed(m.as("partner/anna", nil, body, needs), func(e *Envelope) { e.Key = ID{} }), because(tokenInvalid))
-	m.refuses(changed(m.as("partner/anna", editors, body), func(e *Envelope) { e.Key = rootID }), because(tokenInvalid))
-	m.refuses(changed(m.as("partner/anna", editors, body), func(e *Envelope) { e.Time = 1001 }), because(tokenInvalid))
-	m.refuses(m.as("partner/anna", editors, &PutGrant{acmeScope, "x", "/", []ID{readID}, nil}), because(keyOfOtherProject))
-	m.refuses(m.as("partner/anna", editors, &Checkpoint{}), because(operatorRequired))
+	m.refuses(changed(m.as("partner/anna", nil, body, needs), func(e *Envelope) { e.Key = ID{} }), because(base.TokenInvalid))
+	m.refuses(changed(m.as("partner/anna", editors, body), func(e *Envelope) { e.Key = rootID }), because(base.TokenInvalid))
+	m.refuses(changed(m.as("partner/anna", editors, body), func(e *Envelope) { e.Time = 1001 }), because(base.TokenInvalid))
+	m.refuses(m.as("partner/anna", editors, &PutGrant{acmeScope, "x", "/", []ID{readID}, nil}), because(base.KeyOfOtherProject))
+	m.refuses(m.as("partner/anna", editors, &Checkpoint{}), because(base.OperatorRequired))
 	m.refuses(m.as("partner/anna", editors, &PutGrant{builtInScope, "partner/anna", own(), nil, []ID{roleOwner}}), missingOwner(own()))
 	m.refuses(m.as("corp/Anna", []string{"group:corp/owners"}, m.provider("mine")), missingOwner(own())) // only provisioned groups count
 	m.refuses(by(editorKey, &Revoke{builtInScope, "group:corp/owners", own(), nil, []ID{roleOwner}}), missingOwner(own()))
@@ -188,10 +191,10 @@ func TestPeopleInTheLog(t *testing.T) {
 		want                 refusal
 	}{
 		{m.as("corp/Anna", nil, body, needs), by(emptyKey, &Push{Organisation: m.scope.Organisation, ID: ID{100}, IsGroup: true, Leave: []ID{{1}}}), denied},
-		{m.as("corp/Anna", nil, body), by(emptyKey, deactivated), because(personStopped)},
-		{m.as("corp/Anna", nil, body), by(emptyKey, &DeletePushed{m.scope.Organisation, ID{1}, false}), because(personStopped)},
-		{m.as("partner/anna", editors, body), by(rootID, &Stop{builtInScope, "partner/anna", false}), because(personStopped)},
-		{m.as("partner/ben", editors, body), by(rootID, m.provider("partner", func(s *ProviderSettings) { s.GroupsClaim = "roles" })), because(tokenInvalid)},
+		{m.as("corp/Anna", nil, body), by(emptyKey, deactivated), because(base.PersonStopped)},
+		{m.as("corp/Anna", nil, body), by(emptyKey, &DeletePushed{m.scope.Organisation, ID{1}, false}), because(base.PersonStopped)},
+		{m.as("partner/anna", editors, body), by(rootID, &Stop{builtInScope, "partner/anna", false}), because(base.PersonStopped)},
+		{m.as("partner/ben", editors, body), by(rootID, m.provider("partner", func(s *ProviderSettings) { s.GroupsClaim = "roles" })), because(base.TokenInvalid)},
 	} {
 		if results := m.play(test.savePending, test.command); results[0].Err != nil || !test.want.is(results[1].Err) {
 			t.Errorf("after %+v: %v, %v, want %v", test.savePending.Body, results[0].Err, results[1].Err, test.want)
@@ -423,7 +426,7 @@ func TestHistoriesOfProviders_Long(t *testing.T) {
 			if r.IntN(10) == 0 {
 				before := m.store.State()
 				if m.restart(); m.store.State().Digest() != before.Digest() || m.store.State().Bytes() != before.Bytes() ||
-					must(m.store.State().Organisation(org)).Usage() != must(before.Organisation(org)).Usage() {
+					base.Must(m.store.State().Organisation(org)).Usage() != base.Must(before.Organisation(org)).Usage() {
 					t.Fatalf("seed %d, step %d: a snapshot has another digest or usage", seed, step)
 				}
 			}
@@ -450,9 +453,9 @@ func TestHistoriesOfProviders_Long(t *testing.T) {
 		if !bytes.Equal(whole(t, other.State()), whole(t, m.store.State())) || other.State().Sum() != m.store.State().Sum() {
 			t.Fatalf("seed %d: other batches lead to another state", seed)
 		}
-		o := must(other.State().Organisation(org))
+		o := base.Must(other.State().Organisation(org))
 		for p := range o.Projects("") {
-			if !slices.Equal(p.providers.all(), o.providers) {
+			if !slices.Equal(p.providers.all(), project.ProvidersOf(o)) {
 				t.Fatalf("seed %d: project %s has other providers than its organisation", seed, p.Name)
 			}
 		}

@@ -1,9 +1,8 @@
 package fsm
 
 import (
-	"slices"
-
-	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // Push adds a user or a group of the provider whose key sends it, or changes one. If its principal changes, its grants move first: until
@@ -27,21 +26,22 @@ type DeletePushed struct {
 	IsGroup      bool `msgpack:"is_group"`
 }
 
-func (c *Push) within() Scope         { return Scope{Organisation: c.Organisation} }
+func (c *Push) within() Scope { return Scope{Organisation: c.Organisation} }
+
 func (c *DeletePushed) within() Scope { return Scope{Organisation: c.Organisation} }
 
 // ErrSCIMKeyRequired is the error of a caller who is not the key with which a provider provisions.
-func ErrSCIMKeyRequired() *Error { return scimKeyRequired.with() }
+func ErrSCIMKeyRequired() *Error { return base.ScimKeyRequired.With() }
 
 // provisioner returns the provider whose key the caller is.
-func (b *batch) provisioner(organisation ID) (*organisationDraft, *Provider, *Error) {
+func (b *batch) provisioner(organisation ID) (*project.OrganisationDraft, *Provider, *Error) {
 	o, err := b.organisationDraft(organisation)
-	if err := firstOf(err, b.requireLevel(levelOfPeople)); err != nil {
+	if err := base.FirstOf(err, b.requireLevel(base.LevelOfPeople)); err != nil {
 		return nil, nil, err
 	}
 	p, ok := o.PushingProvider(b.sender)
 	if !ok || b.person != nil {
-		return nil, nil, scimKeyRequired.with()
+		return nil, nil, base.ScimKeyRequired.With()
 	}
 	return o, p, nil
 }
@@ -55,17 +55,17 @@ func (c *Push) wanted(b *batch, p *Provider) (old, next *Pushed, err *Error) {
 	}
 	switch members := len(c.Join) + len(c.Leave); {
 	case members > MaxPushedMembers || members > 0 && !c.IsGroup:
-		return nil, nil, pushedMembersWrong.with(members, MaxPushedMembers)
+		return nil, nil, base.PushedMembersWrong.With(members, MaxPushedMembers)
 	case c.IsNew && exists:
-		return nil, nil, idTaken.with(c.ID, old.Name)
+		return nil, nil, base.IdTaken.With(c.ID, old.Name)
 	case c.IsNew && p.Count(c.IsGroup) >= most:
-		return nil, nil, tooManyPushed.with(most)
+		return nil, nil, base.TooManyPushed.With(most)
 	case c.IsNew:
 		next = &Pushed{ID: c.ID, IsGroup: c.IsGroup, Created: b.time}
 	case !exists:
-		return nil, nil, pushedNotFound.with(c.ID)
+		return nil, nil, base.PushedNotFound.With(c.ID)
 	case c.Version != 0 && c.Version != old.Version:
-		return nil, nil, pushedChanged.with(c.ID, old.Version)
+		return nil, nil, base.PushedChanged.With(c.ID, old.Version)
 	default:
 		next = new(*old)
 		next.Becoming = nil
@@ -73,7 +73,7 @@ func (c *Push) wanted(b *batch, p *Provider) (old, next *Pushed, err *Error) {
 	if c.Fields != nil && *c.Fields != next.PushedFields {
 		next.PushedFields, next.Updated, next.Version = *c.Fields, b.time, next.Version+1
 	}
-	return old, next, p.validateEntry(next, b.state.Level)
+	return old, next, project.ValidatePushed(p, next, b.state.Level)
 }
 
 func (c *Push) apply(b *batch) Result {
@@ -81,20 +81,20 @@ func (c *Push) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if r := provider.renaming; r != nil && (c.ID != r.ID || c.IsGroup != r.IsGroup || c.Fields == nil || *c.Fields != *r.Becoming) {
+	if r := project.RenamingOf(provider); r != nil && (c.ID != r.ID || c.IsGroup != r.IsGroup || c.Fields == nil || *c.Fields != *r.Becoming) {
 		return b.continueRename(o, provider)
 	}
 	return c.change(b, o, provider)
 }
 
 // continueRename makes the next step of a move that was given up, in place of the command that has come.
-func (b *batch) continueRename(o *organisationDraft, provider *Provider) Result {
-	r := provider.renaming
+func (b *batch) continueRename(o *project.OrganisationDraft, provider *Provider) Result {
+	r := project.RenamingOf(provider)
 	step := (&Push{ID: r.ID, IsGroup: r.IsGroup, Fields: r.Becoming}).change(b, o, provider)
 	return Result{Err: step.Err, More: step.Err == nil}
 }
 
-func (c *Push) change(b *batch, o *organisationDraft, provider *Provider) Result {
+func (c *Push) change(b *batch, o *project.OrganisationDraft, provider *Provider) Result {
 	old, e, err := c.wanted(b, provider)
 	if err != nil {
 		return failed(err)
@@ -106,24 +106,24 @@ func (c *Push) change(b *batch, o *organisationDraft, provider *Provider) Result
 	// Many memberships are not moved for each of the steps.
 	holding := (*Project)(nil)
 	if former != "" {
-		if holding, _ = o.firstHolding(only(former)); holding == nil {
-			next.moveMemberships(former, principal)
+		if holding, _ = o.FirstHolding(only(former)); holding == nil {
+			project.MovePushedMemberships(&next, former, principal)
 		}
 	}
-	joined, left, err := next.changeMembers(principal, c.Join, c.Leave)
+	joined, left, err := project.ChangePushedMembers(&next, principal, c.Join, c.Leave)
 	if err != nil {
 		return failed(err)
 	}
 	if len(joined)+len(left) > 0 {
 		e.Updated = b.time
 	}
-	next.replace(old, e)
+	project.ReplacePushed(&next, old, e)
 	// Quotas keep nobody from being deactivated, and no move from ending.
 	isFree := old != nil && (e.Deactivated && !old.Deactivated || old.Becoming != nil && len(joined) == 0)
-	if err := b.checkQuotas(o, next.usage().minus(provider.usage())); err != nil && !isFree {
+	if err := b.checkQuotas(o, project.SubtractUsage(project.ProviderUsage(&next), project.ProviderUsage(provider))); err != nil && !isFree {
 		return failed(err)
 	}
-	if err := o.mayMerge(former, principal); err != nil && old.Becoming == nil && !isFree {
+	if err := o.MayMerge(former, principal); err != nil && old.Becoming == nil && !isFree {
 		return failed(err)
 	}
 	first, rename := len(b.changes), Cause{Kind: PrincipalRenamed, From: former, To: principal}
@@ -138,49 +138,24 @@ func (c *Push) change(b *batch, o *organisationDraft, provider *Provider) Result
 			b.savePending(o, provider, old, e.Deactivated, new(e.PushedFields))
 			return Result{More: true}
 		}
-		next.moveMemberships(former, principal)
+		project.MovePushedMemberships(&next, former, principal)
 	}
 	b.provisionedChanged(o, provider, old, e)
 	if former != "" {
 		b.caused(first, rename)
 	}
 	b.membersChanged(o, principal, joined, left)
-	o.replaceProvider(provider, &next)
+	o.ReplaceProvider(provider, &next)
 	return Result{Pushed: e}
 }
 
-// changeMembers changes a group of a provider that is not published yet. It returns who has left, and who has joined after that.
-func (p *Provider) changeMembers(group string, join, leave []ID) (joined, left []string, err *Error) {
-	next := p.memberships.Build()
-	for i, id := range slices.Concat(leave, join) {
-		user, ok := p.PushedWithID(false, id)
-		if !ok {
-			continue
-		}
-		member := p.Principal(user)
-		switch _, isIn := next.Get(member, group); {
-		case isIn && i < len(leave):
-			next.Delete(member, group)
-			left = append(left, member)
-		case !isIn && i >= len(leave):
-			if _, room := take(p.Related(member, ""), MaxMemberships); room == 0 && !slices.Contains(left, member) {
-				return nil, nil, tooManyMemberships.with(member, MaxMemberships)
-			}
-			next.Put(member, group, "")
-			joined = append(joined, member)
-		}
-	}
-	p.memberships = next.Index()
-	return joined, left, nil
-}
-
 // savePending notes what holds while a change takes more commands. The version stays, so that these still fit.
-func (b *batch) savePending(o *organisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) {
+func (b *batch) savePending(o *project.OrganisationDraft, provider *Provider, old *Pushed, deactivates bool, becoming *PushedFields) {
 	next, e := *provider, *old
 	e.Deactivated, e.Becoming = old.Deactivated || deactivates, becoming
-	next.replace(old, &e)
+	project.ReplacePushed(&next, old, &e)
 	b.provisionedChanged(o, provider, old, &e)
-	o.replaceProvider(provider, &next)
+	o.ReplaceProvider(provider, &next)
 }
 
 func (c *DeletePushed) apply(b *batch) Result {
@@ -188,7 +163,7 @@ func (c *DeletePushed) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if provider.renaming != nil {
+	if project.RenamingOf(provider) != nil {
 		return b.continueRename(o, provider)
 	}
 	old, exists := provider.PushedWithID(c.IsGroup, c.ID)
@@ -200,10 +175,10 @@ func (c *DeletePushed) apply(b *batch) Result {
 		b.savePending(o, provider, old, !old.IsGroup, nil)
 		return Result{More: true}
 	}
-	next.moveMemberships(principal, "")
-	next.replace(old, nil)
+	project.MovePushedMemberships(&next, principal, "")
+	project.ReplacePushed(&next, old, nil)
 	b.changed(provisionedChange(&o.Organisation, Deleted, provider, old))
-	o.replaceProvider(provider, &next)
+	o.ReplaceProvider(provider, &next)
 	return Result{}
 }
 
@@ -216,13 +191,13 @@ func provisionedChange(o *Organisation, action Action, p *Provider, e *Pushed) C
 }
 
 // provisionedChanged reports a user or group that is new, if old is nil, or that replaces the old one. Attributes are none of its business.
-func (b *batch) provisionedChanged(o *organisationDraft, p *Provider, old, e *Pushed) {
+func (b *batch) provisionedChanged(o *project.OrganisationDraft, p *Provider, old, e *Pushed) {
 	c := provisionedChange(&o.Organisation, Created, p, e)
 	if old != nil {
 		c.Action, c.Before = Updated, provisionedChange(&o.Organisation, Updated, p, old).Content
 	}
 	if c.Content != c.Before {
-		c.Escalation = c.Name != c.Before.Name && o.givesEscalation(c.Name)
+		c.Escalation = c.Name != c.Before.Name && o.GivesEscalation(c.Name)
 		b.changed(c)
 	}
 	if wasDeactivated := old != nil && old.Deactivated; e.Deactivated && !wasDeactivated {
@@ -232,30 +207,13 @@ func (b *batch) provisionedChanged(o *organisationDraft, p *Provider, old, e *Pu
 	}
 }
 
-func (b *batch) membersChanged(o *organisationDraft, group string, joined, left []string) {
+func (b *batch) membersChanged(o *project.OrganisationDraft, group string, joined, left []string) {
 	c := providerChange(&o.Organisation, Revoked, TypePushedMembership, Content{Name: group})
 	for _, c.Grant.Principal = range left {
 		b.changed(c)
 	}
-	c.Action, c.Escalation = Granted, len(joined) > 0 && o.givesEscalation(group)
+	c.Action, c.Escalation = Granted, len(joined) > 0 && o.GivesEscalation(group)
 	for _, c.Grant.Principal = range joined {
 		b.changed(c)
 	}
-}
-
-// givesEscalation reports whether a principal has an admin permission or a sensitive permission, or too much to tell.
-func (o *organisationDraft) givesEscalation(principal string) bool {
-	inspected := 0
-	for p := range o.current() {
-		if !p.IsBuiltIn() && len(p.sensitive) == 0 {
-			continue
-		}
-		for _, value := range p.grants.Held(principal, "") {
-			numbers := packed.Set(value).Numbers()
-			if inspected += 1 + len(numbers); inspected > maxInspected || p.escalates(numbers) {
-				return true
-			}
-		}
-	}
-	return false
 }

@@ -6,6 +6,8 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestBytes_Long compares State.Bytes with the heap, for states that commands made and for states from a
@@ -160,21 +162,23 @@ func TestBytesOfExpiries_Long(t *testing.T) {
 	long := func(i, bytes int) string { return fmt.Sprintf("%09d", i) + strings.Repeat("n", bytes-9) }
 	for _, c := range []struct {
 		name string
-		make func(i int) expiryName
+		make func(i int) project.ExpiryName
 	}{
-		{"grants", func(i int) expiryName {
-			return grantExpiry(fmt.Sprint("user:", i/10), fmt.Sprint("/project/", i%100, "/documents/", i), 3)
+		{"grants", func(i int) project.ExpiryName {
+			return project.GrantExpiry(fmt.Sprint("user:", i/10), fmt.Sprint("/project/", i%100, "/documents/", i), 3)
 		}},
-		{"short grants", func(i int) expiryName { return grantExpiry("u", "/", number(i)) }},
-		{"long grants", func(i int) expiryName { return grantExpiry(long(i, 256), "/"+long(i, 1000), 3) }},
-		{"memberships", func(i int) expiryName { return membershipExpiry(fmt.Sprint("user:", i), "group:a") }},
-		{"keys", func(i int) expiryName { return keyExpiry(&Key{ID: ID{byte(i), byte(i >> 8)}, Name: "ci"}) }},
-		{"keys with long names", func(i int) expiryName {
-			return keyExpiry(&Key{ID: ID{byte(i), byte(i >> 8)}, Name: long(i, MaxNameBytes)})
+		{"short grants", func(i int) project.ExpiryName { return project.GrantExpiry("u", "/", number(i)) }},
+		{"long grants", func(i int) project.ExpiryName { return project.GrantExpiry(long(i, 256), "/"+long(i, 1000), 3) }},
+		{"memberships", func(i int) project.ExpiryName { return project.MembershipExpiry(fmt.Sprint("user:", i), "group:a") }},
+		{"keys", func(i int) project.ExpiryName {
+			return project.KeyExpiry(&Key{ID: ID{byte(i), byte(i >> 8)}, Name: "ci"})
+		}},
+		{"keys with long names", func(i int) project.ExpiryName {
+			return project.KeyExpiry(&Key{ID: ID{byte(i), byte(i >> 8)}, Name: long(i, MaxNameBytes)})
 		}},
 	} {
 		for order, end := range map[string]func(i int) int64{
-			"at once":     func(int) int64 { return maxExpiry },
+			"at once":     func(int) int64 { return project.MaxExpiry },
 			"one by one":  func(i int) int64 { return int64(1 + i) },
 			"out of turn": func(i int) int64 { return int64(1 + i*7919%10_007) },
 		} {
@@ -184,7 +188,7 @@ func TestBytesOfExpiries_Long(t *testing.T) {
 				x := newExpiries()
 				for i := range n {
 					if i%64 == 0 { // a batch changes a copy
-						x = &expiries{x.times.copy(), x.queue.copy(), x.bytes}
+						x = &expiries{x.times.Copy(), x.queue.Copy(), x.bytes}
 					}
 					x.set(c.make(i), end(i))
 				}

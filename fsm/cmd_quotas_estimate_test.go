@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // TestEstimateFollowsLevel raises the level of an organisation that is exactly at its quota: in a batch with other writes, and by a restore.
@@ -15,10 +17,10 @@ func TestEstimateFollowsLevel(t *testing.T) {
 		if err := checkUsage(m.store.State()); err != nil {
 			t.Fatal(err)
 		}
-		return must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
+		return base.Must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
 	}
 	full := func() *machine {
-		m := newMachineAt(t, levelOfScopes-1)
+		m := newMachineAt(t, base.LevelOfScopes-1)
 		m.must(&PutPermission{m.scope, ID{3}, "doc.read", "", nil})
 		m.must(&PutGroup{m.scope, "group:a", ""})
 		for i := range 20 {
@@ -28,7 +30,7 @@ func TestEstimateFollowsLevel(t *testing.T) {
 		m.must(&SetQuotas{m.scope.Organisation, Quotas{Bytes: usage(m)}})
 		return m
 	}
-	raise := &RaiseLevel{levelOfScopes}
+	raise := &RaiseLevel{base.LevelOfScopes}
 
 	single := full()
 	backup, before := single.store.State(), usage(single)
@@ -41,14 +43,14 @@ func TestEstimateFollowsLevel(t *testing.T) {
 
 	batched := full()
 	results := batched.apply(grant(batched, 20), raise, grant(batched, 20))
-	if results[0].Err == nil || results[0].Err.problem != bytesQuotaExceeded || results[2].Err != nil {
+	if results[0].Err == nil || results[0].Err.problem != base.BytesQuotaExceeded || results[2].Err != nil {
 		t.Errorf("a grant fails with %v before the level rises, and with %v afterwards", results[0].Err, results[2].Err)
 	}
 	if batched.restart(); usage(batched) != usage(single) {
 		t.Errorf("%d bytes after one batch and a restart, %d after single commands", usage(batched), usage(single))
 	}
 
-	restored := newMachineAt(t, levelOfScopes)
+	restored := newMachineAt(t, base.LevelOfScopes)
 	for _, c := range restoreOf(rootID, snapshotOf(t, backup), MaxChunkBytes) {
 		restored.mustBy(c)
 	}
@@ -68,7 +70,7 @@ func TestRoleGrowth(t *testing.T) {
 		t.Helper()
 		before := m.store.State()
 		m.must(body)
-		used := must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
+		used := base.Must(m.store.State().Organisation(m.scope.Organisation)).Usage().Bytes
 		for quota, fits := range map[int64]bool{used - 1: false, used: true} {
 			if _, err := withQuotas(before, m.scope.Organisation, Quotas{Bytes: quota}).Try(byCluster(body)); (err == nil) != fits {
 				t.Fatalf("%+v leads to %d bytes, and with a quota of %d to the error %v", body, used, quota, err)

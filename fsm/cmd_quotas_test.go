@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -19,41 +21,41 @@ func recount(o *Organisation) Usage {
 		again, memberships := NewProvider(o.ID, p.ProviderSettings), index.Loader{}
 		for _, isGroup := range []bool{false, true} {
 			for e := range p.Pushed(isGroup, 0) {
-				again.replace(nil, e)
+				project.ReplacePushed(again, nil, e)
 			}
 		}
 		for m := range p.memberships.Grants(index.Grant{}) {
 			memberships.Add(m.Principal, m.Pattern, m.Value)
 		}
 		again.memberships = memberships.Index()
-		u = u.plus(again.usage())
+		u = project.AddUsage(u, project.ProviderUsage(again))
 	}
 	for p := range o.Projects("") {
 		u.Projects++
 		u.Bytes += projectBytes
 		for k := range p.Keys("") {
-			u.Bytes += k.bytes()
+			u.Bytes += project.BytesOf(k)
 			if !k.Invalidated {
 				u.Keys++
 			}
 		}
 		if !p.IsBuiltIn() {
 			for x := range p.Permissions("") {
-				u.Bytes += x.bytes()
+				u.Bytes += project.BytesOf(x)
 			}
 			composed, includes := 0, 0
 			for r := range p.Roles("") {
-				u.Bytes += r.bytes() + p.roles.order.keyBytes(r.Name)
-				composed, includes = composed+min(len(r.includes), 1), includes+len(r.includes)
+				u.Bytes += r.bytes() + project.ViewOf(p).RoleTable().order.KeyBytes(r.Name)
+				composed, includes = composed+min(len(project.RuleOf(r).Includes), 1), includes+len(project.RuleOf(r).Includes)
 			}
-			u.Bytes += inclusionBytes(composed, includes) + deletionIndexBytes*int64(max(0, p.deletions.len()-maxDeletions))
+			u.Bytes += inclusionBytes(composed, includes) + deletionIndexBytes*int64(max(0, project.ViewOf(p).KeptDeletions().Len()-base.MaxDeletions))
 			for g := range p.Groups("") {
-				u.Bytes += g.bytes() + p.roles.order.keyBytes(g.Name)
+				u.Bytes += project.BytesOf(g) + project.ViewOf(p).RoleTable().order.KeyBytes(g.Name)
 			}
-			if p.deletions != nil {
-				for _, d := range p.deletions.all() {
+			if project.ViewOf(p).KeptDeletions() != nil {
+				for _, d := range project.ViewOf(p).KeptDeletions().all() {
 					if u.Bytes += 32; d.Role != nil {
-						u.Bytes += 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + textBytes(d.Role.Scope)
+						u.Bytes += 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + project.TextBytes(d.Role.Scope)
 						for _, condition := range d.Role.Conditions {
 							u.Bytes += 16 + int64(len(condition)+len(condition)/8)
 						}
@@ -62,12 +64,12 @@ func recount(o *Organisation) Usage {
 			}
 		}
 		for uri := range p.ClosedBelow("/", "") {
-			u.Bytes += bytesOfClosed(uri)
+			u.Bytes += project.BytesOfClosed(uri)
 		}
 		for r := range p.NamedResources("/", "") {
-			u.Bytes += r.bytes()
+			u.Bytes += project.BytesOf(r)
 		}
-		u.Bytes += cursorBytes * int64(len(p.cursors))
+		u.Bytes += cursorBytes * int64(len(project.ViewOf(p).Cursors()))
 		var links index.Loader
 		for l := range p.LinksFrom("/", Link{}) {
 			links.Add(l.Child, l.Parent, "")
@@ -78,11 +80,11 @@ func recount(o *Organisation) Usage {
 		}
 		if p.HasEnds() {
 			u.Bytes += expiriesBytes
-			for e := range p.expiries.due(maxExpiry) {
-				u.Bytes += e.bytes()
+			for e := range project.ViewOf(p).Expiries().Due(project.MaxExpiry) {
+				u.Bytes += e.Bytes()
 			}
 		}
-		all := []*index.Index{&p.grants}
+		all := []*index.Index{project.ViewOf(p).GrantIndex()}
 		if p.groups != nil {
 			all = append(all, &p.groups.memberships)
 		}
@@ -103,7 +105,7 @@ func recount(o *Organisation) Usage {
 func checkUsage(s *State) error {
 	bytes := int64(s.upload.bytes())
 	for o := range s.Organisations(ID{}) {
-		if o.estimate != estimateAt(s.Level) {
+		if o.estimate != project.EstimateAt(s.Level) {
 			return fmt.Errorf("organisation %s has the estimate %d at level %d", o.ID, o.estimate, s.Level)
 		}
 		if got, want := o.Usage(), recount(o); got != want {
@@ -118,8 +120,8 @@ func checkUsage(s *State) error {
 }
 
 // quotaProblems has the problem of each stat.
-var quotaProblems = map[string]*problem{
-	"grants": grantQuotaExceeded, "bytes of memory": bytesQuotaExceeded, "valid keys": keyQuotaExceeded, "projects": projectQuotaExceeded,
+var quotaProblems = map[string]*base.Problem{
+	"grants": base.GrantQuotaExceeded, "bytes of memory": base.BytesQuotaExceeded, "valid keys": base.KeyQuotaExceeded, "projects": base.ProjectQuotaExceeded,
 }
 
 // stats returns the stats of a usage or of quotas, by name.
@@ -239,21 +241,21 @@ func TestSetQuotas(t *testing.T) {
 	r := m.mustBy(set)
 	want := Quotas{10_000_000, 1, 2, 10_000}
 	for range 2 {
-		o := must(m.store.State().Organisation(acme))
+		o := base.Must(m.store.State().Organisation(acme))
 		if o.Quotas() != want || r.Organisation.Quotas() != want || r.Organisation.Usage() != recount(o) || r.Organisation.ID != acme || o.Updated != 77 {
 			t.Errorf("%+v, answered %+v", o, r.Organisation)
 		}
-		m.refuses(byCluster(&CreateProject{Scope{acme, newID}, "new"}), because(bytesQuotaExceeded, 1))
+		m.refuses(byCluster(&CreateProject{Scope{acme, newID}, "new"}), because(base.BytesQuotaExceeded, 1))
 		m.restart()
 	}
 	before := m.store.State().Digest()
 	m.must(&SetQuotas{acme, Quotas{}})
-	if got := must(m.store.State().Organisation(acme)).Quotas(); got != defaultQuotas || m.store.State().Digest() == before {
+	if got := base.Must(m.store.State().Organisation(acme)).Quotas(); got != defaultQuotas || m.store.State().Digest() == before {
 		t.Errorf("back to the default, and they are %+v", got)
 	}
-	m.refuses(by(acmeKey, &SetQuotas{acme, Quotas{}}), because(operatorRequired))
-	m.refuses(by(rootID, &SetQuotas{newID, Quotas{}}), because(organisationNotFound, newID))
-	m.refuses(by(rootID, &SetQuotas{acme, Quotas{Keys: 1, Projects: -5}}), because(quotaNegative))
+	m.refuses(by(acmeKey, &SetQuotas{acme, Quotas{}}), because(base.OperatorRequired))
+	m.refuses(by(rootID, &SetQuotas{newID, Quotas{}}), because(base.OrganisationNotFound, newID))
+	m.refuses(by(rootID, &SetQuotas{acme, Quotas{Keys: 1, Projects: -5}}), because(base.QuotaNegative))
 }
 
 // TestDeletionsGiveBack: a deletion frees the usage at once.
@@ -266,7 +268,7 @@ func TestDeletionsGiveBack(t *testing.T) {
 	} {
 		m.must(body)
 	}
-	if got := m.organisation().Usage().minus(before); got.Projects != 1 || got.Keys != 1 || got.Grants != 1 {
+	if got := project.SubtractUsage(m.organisation().Usage(), before); got.Projects != 1 || got.Keys != 1 || got.Grants != 1 {
 		t.Errorf("a project with a key and a grant adds %+v", got)
 	}
 	m.must(&DeleteProject{scope})
@@ -279,7 +281,7 @@ func TestDeletionsGiveBack(t *testing.T) {
 	if got := m.organisation().Usage(); got != before || m.store.State().Bytes() != all {
 		t.Errorf("%+v, was %+v", got, before)
 	}
-	acme := must(m.store.State().Organisation(acmeScope.Organisation)).Usage().Bytes
+	acme := base.Must(m.store.State().Organisation(acmeScope.Organisation)).Usage().Bytes
 	m.must(&DeleteOrganisation{acmeScope.Organisation})
 	if got := m.store.State().Bytes(); got != all-acme {
 		t.Errorf("%d bytes, want %d", got, all-acme)
@@ -328,7 +330,7 @@ func TestQuotasInHistories_Long(t *testing.T) {
 			s := h.next(model)
 			before := m.store.State()
 			o := pick(r, sorted(model.organisations)).id
-			usage := must(before.Organisation(o)).Usage()
+			usage := base.Must(before.Organisation(o)).Usage()
 			near := func(n int64, by int) int64 { return max(1, n+int64(r.IntN(by)-by/3)) }
 			quotas := Quotas{near(usage.Grants, 3), near(usage.Bytes, 600), near(usage.Keys, 3), near(usage.Projects, 3)}
 			tight := newBatch(withQuotas(before, o, quotas))

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func TestRateLimits(t *testing.T) {
@@ -35,22 +37,22 @@ func TestRateLimits(t *testing.T) {
 		t.Errorf("the history says %+v", newest)
 	}
 
-	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Checks: 1, Bulk: 1}}), because(rateLimitMissing, Unlimited))
-	m.refuses(by(viewerKey, &SetRateLimits{}), because(operatorRequired))
-	m.refuses(byCluster(&SetRateLimits{Organisation: ID{77}}), because(organisationNotFound, ID{77}))
-	m.refuses(byCluster(&SetRateLimits{Key: ID{77}}), because(keyNotValid, ID{77}))
-	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Bulk: -2}}), because(rateLimitWrong, -2, MaxRateLimit))
-	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Checks: MaxRateLimit + 1}}), because(rateLimitWrong, MaxRateLimit+1, MaxRateLimit))
+	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Checks: 1, Bulk: 1}}), because(base.RateLimitMissing, Unlimited))
+	m.refuses(by(viewerKey, &SetRateLimits{}), because(base.OperatorRequired))
+	m.refuses(byCluster(&SetRateLimits{Organisation: ID{77}}), because(base.OrganisationNotFound, ID{77}))
+	m.refuses(byCluster(&SetRateLimits{Key: ID{77}}), because(base.KeyNotValid, ID{77}))
+	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Bulk: -2}}), because(base.RateLimitWrong, -2, MaxRateLimit))
+	m.refuses(byCluster(&SetRateLimits{Limits: RateLimits{Checks: MaxRateLimit + 1}}), because(base.RateLimitWrong, MaxRateLimit+1, MaxRateLimit))
 	m.must(&InvalidateKey{m.scope, key.ID})
-	m.refuses(byCluster(&SetRateLimits{Key: key.ID}), because(keyNotValid, key.ID))
+	m.refuses(byCluster(&SetRateLimits{Key: key.ID}), because(base.KeyNotValid, key.ID))
 
-	old := newMachineAt(t, levelOfRateLimits-1)
-	old.refuses(byCluster(&SetRateLimits{}), because(levelTooLow, levelOfRateLimits, levelOfRateLimits-1))
+	old := newMachineAt(t, base.LevelOfRateLimits-1)
+	old.refuses(byCluster(&SetRateLimits{}), because(base.LevelTooLow, base.LevelOfRateLimits, base.LevelOfRateLimits-1))
 }
 
 // TestRateLimitsOfNewClusters: an older cluster has none after an upgrade.
 func TestRateLimitsOfNewClusters(t *testing.T) {
-	for level, want := range map[uint32]RateLimits{levelOfRateLimits - 1: {}, levelOfRateLimits: DefaultRateLimits} {
+	for level, want := range map[uint32]RateLimits{base.LevelOfRateLimits - 1: {}, base.LevelOfRateLimits: DefaultRateLimits} {
 		store := newStore(t)
 		m := &machine{t: t, store: store, scope: goldenScope}
 		first := *goldenCommands["01_init_with_rate_limits"].(*Init)

@@ -5,6 +5,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // Somebody leaves: everything ends at once, and nothing comes back with what is undone later.
@@ -16,8 +20,8 @@ func TestRemovePrincipal(t *testing.T) {
 	m.must(&DeleteRole{m.scope, viewerID}) // which is kept
 	for _, c := range []struct {
 		key  ID
-		want *problem
-	}{{viewerKey, permissionMissing}, {appKey, permissionMissing}, {editorKey, nil}} {
+		want *base.Problem
+	}{{viewerKey, base.PermissionMissing}, {appKey, base.PermissionMissing}, {editorKey, nil}} {
 		before := m.store.State()
 		r := m.play(by(c.key, &RemovePrincipal{m.scope, "usr_1"}))[0]
 		if c.want != nil && (r.Err == nil || r.Err.problem != c.want || !slices.Equal(content(t, before), content(t, m.store.State()))) {
@@ -28,14 +32,14 @@ func TestRemovePrincipal(t *testing.T) {
 		}
 	}
 	p := m.project()
-	if grants := slices.Collect(keysOf(p.grants.Held("usr_1", ""))); len(grants) > 0 || p.IsMember("usr_1", "group:all") || !p.IsMember("usr_2", "group:all") {
+	if grants := slices.Collect(base.KeysOf(project.ViewOf(p).GrantIndex().Held("usr_1", ""))); len(grants) > 0 || p.IsMember("usr_1", "group:all") || !p.IsMember("usr_2", "group:all") {
 		t.Errorf("usr_1 still has %q", grants)
 	}
 	if r := m.must(&RemovePrincipal{m.scope, "usr_1"}); r.Removed != 0 || len(r.Changes) > 0 {
 		t.Errorf("the second time, it ended %d", r.Removed)
 	}
 	for _, name := range []string{"group:all", KeyPrincipal(appKey)} {
-		m.refuses(byCluster(&RemovePrincipal{m.scope, name}), because(noPerson, name))
+		m.refuses(byCluster(&RemovePrincipal{m.scope, name}), because(base.NoPerson, name))
 	}
 }
 
@@ -43,7 +47,7 @@ func TestRemovePrincipal(t *testing.T) {
 func TestRemovalOfMuch(t *testing.T) {
 	m := newFixture(t)
 	var bodies []Body
-	for i := range 2*maxRemovedAtOnce + 5 {
+	for i := range 2*base.MaxRemovedAtOnce + 5 {
 		bodies = append(bodies, &PutGrant{m.scope, "usr_9", fmt.Sprint("/many/", i), nil, []ID{viewerID}})
 	}
 	m.apply(bodies...)
@@ -52,7 +56,7 @@ func TestRemovalOfMuch(t *testing.T) {
 		r := m.must(&RemoveResource{m.scope, "/many"})
 		steps, more = append(steps, r.Removed), r.More
 	}
-	if !slices.Equal(steps, []int{maxRemovedAtOnce, maxRemovedAtOnce, 5}) || m.project().IsUsed("/many") {
+	if !slices.Equal(steps, []int{base.MaxRemovedAtOnce, base.MaxRemovedAtOnce, 5}) || m.project().IsUsed("/many") {
 		t.Errorf("it ended %v grants", steps)
 	}
 }
@@ -66,8 +70,8 @@ func TestRemoveAndMoveResource(t *testing.T) {
 	m.must(&PutGrant{m.scope, "ben", "/new/a/b", []ID{shareID}, nil})
 	for _, c := range []struct {
 		from, to string
-		want     *problem
-	}{{"/a", "/a/b", moveIntoItself}, {"/a/b", "/a", moveIntoItself}, {"/", "/x", resourceIsRoot}, {"/a", "/x/*", uriWrong}, {"/a*", "/x", uriWrong}} {
+		want     *base.Problem
+	}{{"/a", "/a/b", base.MoveIntoItself}, {"/a/b", "/a", base.MoveIntoItself}, {"/", "/x", base.ResourceIsRoot}, {"/a", "/x/*", base.UriWrong}, {"/a*", "/x", base.UriWrong}} {
 		if r := m.apply(&MoveResource{m.scope, c.from, c.to})[0]; r.Err == nil || r.Err.problem != c.want {
 			t.Errorf("%s to %s: %v", c.from, c.to, r.Err)
 		}
@@ -97,10 +101,10 @@ func TestWrongRemovals(t *testing.T) {
 	gone := Scope{m.scope.Organisation, newID}
 	for _, c := range []struct {
 		body Body
-		want *problem
+		want *base.Problem
 	}{
-		{&RemovePrincipal{gone, "anna"}, projectNotFound}, {&RemoveResource{gone, "/a"}, projectNotFound}, {&MoveResource{gone, "/a", "/b"}, projectNotFound},
-		{&RemoveResource{m.scope, "a"}, uriWrong}, {&RemoveResource{m.scope, "/"}, resourceIsRoot}, {&RemoveResource{Scope{m.scope.Organisation, m.builtIn().ID}, "/a"}, resourcesInBuiltIn},
+		{&RemovePrincipal{gone, "anna"}, base.ProjectNotFound}, {&RemoveResource{gone, "/a"}, base.ProjectNotFound}, {&MoveResource{gone, "/a", "/b"}, base.ProjectNotFound},
+		{&RemoveResource{m.scope, "a"}, base.UriWrong}, {&RemoveResource{m.scope, "/"}, base.ResourceIsRoot}, {&RemoveResource{Scope{m.scope.Organisation, m.builtIn().ID}, "/a"}, base.ResourcesInBuiltIn},
 	} {
 		if r := m.apply(c.body)[0]; r.Err == nil || r.Err.problem != c.want {
 			t.Errorf("%T%+v: %v", c.body, c.body, r.Err)
@@ -115,14 +119,14 @@ func TestMoveIsAuthorizedAsAGrant_Long(t *testing.T) {
 	m.must(&PutGrant{builtInScope, KeyPrincipal(emptyKey), on("/project"), []ID{permissionID("principal.assignment.delete")}, nil})
 	m.must(&PutGrant{builtInScope, KeyPrincipal(emptyKey), on("/new"), []ID{permissionID("principal.assignment.create")}, nil})
 	move := &MoveResource{m.scope, "/project/456", "/new/456"}
-	m.refuses(by(emptyKey, move), because(permissionMissing, "permission.get"))
+	m.refuses(by(emptyKey, move), because(base.PermissionMissing, "permission.get"))
 	m.must(&PutGrant{builtInScope, KeyPrincipal(emptyKey), own("permission"), []ID{permissionID("permission.get")}, nil})
-	m.refuses(by(emptyKey, move), because(permissionMissing, "role.get"))
+	m.refuses(by(emptyKey, move), because(base.PermissionMissing, "role.get"))
 	m.must(&PutGrant{builtInScope, KeyPrincipal(emptyKey), own("role", editorID.String()), []ID{permissionID("role.get")}, nil})
 
 	full := m.organisation().Usage()
 	m.must(&SetQuotas{m.scope.Organisation, Quotas{Grants: full.Grants, Bytes: full.Bytes}})
-	m.refuses(byCluster(&MoveResource{m.scope, "/project/456", "/" + strings.Repeat("long", 50)}), because(bytesQuotaExceeded))
+	m.refuses(byCluster(&MoveResource{m.scope, "/project/456", "/" + strings.Repeat("long", 50)}), because(base.BytesQuotaExceeded))
 	m.mustBy(by(emptyKey, move)) // which takes no more than before
 	m.must(&SetQuotas{m.scope.Organisation, Quotas{}})
 
@@ -131,7 +135,7 @@ func TestMoveIsAuthorizedAsAGrant_Long(t *testing.T) {
 		m.must(&PutGrant{m.scope, "much", "/there", ids[i : i+1000], nil})
 	}
 	m.must(&PutGrant{m.scope, "much", "/here", ids[MaxGrantRights:], nil})
-	m.refuses(byCluster(&MoveResource{m.scope, "/here", "/there"}), because(grantTooLarge, "much"))
+	m.refuses(byCluster(&MoveResource{m.scope, "/here", "/there"}), because(base.GrantTooLarge, "much"))
 }
 
 // What a removal says fits into the history, however much one grant has, and in how many ways it ends.
@@ -151,7 +155,7 @@ func TestRemovalOfALargeGrant_Long(t *testing.T) {
 	steps := 0
 	for more := true; more; steps++ {
 		r := m.must(&MoveResource{m.scope, "/long", "/else"})
-		if n := len((&Entry{Changes: r.Changes}).appendTo(nil, 0)); n > maxEntryBytes {
+		if n := len(journal.AppendEntry((&Entry{Changes: r.Changes}), nil, 0)); n > base.MaxEntryBytes {
 			t.Fatalf("an entry of %d bytes", n)
 		}
 		more = r.More
@@ -167,7 +171,7 @@ func TestMoveOfADeletedGroup(t *testing.T) {
 	m := newFixture(t)
 	m.group("group:gone")
 	var bodies []Body
-	for i := range 2 * maxRemovedAtOnce {
+	for i := range 2 * base.MaxRemovedAtOnce {
 		bodies = append(bodies, &PutGrant{m.scope, "group:gone", fmt.Sprint("/many/", i), nil, []ID{viewerID}})
 	}
 	m.apply(bodies...)
@@ -175,7 +179,7 @@ func TestMoveOfADeletedGroup(t *testing.T) {
 	if r := m.must(&MoveResource{m.scope, "/many", "/else"}); r.Removed == 0 || len(r.Changes) > 0 {
 		t.Errorf("it moved %d grants: %v", r.Removed, r.Changes)
 	}
-	for range m.project().grants.Within("/else") {
+	for range project.ViewOf(m.project()).GrantIndex().Within("/else") {
 		t.Fatal("a deleted group was granted something")
 	}
 }
@@ -211,11 +215,11 @@ func TestRemovalsMakeFewChanges_Long(t *testing.T) {
 func TestRepeatedRemoval(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	var bodies []Body
-	for i := range maxRemovedAtOnce + 5 {
+	for i := range base.MaxRemovedAtOnce + 5 {
 		bodies = append(bodies, &PutGrant{m.scope, "usr_9", fmt.Sprint("/many/", i), nil, []ID{viewerID}})
 	}
 	m.apply(bodies...)
-	for i, want := range []int32{maxRemovedAtOnce, 5, 0} {
+	for i, want := range []int32{base.MaxRemovedAtOnce, 5, 0} {
 		c := by(machineInit(m.scope).Key, &RemoveResource{m.scope, "/many"})
 		c.Envelope.Request = ID{0x51, byte(i)}
 		m.mustBy(c)

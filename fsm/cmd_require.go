@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
@@ -21,7 +23,7 @@ type Require struct {
 }
 
 func (c *Require) apply(b *batch) Result {
-	if err := b.requireLevel(levelOfOperations); err != nil {
+	if err := b.requireLevel(base.LevelOfOperations); err != nil {
 		return failed(err)
 	}
 	if c.Unchanged != nil {
@@ -37,87 +39,28 @@ func (b *batch) meets(c *Require) *Error {
 	if err != nil {
 		return err
 	}
-	pattern, err := validatePattern(c.URI)
-	if err := firstOf(ValidatePrincipal(c.Principal, b.state.Level), err); err != nil {
+	pattern, err := base.ValidatePattern(c.URI)
+	if err := base.FirstOf(ValidatePrincipal(c.Principal, b.state.Level), err); err != nil {
 		return err
 	}
-	wanted, err := p.itemsOf(c.Permissions, c.Roles)
+	wanted, err := p.ItemsOf(c.Permissions, c.Roles)
 	if err != nil {
 		return err
 	}
 	var held []number
-	if value, ok := p.builder.Get(c.Principal, pattern); ok && !p.isDeletedGroup(c.Principal) {
-		held = slices.DeleteFunc(packed.Set(value).Numbers(), p.isDeleted)
+	if value, ok := p.Builder.Get(c.Principal, pattern); ok && !p.IsDeletedGroup(c.Principal) {
+		held = slices.DeleteFunc(packed.Set(value).Numbers(), p.IsDeleted)
 	}
 	slices.Sort(wanted)
 	wanted = slices.Compact(wanted)
 	missing := packed.Without(wanted, held)
 	switch {
 	case c.Missing && (len(missing) < len(wanted) || len(wanted) == 0 && len(held) > 0):
-		return grantExists.with(c.Principal, excerpt(pattern))
+		return base.GrantExists.With(c.Principal, base.Excerpt(pattern))
 	case !c.Missing && (len(missing) > 0 || len(held) == 0):
-		return grantMissing.with(c.Principal, excerpt(pattern))
+		return base.GrantMissing.With(c.Principal, base.Excerpt(pattern))
 	}
 	return nil
-}
-
-// A footprint says what changes are about: what they change, and what they only name. A grant changes what a principal has, and
-// names permissions and roles. So other changes matter to it that change one of these, or what the principal has.
-type footprint struct{ changed, named map[any]bool }
-
-// A closedURI is what closings and links change: where a resource inherits from. A principal can have the same name.
-type closedURI string
-
-// A namedURI is what a display name changes.
-type namedURI string
-
-func footprintOf(changes []Change) footprint {
-	f := footprint{map[any]bool{}, map[any]bool{}}
-	for i := range changes {
-		c := &changes[i]
-		switch c.Type.row().identifier {
-		case byPrincipal:
-			f.changed[c.Grant.Principal] = true
-		case byMember:
-			f.changed[c.Grant.Principal], f.named[c.Name] = true, true
-		case byName:
-			f.changed[c.Name] = true
-		case byURI:
-			if c.Type == TypeDisplayName {
-				f.changed[namedURI(c.Grant.URI)] = true
-			} else {
-				f.changed[closedURI(c.Grant.URI)] = true
-			}
-		case byID:
-			f.changed[c.ID] = true
-		}
-		for _, permissions := range [...][]*Permission{c.Grant.Permissions, c.Added, c.Removed} {
-			for _, p := range permissions {
-				f.named[p.ID] = true
-			}
-		}
-		for _, roles := range [...][]*Role{c.Grant.Roles, c.Included, c.Excluded} {
-			for _, r := range roles {
-				f.named[r.ID] = true
-			}
-		}
-	}
-	return f
-}
-
-// meets reports whether one of them changes what the other changes or names.
-func (f footprint) meets(other footprint) bool {
-	for what := range other.changed {
-		if f.changed[what] || f.named[what] {
-			return true
-		}
-	}
-	for what := range other.named {
-		if f.changed[what] {
-			return true
-		}
-	}
-	return false
 }
 
 // Since names a state of before.
@@ -129,7 +72,7 @@ type Since struct {
 // Unchanged fails if something was changed since then that the changes matter to, or that matters to them. It also fails if the
 // history does not have all since then, or if the budget does not last for it.
 func (s *State) Unchanged(since Since, changes []Change, budget *Budget) error {
-	return s.unchanged(since, changes, true, budget).orNil()
+	return base.OrNil(s.unchanged(since, changes, true, budget))
 }
 
 // unchanged may use the index only outside apply, where the steps that it takes are part of the result.
@@ -137,12 +80,12 @@ func (s *State) unchanged(since Since, changes []Change, indexed bool, budget *B
 	if len(changes) == 0 {
 		return nil
 	}
-	own, of := footprintOf(changes), changes[0].Organisation
+	own, of := journal.FootprintOf(changes), changes[0].Organisation
 	var q *HistoryQuery
 	if indexed {
-		q = own.addTo(NewHistoryQuery(of))
+		q = own.AddTo(NewHistoryQuery(of))
 	}
-	return s.noConflictSince(since, of, q, budget, func(e *Entry) bool { return own.meets(footprintOf(e.Changes)) })
+	return s.noConflictSince(since, of, q, budget, func(e *Entry) bool { return own.Meets(journal.FootprintOf(e.Changes)) })
 }
 
 // noConflictSince fails if a later entry of the organisation conflicts, or if the history or the budget does not reach that far.
@@ -150,21 +93,21 @@ func (s *State) unchanged(since Since, changes []Change, indexed bool, budget *B
 func (s *State) noConflictSince(since Since, of ID, q *HistoryQuery, budget *Budget, conflicts func(*Entry) bool) *Error {
 	entries, complete := s.SearchAfter(q, since.Epoch, since.Revision, budget)
 	if !complete {
-		return changesNotKnown.with(since.Revision)
+		return base.ChangesNotKnown.With(since.Revision)
 	}
 	for e := range entries {
 		if !budget.Spend(entrySteps + e.Bytes()/entryStepBytes) {
-			return changesNotKnown.with(since.Revision)
+			return base.ChangesNotKnown.With(since.Revision)
 		}
 		if organisation := e.Organisation(); organisation != of && organisation != (ID{}) {
 			continue
 		}
 		if entry := e.Read(); isRestore(entry) || conflicts(entry) && !s.isIgnored(e, entry, budget) {
-			return changedSince.with(since.Revision, entry.Revision)
+			return base.ChangedSince.With(since.Revision, entry.Revision)
 		}
 	}
 	if q != nil && budget.Err() != nil { // the search has ended early
-		return changesNotKnown.with(since.Revision)
+		return base.ChangesNotKnown.With(since.Revision)
 	}
 	return nil
 }
@@ -195,9 +138,9 @@ const lateSteps = 1_000_000
 // The changes were validated against that state, so this error is not remembered: they can be validated again.
 func (b *batch) requireUnchanged() *Error {
 	for _, since := range b.unchanged {
-		tooMuch := func() (int, error) { return 0, changesNotKnown.with(since.Revision) }
+		tooMuch := func() (int, error) { return 0, base.ChangesNotKnown.With(since.Revision) }
 		if err := b.state.unchanged(since, b.changes, false, NewBudget(lateSteps, tooMuch)); err != nil {
-			return changedMeanwhile.with()
+			return base.ChangedMeanwhile.With()
 		}
 	}
 	return nil

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // What came into the log while a transaction was validated can break its conditions. Then nothing of it is made.
@@ -18,11 +20,11 @@ func TestConditionsInTheLog(t *testing.T) {
 	for _, c := range []struct {
 		between Body
 		require Body
-		refusal *problem
+		refusal *base.Problem
 	}{
-		{&PutGrant{m.scope, "anna", "/a", []ID{readID}, nil}, missing, grantExists},
-		{&PutGrant{m.scope, "anna", "/else", []ID{readID}, nil}, &Require{Scope: m.scope, Unchanged: &inspected}, changedMeanwhile},
-		{&Revoke{m.scope, "anna", "/a", []ID{readID}, nil}, &Require{Scope: m.scope, Principal: "anna", URI: "/a", Permissions: []ID{readID}}, grantMissing},
+		{&PutGrant{m.scope, "anna", "/a", []ID{readID}, nil}, missing, base.GrantExists},
+		{&PutGrant{m.scope, "anna", "/else", []ID{readID}, nil}, &Require{Scope: m.scope, Unchanged: &inspected}, base.ChangedMeanwhile},
+		{&Revoke{m.scope, "anna", "/a", []ID{readID}, nil}, &Require{Scope: m.scope, Principal: "anna", URI: "/a", Permissions: []ID{readID}}, base.GrantMissing},
 	} {
 		m.must(c.between)
 		before := content(t, m.store.State())

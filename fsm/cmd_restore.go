@@ -4,6 +4,10 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 const (
@@ -104,14 +108,14 @@ func (u *upload) chunks() [][]byte {
 }
 
 func (c *BeginRestore) apply(b *batch) Result {
-	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfClusters)); err != nil {
+	if err := base.FirstOf(b.requireOperator(), b.requireLevel(base.LevelOfClusters)); err != nil {
 		return failed(err)
 	}
 	switch {
 	case c.ID == (ID{}):
-		return failed(backupIDNotNamed.with())
+		return failed(base.BackupIDNotNamed.With())
 	case c.Size == 0 || c.Size > MaxBackupBytes:
-		return failed(backupSizeWrong.with(c.Size, uint64(MaxBackupBytes)))
+		return failed(base.BackupSizeWrong.With(c.Size, uint64(MaxBackupBytes)))
 	}
 	if old := b.state.upload; old == nil || old.id != c.ID || old.size != c.Size || old.received > 0 {
 		b.changed(Change{Action: Created, Type: TypeBackup, ID: c.ID})
@@ -122,13 +126,13 @@ func (c *BeginRestore) apply(b *batch) Result {
 
 // uploadOf returns the current upload if it has this id.
 func (b *batch) uploadOf(id ID) (*upload, *Error) {
-	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfClusters)); err != nil {
+	if err := base.FirstOf(b.requireOperator(), b.requireLevel(base.LevelOfClusters)); err != nil {
 		return nil, err
 	}
 	if u := b.state.upload; u != nil && u.id == id {
 		return u, nil
 	}
-	return nil, restoreEnded.with(id)
+	return nil, base.RestoreEnded.With(id)
 }
 
 func (c *RestoreChunk) apply(b *batch) Result {
@@ -139,13 +143,13 @@ func (c *RestoreChunk) apply(b *batch) Result {
 	n := uint64(len(c.Data))
 	switch {
 	case n == 0 || n > MaxChunkBytes:
-		return failed(chunkSizeWrong.with(n, MaxChunkBytes))
+		return failed(base.ChunkSizeWrong.With(n, MaxChunkBytes))
 	case c.Offset > u.size || n > u.size-c.Offset:
-		return failed(chunkBeyondBackup.with(n, c.Offset, u.size))
+		return failed(base.ChunkBeyondBackup.With(n, c.Offset, u.size))
 	case c.Offset+n <= u.received:
 		return Result{Received: u.received} // it was another chunk if the SHA-256 does not match at the end
 	case c.Offset != u.received:
-		return failed(chunkOutOfOrder.with(c.Offset, u.received))
+		return failed(base.ChunkOutOfOrder.With(c.Offset, u.received))
 	}
 	b.state.upload = u.withChunk(c.Data)
 	b.changed(Change{Action: Updated, Type: TypeBackup, ID: c.ID})
@@ -161,26 +165,26 @@ func (c *CommitRestore) apply(b *batch) Result {
 	}
 	switch {
 	case c.Epoch == (ID{}) || c.Epoch == b.state.Epoch:
-		return failed(epochNotNew.with())
+		return failed(base.EpochNotNew.With())
 	case u.received < u.size:
 		// A client that commits too early is rejected before the log, by Try. So this command is the
 		// cluster's own and ends a restore that nobody continues.
-		return b.abortRestore(backupIncomplete.with(u.received, u.size))
+		return b.abortRestore(base.BackupIncomplete.With(u.received, u.size))
 	}
 	u.parser.hash()
 	b.failsInLog = true // sending more chunks cannot help any more
 	switch {
 	case u.parser.sum != c.SHA256:
-		return b.abortRestore(backupSumWrong.with(hex.EncodeToString(u.parser.sum[:]), hex.EncodeToString(c.SHA256[:])))
+		return b.abortRestore(base.BackupSumWrong.With(hex.EncodeToString(u.parser.sum[:]), hex.EncodeToString(c.SHA256[:])))
 	case u.parser.level > b.state.Level:
-		return b.abortRestore(levelTooLowOfBackup.with(u.parser.level, b.state.Level))
+		return b.abortRestore(base.LevelTooLowOfBackup.With(u.parser.level, b.state.Level))
 	}
 	backup, damage := u.parser.wait()
 	switch {
 	case damage != nil:
-		return b.abortRestore(backupDamaged.with())
+		return b.abortRestore(base.BackupDamaged.With())
 	case !backup.hasValidOperator():
-		return b.abortRestore(backupNoOperator.with())
+		return b.abortRestore(base.BackupNoOperator.With())
 	}
 	b.restore(backup, c.Epoch, c.Time)
 	b.changed(Change{Action: Restored, Type: TypeBackup, ID: c.ID})
@@ -203,11 +207,11 @@ func (b *batch) replace(backup *State, epoch Epoch) {
 	state.requests, state.upload, state.sum, state.retention = b.state.requests, nil, 0, retention{}
 	state.history, state.historyLimits, state.rateLimits = b.state.history.Behind(backup.history), b.state.historyLimits, b.state.rateLimits
 	b.state = state
-	if state.Level >= levelOfHistory {
+	if state.Level >= base.LevelOfHistory {
 		b.beginHistory(b.revision - 1)
 		b.indexHistory()
 	}
-	b.drafts = map[ID]*organisationDraft{}
+	b.drafts = map[ID]*project.OrganisationDraft{}
 	b.ownsOrganisations, b.ownsKeys, b.ownsSweeps, b.ownsExpiring = false, false, false, false
 }
 
@@ -215,8 +219,8 @@ func (b *batch) replace(backup *State, epoch Epoch) {
 func (b *batch) expireAllDue(by int64) {
 	for scope := range b.state.EndingBy(by) {
 		o, p, err := b.project(scope)
-		for err == nil && p.expiries.first() != 0 && p.expiries.first() <= by {
-			b.expireDue(o, p, by, maxExpiredAtOnce)
+		for err == nil && p.Expiries().First() != 0 && p.Expiries().First() <= by {
+			b.expireDue(o, p, by, base.MaxExpiredAtOnce)
 			b.changes = nil
 		}
 	}
@@ -241,19 +245,19 @@ type chunkRecord struct {
 	Data []byte `msgpack:"data"`
 }
 
-func (w *snapshotWriter) upload(u *upload) {
+func writeUpload(w *codec.RecordWriter, u *upload) {
 	if u == nil {
 		return
 	}
-	w.record(recordUpload, &uploadRecord{u.id, u.size})
+	w.Record(codec.RecordUpload, &uploadRecord{u.id, u.size})
 	for _, data := range u.chunks() {
-		w.record(recordChunk, &chunkRecord{data})
+		w.Record(codec.RecordChunk, &chunkRecord{data})
 	}
 }
 
 func (b *snapshotLoader) addUpload(r *uploadRecord) error {
 	switch {
-	case b.state.Level < levelOfClusters:
+	case b.state.Level < base.LevelOfClusters:
 		return fmt.Errorf("level %d does not support restores", b.state.Level)
 	case b.state.upload != nil:
 		return fmt.Errorf("duplicate restore record")

@@ -1,6 +1,10 @@
 package fsm
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // A NewCluster is what a cluster that starts from a backup does not take from it.
 type NewCluster struct {
@@ -18,7 +22,7 @@ type NewCluster struct {
 // level and restoring the backup through its log leads to, but the backup's bytes are never part of a state.
 func (s *State) StartCluster(c NewCluster) (*State, error) {
 	if !s.hasValidOperator() {
-		return nil, backupNoOperator.with()
+		return nil, base.BackupNoOperator.With()
 	}
 	first := &State{Cluster: c.Cluster, Epoch: c.FirstEpoch, Level: MaxLevel}
 	if !c.NoRateLimits {

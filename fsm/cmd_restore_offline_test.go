@@ -85,11 +85,11 @@ func TestStartCluster(t *testing.T) {
 // projectRecords returns what a snapshot has of a project.
 func projectRecords(p *Project) []byte {
 	o := &Organisation{}
-	o.projects, o.names = o.projects.copy(), o.names.copy()
+	o.projects, o.names = o.projects.Copy(), o.names.Copy()
 	o.add(p)
 	s := &State{Level: MaxLevel}
-	s.organisations = s.organisations.copy()
-	s.organisations.tree.Set("", o)
+	s.organisations = s.organisations.Copy()
+	s.organisations.Tree.Set("", o)
 	var b bytes.Buffer
 	_ = s.WriteSnapshot(&b) // a buffer takes everything
 	return b.Bytes()

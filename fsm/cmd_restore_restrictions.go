@@ -3,20 +3,19 @@ package fsm
 import (
 	"iter"
 	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A restore replaces all data, but keeps stops and deactivations: whoever made them does not expect to have to make them again.
-
-// levelOfKeptRestrictions is the level from which on a restore keeps deactivations, and follows stops to renamed users and to projects
-// that were created again.
-const levelOfKeptRestrictions = 17
 
 // restore replaces the state by a backup, at a time in Unix milliseconds.
 func (b *batch) restore(backup *State, epoch Epoch, time int64) {
 	before := b.finish(b.revision) // with the changes of this batch
 	b.replace(backup, epoch)
 	b.expireAllDue(time)
-	if b.state.Level < levelOfKeptRestrictions {
+	if b.state.Level < base.LevelOfKeptRestrictions {
 		b.keepStopsByID(before)
 		return
 	}
@@ -58,31 +57,15 @@ func matchOrganisations(before, after *State) iter.Seq2[*Organisation, *Organisa
 	}
 }
 
-// matchUser returns the provider's counterparts of a user of another state: the same user, whatever its name is, and whoever has its
-// external id or its name.
-func (p *Provider) matchUser(user *Pushed) (same []*Pushed) {
-	add := func(e *Pushed, ok bool) {
-		if ok && !slices.Contains(same, e) {
-			same = append(same, e)
-		}
-	}
-	add(p.PushedWithID(false, user.ID))
-	add(p.PushedWithExternalID(false, user.ExternalID))
-	if len(same) == 0 {
-		add(p.PushedNamed(false, user.Name))
-	}
-	return same
-}
-
 // restoredNames returns the names that a principal has in a restored organisation: its own and, for a provisioned user, earlier ones.
 func restoredNames(was, restored *Organisation, principal string) []string {
 	names := []string{principal}
-	from, to := was.providers.of(principal), restored.providers.of(principal)
+	from, to := project.ProviderOf(was, principal), project.ProviderOf(restored, principal)
 	if from == nil || to == nil {
 		return names
 	}
 	if user, ok := from.PushedAs(principal); ok && from.Principal(user) == principal {
-		for _, e := range to.matchUser(user) {
+		for _, e := range project.MatchUser(to, user) {
 			if names = append(names, to.Principal(e)); e.Becoming != nil { // some of its grants have moved there
 				names = append(names, to.Principal(&Pushed{PushedFields: *e.Becoming}))
 			}
@@ -101,18 +84,18 @@ func (b *batch) keepStops(was, restored *Organisation) {
 		}
 		for principal := range p.Stopped("") {
 			for _, name := range restoredNames(was, restored, principal) {
-				b.keepStop(Scope{restored.ID, same.ID}, name)
+				b.keepStop(Scope{Organisation: restored.ID, Project: same.ID}, name)
 			}
 		}
 	}
 }
 
-// keepStopsByID is keepStops below levelOfKeptRestrictions.
+// keepStopsByID is keepStops below LevelOfKeptRestrictions.
 func (b *batch) keepStopsByID(before *State) {
 	for o := range before.Organisations(ID{}) {
 		for was := range o.Projects("") {
 			for principal := range was.Stopped("") {
-				b.keepStop(Scope{o.ID, was.ID}, principal)
+				b.keepStop(Scope{Organisation: o.ID, Project: was.ID}, principal)
 			}
 		}
 	}
@@ -124,21 +107,21 @@ func (b *batch) keepStop(scope Scope, principal string) {
 	if err != nil || p.IsStopped(principal) {
 		return
 	}
-	if id, isKey := keyOfPrincipal(principal); isKey {
+	if id, isKey := project.KeyOfPrincipal(principal); isKey {
 		if key, ok := b.validKey(id); ok && key.ProjectID == p.ID && key.Organisation == o.ID && b.requireOtherKey(o, key) != nil {
 			return
 		}
 	}
-	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.setStopped(principal, true) })
+	b.countingOwner(o, p, principal, ManagementURI(o.ID), func() { p.SetStopped(principal, true) })
 }
 
 // keepDeactivations deactivates the users who were deactivated in an organisation. Their provider will not send that again.
 func (b *batch) keepDeactivations(was, restored *Organisation) {
-	for _, from := range was.providers {
+	for _, from := range project.ProvidersOf(was) {
 		o, _ := b.organisationDraft(restored.ID) // which the backup has
-		to := o.providers.named(from.Name)
-		if next := withDeactivationsOf(to, from); next != to {
-			o.replaceProvider(to, next)
+		to := project.ProvidersOf(&o.Organisation).Named(from.Name)
+		if next := project.WithDeactivationsOf(to, from); next != to {
+			o.ReplaceProvider(to, next)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // restore restores a backup, and returns what that lifted. It checks that the preview says the same.
@@ -54,7 +56,7 @@ func TestRestoreKeepsStopsAndDeactivations(t *testing.T) {
 			m.deactivate(2, "dora")
 		}, "deactivated_user corp/dora"},
 	} {
-		for _, level := range []uint32{levelOfKeptRestrictions - 1, levelOfKeptRestrictions} {
+		for _, level := range []uint32{base.LevelOfKeptRestrictions - 1, base.LevelOfKeptRestrictions} {
 			m := newTeamFixture(t, level)
 			m.must(m.provider("corp", withSCIM))
 			for id, name := range map[byte]string{1: "dora", 9: "ben"} {
@@ -63,7 +65,7 @@ func TestRestoreKeepsStopsAndDeactivations(t *testing.T) {
 			}
 			backup := m.store.State().Backup()
 			c.restrict(m)
-			lifted, isLifted := m.restore(backup), level < levelOfKeptRestrictions
+			lifted, isLifted := m.restore(backup), level < base.LevelOfKeptRestrictions
 			if m.allows("corp/dora", "/w", "doc.read") != isLifted || slices.Contains(lifted, c.lifted) != isLifted || !m.allows("corp/ben", "/w", "doc.read") {
 				t.Errorf("%s, level %d: dora is allowed: %t; lifted: %q", name, level, m.allows("corp/dora", "/w", "doc.read"), lifted)
 			}

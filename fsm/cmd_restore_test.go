@@ -10,6 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
 var (
@@ -35,9 +38,9 @@ func backupOf(t testing.TB, level uint32) (*State, []byte) {
 	source.must(&PutPermission{source.scope, newID, "doc.print", "", nil})
 	source.must(&PutGrant{source.scope, "usr_7", "/printers", []ID{newID}, nil})
 	source.must(&CreateProject{Scope{source.scope.Organisation, ID{61}}, "beta"})
-	source.grantMany("u", maxRemovedAtOnce+2, func(i int) string { return ManagementURI(source.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
+	source.grantMany("u", base.MaxRemovedAtOnce+2, func(i int) string { return ManagementURI(source.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
 	source.must(&DeleteProject{Scope{source.scope.Organisation, ID{61}}}) // something to sweep
-	if level >= levelOfClusters {
+	if level >= base.LevelOfClusters {
 		source.mustBy(sent(rootID, ID{0xf1}, 1, &PutPermission{source.scope, readID, "doc.read", "", nil}))
 		source.mustBy(by(rootID, &BeginRestore{ID{0xf2}, 10}))
 	}
@@ -180,13 +183,13 @@ func TestChunks(t *testing.T) {
 	chunk := func(offset uint64, data string) *Command {
 		return root(&RestoreChunk{backupID, offset, []byte(data)})
 	}
-	m.refuses(root(&BeginRestore{ID{}, 10}), because(backupIDNotNamed))
-	m.refuses(root(&BeginRestore{backupID, 0}), because(backupSizeWrong, 0, 4294967296))
-	m.refuses(root(&BeginRestore{backupID, MaxBackupBytes + 1}), because(backupSizeWrong, 4294967297))
-	m.refuses(chunk(0, "x"), because(restoreEnded))
-	m.refuses(root(&CommitRestore{backupID, [32]byte{}, newEpoch, 0}), because(restoreEnded))
+	m.refuses(root(&BeginRestore{ID{}, 10}), because(base.BackupIDNotNamed))
+	m.refuses(root(&BeginRestore{backupID, 0}), because(base.BackupSizeWrong, 0, 4294967296))
+	m.refuses(root(&BeginRestore{backupID, MaxBackupBytes + 1}), because(base.BackupSizeWrong, 4294967297))
+	m.refuses(chunk(0, "x"), because(base.RestoreEnded))
+	m.refuses(root(&CommitRestore{backupID, [32]byte{}, newEpoch, 0}), because(base.RestoreEnded))
 	for _, body := range []Body{&BeginRestore{backupID, 10}, &RestoreChunk{backupID, 0, []byte("x")}, &CommitRestore{backupID, [32]byte{}, newEpoch, 0}} {
-		m.refuses(by(editorKey, body), because(operatorRequired))
+		m.refuses(by(editorKey, body), because(base.OperatorRequired))
 	}
 	m.mustBy(root(&BeginRestore{backupID, 10}))
 	received := func(want uint64, c *Command) {
@@ -209,16 +212,16 @@ func TestChunks(t *testing.T) {
 	received(4, chunk(0, "abcd"))
 	received(4, chunk(0, "abcd")) // sent again, because the response was lost
 	received(4, chunk(2, "cd"))
-	stays(chunk(5, "f"), because(chunkOutOfOrder, 5, 4))
-	stays(chunk(3, "de"), because(chunkOutOfOrder, 3, 4))
-	stays(chunk(4, ""), because(chunkSizeWrong, 0, MaxChunkBytes))
-	stays(chunk(4, strings.Repeat("x", MaxChunkBytes+1)), because(chunkSizeWrong, MaxChunkBytes+1))
-	stays(chunk(4, "efghijk"), because(chunkBeyondBackup, 7, 4, 10))
-	stays(chunk(1<<64-1, "xy"), because(chunkBeyondBackup, 2, 10))
-	stays(root(&RestoreChunk{ID{1}, 4, []byte("e")}), because(restoreEnded, ID{1}))
-	stays(root(&CommitRestore{ID{1}, [32]byte{}, newEpoch, 0}), because(restoreEnded, ID{1}))
-	stays(root(&CommitRestore{backupID, [32]byte{}, ID{}, 0}), because(epochNotNew))
-	stays(root(&CommitRestore{backupID, [32]byte{}, m.store.State().Epoch, 0}), because(epochNotNew))
+	stays(chunk(5, "f"), because(base.ChunkOutOfOrder, 5, 4))
+	stays(chunk(3, "de"), because(base.ChunkOutOfOrder, 3, 4))
+	stays(chunk(4, ""), because(base.ChunkSizeWrong, 0, MaxChunkBytes))
+	stays(chunk(4, strings.Repeat("x", MaxChunkBytes+1)), because(base.ChunkSizeWrong, MaxChunkBytes+1))
+	stays(chunk(4, "efghijk"), because(base.ChunkBeyondBackup, 7, 4, 10))
+	stays(chunk(1<<64-1, "xy"), because(base.ChunkBeyondBackup, 2, 10))
+	stays(root(&RestoreChunk{ID{1}, 4, []byte("e")}), because(base.RestoreEnded, ID{1}))
+	stays(root(&CommitRestore{ID{1}, [32]byte{}, newEpoch, 0}), because(base.RestoreEnded, ID{1}))
+	stays(root(&CommitRestore{backupID, [32]byte{}, ID{}, 0}), because(base.EpochNotNew))
+	stays(root(&CommitRestore{backupID, [32]byte{}, m.store.State().Epoch, 0}), because(base.EpochNotNew))
 	received(10, chunk(4, "efghij"))
 	received(10, chunk(4, "efghij"))
 	repeated := sent(rootID, ID{0xaa}, 1, &RestoreChunk{backupID, 4, []byte("efghij")})
@@ -242,7 +245,7 @@ func TestEarlyCommit(t *testing.T) {
 			m.mustBy(by(rootID, &RestoreChunk{backupID, 0, []byte("a")}))
 		}
 		before := m.store.State()
-		want := because(backupIncomplete, arrived, 10)
+		want := because(base.BackupIncomplete, arrived, 10)
 		commit := &CommitRestore{ID: backupID, Epoch: newEpoch}
 		if _, err := before.Try(by(rootID, commit)); !want.is(err) {
 			t.Errorf("an operator's comes to %v before the log, want %v", err, want)
@@ -259,7 +262,7 @@ func TestEarlyCommit(t *testing.T) {
 		if !bytes.Equal(content(t, m.store.State()), content(t, before)) {
 			t.Error("something else changed")
 		}
-		m.refuses(by(rootID, &RestoreChunk{backupID, uint64(arrived), []byte("b")}), because(restoreEnded))
+		m.refuses(by(rootID, &RestoreChunk{backupID, uint64(arrived), []byte("b")}), because(base.RestoreEnded))
 	}
 }
 
@@ -280,13 +283,13 @@ func TestCommitFails(t *testing.T) {
 		sum  func([]byte) [32]byte
 		want refusal
 	}{
-		"another sum":           {good, func([]byte) [32]byte { return [32]byte{1} }, because(backupSumWrong)},
-		"damaged":               {append(bytes.Clone(good), 1), nil, because(backupDamaged)},
-		"no snapshot":           {[]byte("hello"), nil, because(backupDamaged)},
-		"a level to come":       {ofLevel(MaxLevel+1, good), nil, because(levelTooLowOfBackup, MaxLevel+1, MaxLevel)},
-		"without an operator":   {snapshotOf(t, nobody), nil, because(backupNoOperator)},
-		"an operator who ended": {snapshotOf(t, ended), nil, because(backupNoOperator)},
-		"of nothing":            {snapshotOf(t, &State{}), nil, because(backupNoOperator)},
+		"another sum":           {good, func([]byte) [32]byte { return [32]byte{1} }, because(base.BackupSumWrong)},
+		"damaged":               {append(bytes.Clone(good), 1), nil, because(base.BackupDamaged)},
+		"no snapshot":           {[]byte("hello"), nil, because(base.BackupDamaged)},
+		"a level to come":       {ofLevel(MaxLevel+1, good), nil, because(base.LevelTooLowOfBackup, MaxLevel+1, MaxLevel)},
+		"without an operator":   {snapshotOf(t, nobody), nil, because(base.BackupNoOperator)},
+		"an operator who ended": {snapshotOf(t, ended), nil, because(base.BackupNoOperator)},
+		"of nothing":            {snapshotOf(t, &State{}), nil, because(base.BackupNoOperator)},
 	} {
 		m := newFixtureWithKeys(t)
 		before := m.store.State()
@@ -428,9 +431,9 @@ func TestSameLogSameRestore_Long(t *testing.T) {
 }
 
 func TestCraftedRestores(t *testing.T) {
-	cluster := raw(t, recordCluster, &clusterRecord{Cluster: ID{1}})
-	begun := raw(t, recordUpload, &uploadRecord{backupID, 10})
-	chunk := func(n int) rawRecord { return raw(t, recordChunk, &chunkRecord{make([]byte, n)}) }
+	cluster := raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}})
+	begun := raw(t, codec.RecordUpload, &uploadRecord{backupID, 10})
+	chunk := func(n int) rawRecord { return raw(t, codec.RecordChunk, &chunkRecord{make([]byte, n)}) }
 	for name, c := range map[string]struct {
 		level   uint32
 		records []rawRecord
@@ -439,13 +442,13 @@ func TestCraftedRestores(t *testing.T) {
 		"all well":           {2, []rawRecord{cluster, begun, chunk(4), chunk(6)}, ""},
 		"at level 1":         {1, []rawRecord{cluster, begun}, "level 1"},
 		"twice":              {2, []rawRecord{cluster, begun, begun}, "duplicate"},
-		"without an id":      {2, []rawRecord{cluster, raw(t, recordUpload, &uploadRecord{ID{}, 10})}, "10 bytes"},
-		"of nothing":         {2, []rawRecord{cluster, raw(t, recordUpload, &uploadRecord{backupID, 0})}, "0 bytes"},
-		"too large":          {2, []rawRecord{cluster, raw(t, recordUpload, &uploadRecord{backupID, MaxBackupBytes + 1})}, "4294967297 bytes"},
+		"without an id":      {2, []rawRecord{cluster, raw(t, codec.RecordUpload, &uploadRecord{ID{}, 10})}, "10 bytes"},
+		"of nothing":         {2, []rawRecord{cluster, raw(t, codec.RecordUpload, &uploadRecord{backupID, 0})}, "0 bytes"},
+		"too large":          {2, []rawRecord{cluster, raw(t, codec.RecordUpload, &uploadRecord{backupID, MaxBackupBytes + 1})}, "4294967297 bytes"},
 		"a chunk before it":  {2, []rawRecord{cluster, chunk(1), begun}, "precedes its restore"},
 		"an empty chunk":     {2, []rawRecord{cluster, begun, chunk(0)}, "0 bytes at offset 0"},
 		"a chunk beyond it":  {2, []rawRecord{cluster, begun, chunk(4), chunk(7)}, "7 bytes at offset 4 of 10"},
-		"too large a chunk":  {2, []rawRecord{cluster, raw(t, recordUpload, &uploadRecord{backupID, 1 << 30}), chunk(MaxChunkBytes + 1)}, "524289 bytes"},
+		"too large a chunk":  {2, []rawRecord{cluster, raw(t, codec.RecordUpload, &uploadRecord{backupID, 1 << 30}), chunk(MaxChunkBytes + 1)}, "524289 bytes"},
 		"a chunk of nothing": {2, []rawRecord{cluster, chunk(1)}, "precedes its restore"},
 	} {
 		state, err := ReadSnapshot(bytes.NewReader(craftAt(t, c.level, c.records...)))

@@ -1,16 +1,9 @@
 package fsm
 
-import "github.com/remit-io/remit/index"
-
-// levelOfReviews is the level from which on the history can have reviews.
-const levelOfReviews = 8
-
-// A Review says what somebody decided about all who can reach a resource.
-type Review struct {
-	Report  [32]byte `msgpack:"report"` // SHA-256 of the report, which somebody else keeps
-	Kept    int64    `msgpack:"kept"`
-	Removed int64    `msgpack:"removed"`
-}
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/index"
+)
 
 // SignReview puts a review into the history. It changes nothing else.
 type SignReview struct {
@@ -20,7 +13,7 @@ type SignReview struct {
 }
 
 func (c *SignReview) apply(b *batch) Result {
-	if err := b.requireLevel(levelOfReviews); err != nil {
+	if err := b.requireLevel(base.LevelOfReviews); err != nil {
 		return failed(err)
 	}
 	o, p, err := b.project(c.Scope)
@@ -30,10 +23,10 @@ func (c *SignReview) apply(b *batch) Result {
 	uri, wrong := index.ParseURI(c.URI)
 	switch {
 	case wrong != nil:
-		return failed(invalidURI(wrong))
+		return failed(base.InvalidURI(wrong))
 	case c.Review.Kept < 0 || c.Review.Removed < 0 || c.Review.Report == [32]byte{}:
-		return failed(reviewWrong.with(c.Review.Kept, c.Review.Removed))
+		return failed(base.ReviewWrong.With(c.Review.Kept, c.Review.Removed))
 	}
-	b.changed(Change{Action: Created, Type: TypeReview, Scope: Scope{o.ID, p.ID}, Content: Content{Review: c.Review}, Grant: Grant{URI: uri}})
+	b.changed(Change{Action: Created, Type: TypeReview, Scope: Scope{Organisation: o.ID, Project: p.ID}, Content: Content{Review: c.Review}, Grant: Grant{URI: uri}})
 	return Result{}
 }

@@ -1,74 +1,35 @@
 package fsm
 
 import (
-	"math"
+	"slices"
 
-	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// newNumber returns the next number for a new permission or role with this ID.
-func newNumber[T catalogueRecord](d *projectDraft, c catalogue[T], id ID, isRole bool) (number, *Error) {
-	if taken, ok := c.byID(id); ok {
-		_, name, _ := taken.identity()
-		return 0, idTaken.with(id, name)
-	}
-	if d.nextNumber > math.MaxUint32/2 {
-		return 0, tooManyRights.with(d.Name, d.nextNumber)
-	}
-	n := d.nextNumber * 2
-	if isRole {
-		n++
-	}
-	d.nextNumber++
-	return n, nil
-}
-
-// numberPermission gives a new permission its number.
-func (d *projectDraft) numberPermission(permission *Permission) (err *Error) {
-	permission.number, err = newNumber(d, d.permissions, permission.ID, false)
-	return err
-}
-
-// numberRole gives a new role its number.
-func (d *projectDraft) numberRole(role *Role) (err *Error) {
-	role.number, err = newNumber(d, d.roles, role.ID, true)
-	return err
-}
-
-// removePermission removes a permission. Its number stays in roles and grants.
-func (d *projectDraft) removePermission(permission *Permission) {
-	d.permissions.remove(permission)
-	d.sensitive = packed.Without(d.sensitive, []number{permission.number})
-}
-
-// emptyVersion returns a role with the identity of another one and a new description, but without permissions, included roles or conditions.
-func emptyVersion(old *Role, description string) *Role {
-	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
-}
 
 func (c *PutPermission) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
 	if err != nil {
 		return failed(err)
 	}
-	if err := firstOf(ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
+	if err := base.FirstOf(ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
 	permission := &Permission{ID: c.ID, Name: c.Name, Description: c.Description}
-	old, exists := p.permissions.named(c.Name)
+	old, exists := p.PermissionTable().Named(c.Name)
 	if exists {
 		*permission = *old
 		permission.Description = c.Description
 	}
-	if err := firstOf(b.markSensitive(p, permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.permissions.growth(permission)})); err != nil {
+	if err := base.FirstOf(b.markSensitive(p, permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(permission)})); err != nil {
 		return failed(err)
 	}
 	if !exists {
-		if err := p.numberPermission(permission); err != nil {
+		if err := p.NumberPermission(permission); err != nil {
 			return failed(err)
 		}
 	}
-	p.putPermission(permission)
+	p.PutPermission(permission)
 	b.permissionChanged(c.Scope, old, permission)
 	return Result{Permission: permission}
 }
@@ -78,9 +39,9 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	old, ok := p.permissions.byID(c.ID)
+	old, ok := p.PermissionTable().ByID(c.ID)
 	if !ok {
-		return failed(permissionNotFound.with(c.ID))
+		return failed(base.PermissionNotFound.With(c.ID))
 	}
 	if err := b.requireNamed("permission.update", c.Scope, p, []ID{c.ID}); err != nil {
 		return failed(err)
@@ -93,16 +54,16 @@ func (c *UpdatePermission) apply(b *batch) Result {
 		}
 		permission.Name = c.Name
 	}
-	if err := firstOf(ValidatePermissionName(permission.Name), ValidateDescription(c.Description)); err != nil {
+	if err := base.FirstOf(ValidatePermissionName(permission.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if other, ok := p.permissions.named(permission.Name); ok && other.ID != c.ID {
-		return failed(permissionExists.with(permission.Name))
+	if other, ok := p.PermissionTable().Named(permission.Name); ok && other.ID != c.ID {
+		return failed(base.PermissionExists.With(permission.Name))
 	}
-	if err := firstOf(b.markSensitive(p, &permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.permissions.growth(&permission)})); err != nil {
+	if err := base.FirstOf(b.markSensitive(p, &permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(&permission)})); err != nil {
 		return failed(err)
 	}
-	p.putPermission(&permission)
+	p.PutPermission(&permission)
 	b.permissionChanged(c.Scope, old, &permission)
 	return Result{Permission: &permission}
 }
@@ -115,10 +76,10 @@ func (c *DeletePermission) apply(b *batch) Result {
 	if err := b.requireNamed("permission.delete", c.Scope, p, []ID{c.ID}); err != nil {
 		return failed(err)
 	}
-	if permission, ok := p.permissions.byID(c.ID); ok {
-		p.removePermission(permission)
-		b.state.horizon().keepDeletion(p, &deletion{Revision: b.revision, Number: permission.number, ID: permission.ID})
-		b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: permission.ID, Content: permission.content(), Escalation: permission.Sensitive})
+	if permission, ok := p.PermissionTable().ByID(c.ID); ok {
+		p.RemovePermission(permission)
+		b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(permission), ID: permission.ID})
+		b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: permission.ID, Content: project.ContentOf(permission), Escalation: permission.Sensitive})
 	} else {
 		b.noOp(p.ID, Record{Type: TypePermission, ID: c.ID})
 	}
@@ -136,42 +97,42 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 		return failed(err)
 	}
 	role := &Role{ID: c.ID, Name: c.Name, Description: c.Description}
-	if err := role.validate(b.state.Level); err != nil {
+	if err := project.ValidateRole(role, b.state.Level); err != nil {
 		return failed(err) // first, so that the error does not reveal whether the role exists
 	}
-	old, exists := p.roles.named(c.Name)
-	if err := firstOf(b.validateScopedName(p, c.Name, exists, optIn), p.requireIncludesInScope(c.Name, c.Includes)); err != nil {
+	old, exists := p.RoleTable().Named(c.Name)
+	if err := base.FirstOf(b.validateScopedName(p, c.Name, exists, optIn), p.RequireIncludesInScope(c.Name, c.Includes)); err != nil {
 		return failed(err)
 	}
 	if exists {
 		// The role may have been created or changed since the call was checked.
-		if err := b.require("role.update", p.roleURI(o.ID, old)); err != nil {
+		if err := b.require("role.update", p.RoleURI(o.ID, old)); err != nil {
 			return failed(err)
 		}
-		role = emptyVersion(old, c.Description)
+		role = project.EmptyVersion(old, c.Description)
 	}
 	if err := b.compose(o, p, role, old, c.Permissions, c.Includes); err != nil {
 		return failed(err)
 	}
 	if optIn && !p.UsesScopes() { // compose did not count the key
-		if err := b.checkQuotas(o, Usage{Bytes: p.roleGrowth(role) + byScope.keyBytes(c.Name)}); err != nil {
+		if err := b.checkQuotas(o, Usage{Bytes: p.RoleGrowth(role) + project.ByScope.KeyBytes(c.Name)}); err != nil {
 			return failed(err)
 		}
 	}
 	if !exists {
-		if err := p.numberRole(role); err != nil {
+		if err := p.NumberRole(role); err != nil {
 			return failed(err)
 		}
 	}
 	if optIn {
-		p.useScopes()
+		p.UseScopes()
 	}
 	return b.putRole(c.Scope, p, old, role)
 }
 
 // putRole stores a role in place of the old one, which may be nil.
-func (b *batch) putRole(scope Scope, p *projectDraft, old, role *Role) Result {
-	p.storeRole(role)
+func (b *batch) putRole(scope Scope, p *project.Draft, old, role *Role) Result {
+	p.StoreRole(role)
 	b.roleChanged(scope, p, old, role)
 	return Result{Role: role, Granted: p.RolePermissions(role)}
 }
@@ -181,11 +142,11 @@ func (c *UpdateRole) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	old, ok := p.roles.byID(c.ID)
+	old, ok := p.RoleTable().ByID(c.ID)
 	if !ok {
-		return failed(roleNotFound.with(c.ID))
+		return failed(base.RoleNotFound.With(c.ID))
 	}
-	role := emptyVersion(old, c.Description)
+	role := project.EmptyVersion(old, c.Description)
 	if c.Name != "" && c.Name != old.Name {
 		if err := b.mayRenameRole(o, p, old, c.Name); err != nil {
 			return failed(err)
@@ -193,11 +154,11 @@ func (c *UpdateRole) apply(b *batch) Result {
 		role.Name = c.Name
 	}
 	err = b.validateScopedName(p, role.Name, role.Name == old.Name, false)
-	if err := firstOf(err, p.requireSameScope(old.Name, role.Name), p.requireIncludesInScope(role.Name, c.Includes)); err != nil {
+	if err := base.FirstOf(err, p.RequireSameScope(old.Name, role.Name), p.RequireIncludesInScope(role.Name, c.Includes)); err != nil {
 		return failed(err)
 	}
-	if other, ok := p.roles.named(role.Name); ok && other.ID != c.ID {
-		return failed(roleExists.with(role.Name))
+	if other, ok := p.RoleTable().Named(role.Name); ok && other.ID != c.ID {
+		return failed(base.RoleExists.With(role.Name))
 	}
 	if err := b.mayAddToRole(c.Scope, p, old, c.Permissions); err != nil {
 		return failed(err)
@@ -208,55 +169,117 @@ func (c *UpdateRole) apply(b *batch) Result {
 	return b.putRole(c.Scope, p, old, role)
 }
 
-func (r *Role) validate(level uint32) *Error {
-	return firstOf(ValidateRoleName(r.Name, level), ValidateDescription(r.Description))
-}
-
 func (c *DeleteRole) apply(b *batch) Result {
 	_, p, err := b.editableProject(c.Scope)
 	if err != nil {
 		return failed(err)
 	}
-	if role, ok := p.roles.byID(c.ID); ok {
+	if role, ok := p.RoleTable().ByID(c.ID); ok {
 		return Result{Err: b.deleteRole(c.Scope, p, role)}
 	}
 	b.noOp(p.ID, Record{Type: TypeRole, ID: c.ID})
 	return Result{}
 }
 
-func (b *batch) deleteRole(scope Scope, p *projectDraft, role *Role) *Error {
-	if err := p.requireIncludersFit(emptyVersion(role, ""), b.state.Level); err != nil {
+func (b *batch) deleteRole(scope Scope, p *project.Draft, role *Role) *Error {
+	if err := p.RequireIncludersFit(project.EmptyVersion(role, ""), b.state.Level); err != nil {
 		return err
 	}
-	p.removeRole(role)
-	var kept *deletedRole
-	if b.state.Level >= levelOfTransactions { // for whoever undoes it
-		kept = &deletedRole{role.own, role.includes, role.conditionTexts(), p.ScopeOf(role.Name)}
+	p.RemoveRole(role)
+	var kept *project.DeletedRole
+	if b.state.Level >= base.LevelOfTransactions { // for whoever undoes it
+		kept = &project.DeletedRole{Own: project.RuleOf(role).Permissions, Includes: project.RuleOf(role).Includes, Conditions: project.ConditionTexts(role), Scope: p.ScopeOf(role.Name)}
 	}
-	b.state.horizon().keepDeletion(p, &deletion{Revision: b.revision, Number: role.number, ID: role.ID, Role: kept})
-	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content(), Removed: p.permissions.existing(role.own)})
+	b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(role), ID: role.ID, Role: kept})
+	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: project.ContentOf(role), Removed: p.PermissionTable().Existing(project.RuleOf(role).Permissions)})
 	return nil
 }
 
-// numbersOf returns the numbers of permissions or roles by id. All of them must exist.
-func numbersOf[T catalogueRecord](c catalogue[T], notFound *problem, ids []ID) ([]number, *Error) {
-	numbers := make([]number, 0, len(ids))
-	for _, id := range ids {
-		t, ok := c.byID(id)
-		if !ok {
-			return nil, notFound.with(id)
-		}
-		_, _, n := t.identity()
-		numbers = append(numbers, n)
-	}
-	return numbers, nil
-}
-
 // compose validates a role, sets its permissions and included roles, and checks the quotas. The old role may be nil.
-func (b *batch) compose(o *organisationDraft, d *projectDraft, role, old *Role, permissions []ID, includes *IncludedRoles) *Error {
+func (b *batch) compose(o *project.OrganisationDraft, d *project.Draft, role, old *Role, permissions []ID, includes *IncludedRoles) *Error {
 	redact := func(err *Error) *Error { return b.hideRole(o, d, err, "role_name", role.Name) }
-	if err := d.compose(role, old, permissions, includes, b.state.Level, redact); err != nil {
+	if err := d.Compose(role, old, permissions, includes, b.state.Level, redact); err != nil {
 		return err
 	}
-	return b.checkQuotas(o, Usage{Bytes: d.roleGrowth(role)})
+	return b.checkQuotas(o, Usage{Bytes: d.RoleGrowth(role)})
+}
+
+// SetConditions replaces the conditions of a role. Without any, it gives its permissions always.
+type SetConditions struct {
+	Scope
+	Role       ID       `msgpack:"role"`
+	Conditions []string `msgpack:"conditions"`
+}
+
+func (c *SetConditions) apply(b *batch) Result {
+	o, p, err := b.editableProject(c.Scope)
+	if err := base.FirstOf(err, b.requireLevel(base.LevelOfActors)); err != nil {
+		return failed(err)
+	}
+	old, ok := p.RoleTable().ByID(c.Role)
+	if !ok {
+		return failed(base.RoleNotFound.With(c.Role))
+	}
+	role, err := project.WithConditions(old, c.Conditions, b.state.Level)
+	if err != nil {
+		return failed(err)
+	}
+	if len(project.RuleOf(role).Conditions) > 0 && b.state.Level < base.LevelOfComparisons {
+		if including := p.Including(project.NumberOf(role)); including != nil {
+			return failed(b.hideRole(o, p, base.ConditionIncluded.With(role.Name, including.Name), "including_role", role.Name))
+		}
+	}
+	if err := base.FirstOf(p.RequireNesting(old), b.maySetConditions(o, p, old, role), b.checkQuotas(o, Usage{Bytes: p.RoleTable().Growth(role)})); err != nil {
+		return failed(err)
+	}
+	return b.putRole(c.Scope, p, old, role)
+}
+
+// markSensitive marks a permission as sensitive or not, unless that should stay as it is.
+func (b *batch) markSensitive(d *project.Draft, p *Permission, sensitive *bool) *Error {
+	if sensitive == nil {
+		return nil
+	}
+	if err := b.requireLevel(base.LevelOfHistory); err != nil {
+		return err
+	}
+	if *sensitive && !p.Sensitive && d.SensitiveCount() >= MaxSensitivePermissions {
+		return base.TooManySensitive.With(d.Name, d.SensitiveCount())
+	}
+	p.Sensitive = *sensitive
+	return nil
+}
+
+// escalations remember, for one command, which roles that include others give a sensitive permission.
+type escalations struct {
+	catalogues project.CatalogueVersion
+	byRole     map[number]bool
+	visited    int // roles, in all projects
+}
+
+// escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again. From
+// LevelOfScopes on, once a command has visited MaxVisitedRoles, every further role that includes others counts as an escalation.
+func (b *batch) escalates(d *project.Draft, numbers []number) bool {
+	if d.SensitiveCount() == 0 || d.ComposedRoles().Len() == 0 {
+		return d.Escalates(numbers)
+	}
+	known := &b.escalations
+	if known.catalogues != d.CatalogueVersion() {
+		*known = escalations{d.CatalogueVersion(), map[number]bool{}, known.visited}
+	}
+	return slices.ContainsFunc(numbers, func(n number) bool {
+		if !d.ComposedRoles().Has(n) {
+			return d.Escalates([]number{n})
+		}
+		is, isKnown := known.byRole[n]
+		if isKnown {
+			return is
+		}
+		if known.visited >= base.MaxVisitedRoles && b.state.Level >= base.LevelOfScopes {
+			return true
+		}
+		is, visited := d.GivesSensitive(n)
+		known.byRole[n], known.visited = is, known.visited+visited
+		return is
+	})
 }

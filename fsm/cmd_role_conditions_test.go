@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func TestParseCondition(t *testing.T) {
@@ -30,7 +32,7 @@ func FuzzCondition(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text, value string) {
 		c, err := ParseCondition(text)
-		if old, wrong := parseCondition(text, levelOfComparisons-1); wrong == nil && (err != nil || !old.rule().Equal(*c.rule())) {
+		if old, wrong := parseCondition(text, base.LevelOfComparisons-1); wrong == nil && (err != nil || !old.rule().Equal(*c.rule())) {
 			t.Errorf("%q was %q, and is now %q, %v", text, old, c, err)
 		}
 		if err != nil {

@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 var reviewer1, reviewer2 = ID{31}, ID{32}
@@ -31,50 +34,50 @@ func TestScopeRules(t *testing.T) {
 	with := func(id ID) *IncludedRoles { return &IncludedRoles{[]ID{id}} }
 	for _, c := range []struct {
 		body Body
-		want *problem // nil if it succeeds
+		want *base.Problem // nil if it succeeds
 	}{
 		{&PutGrant{m.scope, "carl", "/ws/1", nil, []ID{reviewer1}}, nil},
 		{&PutGrant{m.scope, Everyone, "/ws/1/*/x", nil, []ID{reviewer1}}, nil},
-		{&PutGrant{m.scope, "carl", "/ws/10", nil, []ID{reviewer1}}, grantOutsideScope},
-		{&PutGrant{m.scope, "carl", "/ws", nil, []ID{viewerID, reviewer1}}, grantOutsideScope},
-		{&PutGrant{m.scope, "carl", "/ws/*", nil, []ID{reviewer1}}, grantOutsideScope},
-		{&PutGrant{m.scope, "group:eng@/ws/1", "/ws/10", []ID{readID}, nil}, grantOutsideScope},
-		{&PutGrant{m.scope, "group:future@/ws/1", "/ws/10", []ID{readID}, nil}, grantOutsideScope},
+		{&PutGrant{m.scope, "carl", "/ws/10", nil, []ID{reviewer1}}, base.GrantOutsideScope},
+		{&PutGrant{m.scope, "carl", "/ws", nil, []ID{viewerID, reviewer1}}, base.GrantOutsideScope},
+		{&PutGrant{m.scope, "carl", "/ws/*", nil, []ID{reviewer1}}, base.GrantOutsideScope},
+		{&PutGrant{m.scope, "group:eng@/ws/1", "/ws/10", []ID{readID}, nil}, base.GrantOutsideScope},
+		{&PutGrant{m.scope, "group:future@/ws/1", "/ws/10", []ID{readID}, nil}, base.GrantOutsideScope},
 		{&PutGrant{m.scope, "user@/ws/1", "/ws/10", []ID{readID}, nil}, nil},
-		{&ChangeGrants{m.scope, []SharedRights{{Roles: []ID{reviewer1}}}, []GrantChange{{"a", "/ws/1", 0}, {"a", "/ws/2", 0}}}, grantOutsideScope},
+		{&ChangeGrants{m.scope, []SharedRights{{Roles: []ID{reviewer1}}}, []GrantChange{{"a", "/ws/1", 0}, {"a", "/ws/2", 0}}}, base.GrantOutsideScope},
 
 		{&PutRole{m.scope, ID{40}, "lead@/ws/1/team", "", nil, with(reviewer1)}, nil},
-		{&PutRole{m.scope, ID{41}, "lead@/ws", "", nil, with(reviewer1)}, includeOutsideScope},
-		{&PutRole{m.scope, ID{41}, "lead", "", nil, with(reviewer1)}, includeOutsideScope},
-		{&UpdateRole{m.scope, reviewer2, "", "", nil, with(reviewer1)}, includeOutsideScope},
+		{&PutRole{m.scope, ID{41}, "lead@/ws", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
+		{&PutRole{m.scope, ID{41}, "lead", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
+		{&UpdateRole{m.scope, reviewer2, "", "", nil, with(reviewer1)}, base.IncludeOutsideScope},
 		{&UpdateRole{m.scope, ID{40}, "head@/ws/1/team", "", nil, nil}, nil},
-		{&UpdateRole{m.scope, ID{40}, "head@/ws/1", "", nil, nil}, scopeImmutable},
-		{&UpdateRole{m.scope, ID{40}, "head", "", nil, nil}, scopeImmutable},
-		{&UpdateRole{m.scope, editorID, "editor@/ws/1", "", nil, nil}, scopeImmutable},
+		{&UpdateRole{m.scope, ID{40}, "head@/ws/1", "", nil, nil}, base.ScopeImmutable},
+		{&UpdateRole{m.scope, ID{40}, "head", "", nil, nil}, base.ScopeImmutable},
+		{&UpdateRole{m.scope, editorID, "editor@/ws/1", "", nil, nil}, base.ScopeImmutable},
 
 		{&AddMembers{m.scope, "group:eng@/ws/1", []string{"group:staff"}}, nil},
 		{&AddMembers{m.scope, "group:sub@/ws/1/team", []string{"group:eng@/ws/1"}}, nil},
-		{&AddMembers{m.scope, "group:eng@/ws/10", []string{"group:eng@/ws/1"}}, memberOutsideScope},
-		{&AddMembers{m.scope, "group:eng@/ws/10", []string{"group:unknown@/ws/1"}}, memberOutsideScope},
-		{&AddMembers{m.scope, "group:staff", []string{"group:eng@/ws/10"}}, memberOutsideScope},
+		{&AddMembers{m.scope, "group:eng@/ws/10", []string{"group:eng@/ws/1"}}, base.MemberOutsideScope},
+		{&AddMembers{m.scope, "group:eng@/ws/10", []string{"group:unknown@/ws/1"}}, base.MemberOutsideScope},
+		{&AddMembers{m.scope, "group:staff", []string{"group:eng@/ws/10"}}, base.MemberOutsideScope},
 
-		{&PutRole{m.scope, ID{41}, "lead@/ws/1/", "", nil, nil}, scopedNameWrong},
-		{&PutRole{m.scope, ID{41}, "lead@/ws/*", "", nil, nil}, scopedNameWrong},
-		{&PutGroup{m.scope, "group:all@/", ""}, scopedNameWrong},
-		{&PutGroup{m.scope, "group:@/ws/1", ""}, scopedNameWrong},
+		{&PutRole{m.scope, ID{41}, "lead@/ws/1/", "", nil, nil}, base.ScopedNameWrong},
+		{&PutRole{m.scope, ID{41}, "lead@/ws/*", "", nil, nil}, base.ScopedNameWrong},
+		{&PutGroup{m.scope, "group:all@/", ""}, base.ScopedNameWrong},
+		{&PutGroup{m.scope, "group:@/ws/1", ""}, base.ScopedNameWrong},
 		{&PutRole{m.scope, ID{42}, "group:", "", nil, nil}, nil},
-		{&PutScopedGroup{m.scope, "group:plain", ""}, scopedNameWrong},
-		{&PutGroup{m.scope, "group:dev/ops@/ws/1", ""}, scopedNameWrong},
+		{&PutScopedGroup{m.scope, "group:plain", ""}, base.ScopedNameWrong},
+		{&PutGroup{m.scope, "group:dev/ops@/ws/1", ""}, base.ScopedNameWrong},
 		{&PutGroup{m.scope, "group:/eng/backend", ""}, nil},
 
-		{&MoveResource{m.scope, "/ws/1", "/ws/2"}, scopeMoved},
-		{&MoveResource{m.scope, "/ws", "/archive"}, scopeMoved},
-		{&MoveResource{m.scope, "/ws/1/docs", "/ws/10/more"}, grantOutsideScope},
-		{&MoveResource{m.scope, "/ws/1/drafts", "/ws/10/more"}, grantOutsideScope},
+		{&MoveResource{m.scope, "/ws/1", "/ws/2"}, base.ScopeMoved},
+		{&MoveResource{m.scope, "/ws", "/archive"}, base.ScopeMoved},
+		{&MoveResource{m.scope, "/ws/1/docs", "/ws/10/more"}, base.GrantOutsideScope},
+		{&MoveResource{m.scope, "/ws/1/drafts", "/ws/10/more"}, base.GrantOutsideScope},
 		{&MoveResource{m.scope, "/ws/1/drafts", "/ws/1/docs/drafts"}, nil},
 		{&MoveResource{m.scope, "/project/456", "/ws/1/project"}, nil},
-		{&RemovePrincipalFrom{m.scope, "anna", "/"}, removedFromRoot},
-		{&RemovePrincipalFrom{m.scope, "group:staff", "/ws/1"}, noPerson},
+		{&RemovePrincipalFrom{m.scope, "anna", "/"}, base.RemovedFromRoot},
+		{&RemovePrincipalFrom{m.scope, "group:staff", "/ws/1"}, base.NoPerson},
 	} {
 		if c.want == nil {
 			m.mustBy(byCluster(c.body))
@@ -88,12 +91,12 @@ func TestScopeRules(t *testing.T) {
 func TestMoveLooksAheadForScopes(t *testing.T) {
 	m := newTenants(t)
 	bulk := &ChangeGrants{Scope: m.scope, Rights: []SharedRights{{Permissions: []ID{readID}}}}
-	for i := range maxRemovedAtOnce {
+	for i := range base.MaxRemovedAtOnce {
 		bulk.Grants = append(bulk.Grants, GrantChange{"carl", fmt.Sprintf("/ws/1/big/%04d", i), 0})
 	}
 	m.must(bulk)
 	m.must(&PutGrant{m.scope, "carl", "/ws/1/big/last", nil, []ID{reviewer1}})
-	if _, err := m.store.State().Try(byCluster(&MoveResource{m.scope, "/ws/1/big", "/ws/10/big"})); !because(grantOutsideScope).is(err) {
+	if _, err := m.store.State().Try(byCluster(&MoveResource{m.scope, "/ws/1/big", "/ws/10/big"})); !because(base.GrantOutsideScope).is(err) {
 		t.Errorf("the first part comes to %v", err)
 	}
 }
@@ -116,8 +119,8 @@ func TestScopesAreOptIn(t *testing.T) {
 			if p := m.project(); p.UsesScopes() || p.ScopeOf("admin@/org/1") != "" {
 				t.Fatal("the project uses scopes already")
 			}
-			m.refuses(byCluster(&PutScopedRole{m.scope, ID{41}, "r@/ws/1", "", []ID{newID}, nil}), because(map[bool]*problem{
-				true: scopedNameTaken, false: permissionNotFound,
+			m.refuses(byCluster(&PutScopedRole{m.scope, ID{41}, "r@/ws/1", "", []ID{newID}, nil}), because(map[bool]*base.Problem{
+				true: base.ScopedNameTaken, false: base.PermissionNotFound,
 			}[c.blocked]))
 			if r := m.apply(&PutScopedGroup{m.scope, "group:g@/ws/1", ""})[0]; (r.Err != nil) != c.blocked {
 				t.Errorf("the first scoped group comes to %v", r.Err)
@@ -153,7 +156,7 @@ func TestListsByScope(t *testing.T) {
 			t.Errorf("in %q after %q are %q, want %s", c[0], c[1], got, c[2])
 		}
 	}
-	if g, ok := m.project().Group(byScope.key("group:eng@/ws/1")); ok {
+	if g, ok := m.project().Group(project.ByScope.key("group:eng@/ws/1")); ok {
 		t.Errorf("its key finds %s", g.Name)
 	}
 }
@@ -192,7 +195,7 @@ func TestRemoveLargeTenant(t *testing.T) {
 	changes := 0
 	for more := true; more; {
 		r := m.must(&RemoveResource{m.scope, "/ws/1"})
-		if len(r.Changes) == 0 || len(r.Changes) > maxRemovedAtOnce {
+		if len(r.Changes) == 0 || len(r.Changes) > base.MaxRemovedAtOnce {
 			t.Fatalf("a command made %d changes", len(r.Changes))
 		}
 		more, changes = r.More, changes+len(r.Changes)
@@ -207,18 +210,18 @@ func TestRemoveLargeTenant(t *testing.T) {
 }
 
 func TestGroupsHaveNoLimitFromLevel18(t *testing.T) {
-	m := newMachineAt(t, levelOfScopes-1)
+	m := newMachineAt(t, base.LevelOfScopes-1)
 	var bodies []Body
 	for i := range MaxGroups {
 		bodies = append(bodies, &PutGroup{m.scope, fmt.Sprint("group:", i), ""})
 	}
 	m.apply(bodies...)
 	oneMore := &PutGroup{m.scope, "group:more", ""}
-	if r := m.apply(oneMore)[0]; !because(tooManyGroups).is(r.Err) {
+	if r := m.apply(oneMore)[0]; !because(base.TooManyGroups).is(r.Err) {
 		t.Errorf("at level 17, it comes to %v", r.Err)
 	}
 	m.must(&PutGroup{m.scope, "group:0", "an existing one can change"})
-	m.must(&RaiseLevel{levelOfScopes})
+	m.must(&RaiseLevel{base.LevelOfScopes})
 	m.must(oneMore)
 }
 
@@ -231,8 +234,8 @@ func TestOptInKeepsSimilarNamesEditable(t *testing.T) {
 	m.mustBy(byCluster(&PutRole{m.scope, ID{41}, "admin@/org/*", "", []ID{readID}, nil}))
 	m.mustBy(byCluster(&UpdateRole{m.scope, ID{40}, "admin@/org/*", "Described", nil, nil}))
 	m.mustBy(byCluster(&PutGroup{m.scope, "group:all@/", "Described"}))
-	m.refuses(byCluster(&UpdateRole{m.scope, ID{40}, "owner@/org/*", "", nil, nil}), because(scopedNameWrong))
-	m.refuses(byCluster(&PutScopedGroup{m.scope, "group:all@/", ""}), because(scopedNameWrong))
+	m.refuses(byCluster(&UpdateRole{m.scope, ID{40}, "owner@/org/*", "", nil, nil}), because(base.ScopedNameWrong))
+	m.refuses(byCluster(&PutScopedGroup{m.scope, "group:all@/", ""}), because(base.ScopedNameWrong))
 }
 
 func TestSubtreesAreOutermost(t *testing.T) {

@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func TestStop(t *testing.T) {
@@ -16,7 +18,7 @@ func TestStop(t *testing.T) {
 	m.must(second)
 	m.must(&Stop{builtInScope, KeyPrincipal(second.ID), false})
 	m.must(&InvalidateKey{builtInScope, second.ID}) // another cluster key is left
-	m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(lastOperator))
+	m.refuses(byCluster(&InvalidateKey{builtInScope, rootID}), because(base.LastOperator))
 
 	bound := newKey(m.scope, ID{97}, ID{})
 	bound.Actor = "agent:invoices"
@@ -27,12 +29,12 @@ func TestStop(t *testing.T) {
 }
 
 func TestStopsBeyondTheFreeOnes(t *testing.T) {
-	m := newMachineAt(t, levelOfScopes-1)
+	m := newMachineAt(t, base.LevelOfScopes-1)
 	m.must(&SetQuotas{Organisation: m.scope.Organisation, Quotas: Quotas{Bytes: 1}})
 	m.mustAll(MaxStopped, func(i int) Body { return &Stop{m.scope, fmt.Sprint("u", i), false} })
-	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(tooManyStopped, MaxStopped))
-	m.must(&RaiseLevel{levelOfScopes})
-	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(bytesQuotaExceeded))
+	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(base.TooManyStopped, MaxStopped))
+	m.must(&RaiseLevel{base.LevelOfScopes})
+	m.refuses(byCluster(&Stop{m.scope, "anna", false}), because(base.BytesQuotaExceeded))
 	m.must(&SetQuotas{Organisation: m.scope.Organisation})
 	m.must(&Stop{m.scope, "anna", false})
 	usage := m.organisation().Usage()

@@ -3,35 +3,9 @@ package fsm
 import (
 	"iter"
 
-	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// A sweep removes the numbers of deleted permissions and roles from roles and grants. It works
-// in steps of limited size, one command each, so that a large deletion does not delay other writes.
-// Reads ignore deleted numbers and need not wait for it.
-type sweep struct {
-	Active bool   `msgpack:"active"`
-	Again  bool   `msgpack:"again"` // start again at the end, for what was deleted meanwhile
-	Roles  bool   `msgpack:"roles"` // all roles are done
-	Role   number `msgpack:"role"`  // the next one, if not
-	// The last grant that is done.
-	Principal string `msgpack:"principal"`
-	URI       string `msgpack:"uri"`
-	// Scoped runs beside the sweep of the whole project. From level 18 on.
-	Scoped *scopeSweep `msgpack:"scoped,omitempty"`
-}
-
-func (s *sweep) isRunning() bool { return s.Active || s.Scoped != nil }
-
-// isStarting reports whether the sweep of the whole project is active, but has not looked at anything yet.
-func (s *sweep) isStarting() bool { return s.Active && !s.Roles && s.Role == 0 }
-
-func (s *sweep) start() {
-	if s.Active {
-		s.Again = true
-	}
-	s.Active = true
-}
 
 func (c *Sweep) apply(b *batch) Result {
 	o, p, err := b.project(c.Scope)
@@ -43,47 +17,20 @@ func (c *Sweep) apply(b *batch) Result {
 		b.sweepDeletedProjects(o, budget)
 		return Result{}
 	}
-	b.state.horizon().sweep(p, budget, c.All)
+	b.state.horizon().Sweep(p, budget, c.All)
 	return Result{}
 }
 
 // boundSweep limits the work of one command.
 func boundSweep(limit int) int { return min(max(limit, 1), 10_000) }
 
-// sweepRoles returns the rest of the budget.
-func (d *projectDraft) sweepRoles(budget int) int {
-	var found []*Role
-	d.roles.numbers.Ascend(d.sweep.Role, func(n number, r *Role) bool {
-		found = append(found, r)
-		budget -= 1 + len(r.own)
-		return budget > 0
-	})
-	isDeletedForGood := d.isDeletedForGood()
-	for _, role := range found {
-		d.sweep.Role = role.number + 1
-		if swept := role.swept(isDeletedForGood); swept != role {
-			d.storeRole(swept)
-		}
-	}
-	d.sweep.Roles = budget > 0
-	return budget
-}
-
-func (d *projectDraft) sweepGrants(budget int) {
-	x, last := d.builder.Index(), index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}
-	last, budget = d.removeDeleted(x.Grants(last), last, budget)
-	if d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern; budget > 0 {
-		d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
-	}
-}
-
 // Sweeping yields the projects that need Sweep commands.
-func (s *State) Sweeping() iter.Seq[Scope] { return where(s.sweeps.from(""), s.IsSweeping) }
+func (s *State) Sweeping() iter.Seq[Scope] { return base.Where(s.sweeps.From(""), s.IsSweeping) }
 
 // sweepingIn yields those of one organisation that need them now or later.
 func (s *State) sweepingIn(organisation ID) iter.Seq[Scope] {
 	return func(yield func(Scope) bool) {
-		for scope := range s.sweeps.from(organisation.mapKey()) {
+		for scope := range s.sweeps.From(base.MapKey(organisation)) {
 			if scope.Organisation != organisation || !yield(scope) {
 				return
 			}
@@ -93,33 +40,31 @@ func (s *State) sweepingIn(organisation ID) iter.Seq[Scope] {
 
 // IsSweeping reports whether the project needs Sweep commands.
 func (s *State) IsSweeping(scope Scope) bool {
-	if _, ok := s.sweeps.get(scope.mapKey()); !ok {
+	if _, ok := s.sweeps.Get(base.ScopeMapKey(scope)); !ok {
 		return false
 	}
 	p := s.projectIn(scope)
-	return p.IsBuiltIn() || s.horizon().isSweepDue(p)
+	return p.IsBuiltIn() || s.horizon().IsSweepDue(p)
 }
 
-func (s Scope) mapKey() string { return s.Organisation.mapKey() + s.Project.mapKey() }
-
 // sweepDeletedProjects removes the rest of the admin permissions on deleted projects.
-func (b *batch) sweepDeletedProjects(o *organisationDraft, budget int) {
-	d := o.editBuiltIn()
-	for len(o.deletedProjectURIs()) > 0 && budget > 0 {
-		uris := o.deletedProjectURIs()
-		removed, done := d.removeWithin(uris[0], budget)
+func (b *batch) sweepDeletedProjects(o *project.OrganisationDraft, budget int) {
+	d := o.EditBuiltIn()
+	for len(o.DeletedProjectURIs()) > 0 && budget > 0 {
+		uris := o.DeletedProjectURIs()
+		removed, done := d.RemoveWithin(uris[0], budget)
 		budget -= removed
 		b.swept(o, Grant{URI: uris[0]}, removed)
 		if done {
-			o.setDeletedProjectURIs(append([]string(nil), uris[1:]...))
+			o.SetDeletedProjectURIs(append([]string(nil), uris[1:]...))
 		}
 	}
 }
 
 // swept reports grants in the built-in project that a sweep removed, as a change.
-func (b *batch) swept(o *organisationDraft, whose Grant, removed int) {
+func (b *batch) swept(o *project.OrganisationDraft, whose Grant, removed int) {
 	if removed > 0 {
-		b.changed(Change{Action: Swept, Type: TypeGrant, Scope: Scope{o.ID, must(o.Project(BuiltInProject)).ID}, Grant: whose})
+		b.changed(Change{Action: Swept, Type: TypeGrant, Scope: Scope{Organisation: o.ID, Project: base.Must(o.Project(BuiltInProject)).ID}, Grant: whose})
 	}
 }
 
@@ -148,7 +93,7 @@ func (c *SweepKeys) apply(b *batch) Result {
 		return Result{}
 	}
 	budget := boundSweep(c.Limit)
-	found, _ := take(b.state.keys.ids.after(sweep.After.mapKey()), budget)
+	found, _ := base.Take(b.state.keys.ids.After(base.MapKey(sweep.After)), budget)
 	done := len(found) < budget
 	for i, k := range found {
 		sweep.After = k.ID
@@ -169,4 +114,26 @@ func (c *SweepKeys) apply(b *batch) Result {
 		*sweep = keySweep{Active: sweep.Again}
 	}
 	return Result{}
+}
+
+// grantsPerDeletion is how many grants IsWorthSweeping accepts to sweep for one deletion.
+const grantsPerDeletion = 10_000
+
+// IsWorthSweeping reports whether releasing all of a project's deletions early is a cheap way to make room. It is not if the project is
+// large and they are few, or if it has tenants, who would all lose their undo.
+func (s *State) IsWorthSweeping(scope Scope) bool {
+	p := s.projectIn(scope)
+	return !p.UsesScopes() && project.ViewOf(p).KeptDeletions().Len()*grantsPerDeletion >= project.ViewOf(p).GrantIndex().Len()
+}
+
+func (s *State) horizon() project.Horizon {
+	return project.Horizon{Level: s.Level, Epoch: s.Epoch, Start: s.history.Start()}
+}
+
+// Keeping yields the projects that keep deleted permissions and roles.
+func (s *State) Keeping() iter.Seq[Scope] { return base.Where(s.sweeps.From(""), s.IsKeeping) }
+
+// IsKeeping reports whether the project keeps deleted permissions and roles.
+func (s *State) IsKeeping(scope Scope) bool {
+	return project.ViewOf(s.projectIn(scope)).KeptDeletions() != nil
 }

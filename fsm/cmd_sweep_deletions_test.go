@@ -5,6 +5,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // sweepAll returns how many commands it takes to finish what there is to sweep.
@@ -17,7 +20,7 @@ func (m *machine) sweepAll(limit int) (commands int) {
 }
 
 func TestAllDeletionsOfATenantAreKept(t *testing.T) {
-	const roles = 2*maxDeletions + 500
+	const roles = 2*base.MaxDeletions + 500
 	m := newFixture(t)
 	name := func(i int) string { return fmt.Sprintf("r%d@/ws/1", i) }
 	m.mustAll(roles, func(i int) Body { return &PutScopedRole{m.scope, nthID('r', i), name(i), "", nil, including(viewerID)} })
@@ -25,14 +28,14 @@ func TestAllDeletionsOfATenantAreKept(t *testing.T) {
 	for m.must(&RemoveResource{m.scope, "/ws/1"}).More {
 	}
 	usage := m.organisation().Usage()
-	if m.restart(); m.sweepAll(500) > 0 || m.project().deletions.len() != roles || m.organisation().Usage() != usage {
-		t.Fatalf("%d deletions are kept; usage %+v, before the restart %+v", m.project().deletions.len(), m.organisation().Usage(), usage)
+	if m.restart(); m.sweepAll(500) > 0 || project.ViewOf(m.project()).KeptDeletions().Len() != roles || m.organisation().Usage() != usage {
+		t.Fatalf("%d deletions are kept; usage %+v, before the restart %+v", project.ViewOf(m.project()).KeptDeletions().Len(), m.organisation().Usage(), usage)
 	}
 	if scope, kept := m.project().ScopeOfDeleted(nthID('r', 0)); scope != "/ws/1" || !kept {
 		t.Errorf("the scope of the first deleted role is %q, %t", scope, kept)
 	}
 	m.mustAll(roles, func(i int) Body { return &UndeleteRole{m.scope, nthID('r', i), name(i), ""} })
-	if !slices.Equal(rows(m.project()), before) || m.project().deletions != nil {
+	if !slices.Equal(rows(m.project()), before) || project.ViewOf(m.project()).KeptDeletions() != nil {
 		t.Error("the roles did not come back as they were")
 	}
 }
@@ -46,8 +49,8 @@ func TestLargeDeletionsFitIntoSnapshots(t *testing.T) {
 		id := nthID('r', i/3)
 		return []Body{&PutRole{m.scope, id, "large", "", nil, nil}, &SetConditions{m.scope, id, conditions}, &DeleteRole{m.scope, id}}[i%3]
 	})
-	if m.restart(); m.project().deletions.len() != roles {
-		t.Errorf("%d deletions are kept, want %d", m.project().deletions.len(), roles)
+	if m.restart(); project.ViewOf(m.project()).KeptDeletions().Len() != roles {
+		t.Errorf("%d deletions are kept, want %d", project.ViewOf(m.project()).KeptDeletions().Len(), roles)
 	}
 }
 
@@ -73,14 +76,14 @@ func TestScopedRolesAreSweptWithinTheirScope(t *testing.T) {
 		if m.must(&Sweep{m.scope, 4, false}); commands%3 == 0 {
 			m.restart()
 		}
-		if first, _ := take(m.project().Principals(""), 1); first[0] == "anna" {
+		if first, _ := base.Take(m.project().Principals(""), 1); first[0] == "anna" {
 			t.Fatal("anna holds something by a deleted role")
 		}
 	}
 	if commands < 5 || commands > 12 {
 		t.Errorf("the sweep took %d commands for 11 grants", commands)
 	}
-	if n := m.deletedNumbers(); n > 0 || m.project().deletions != nil || digestOfRecords(m.store.State().Backup()) != digest {
+	if n := m.deletedNumbers(); n > 0 || project.ViewOf(m.project()).KeptDeletions() != nil || digestOfRecords(m.store.State().Backup()) != digest {
 		t.Errorf("%d deleted numbers are left, or the sweep changed something else", n)
 	}
 }
@@ -95,7 +98,7 @@ func TestSweepsOfUnscopedRolesAreShared(t *testing.T) {
 		return &PutGrant{m.scope, fmt.Sprint("u", i), "/a", []ID{readID}, []ID{nthID('r', i%deletions)}}
 	})
 	sweeps := 0
-	for i := 0; i < deletions || m.project().deletions != nil; i++ {
+	for i := 0; i < deletions || project.ViewOf(m.project()).KeptDeletions() != nil; i++ {
 		m.must(&DeleteRole{m.scope, nthID('r', i)})
 		if m.growHistory(32); m.sweepAll(limit) > 0 { // a chunk of the history
 			sweeps++
@@ -107,15 +110,15 @@ func TestSweepsOfUnscopedRolesAreShared(t *testing.T) {
 }
 
 func TestOneSweepServesManyDeletions(t *testing.T) {
-	const deletions = 2*maxDeletions + 500
+	const deletions = 2*base.MaxDeletions + 500
 	m := newFixture(t)
 	m.mustAll(2*deletions, func(i int) Body {
 		return []Body{&PutRole{m.scope, nthID('r', i/2), "r", "", nil, nil}, &DeleteRole{m.scope, nthID('r', i/2)}}[i%2]
 	})
 	m.fillHistory()
-	for _, want := range []int{deletions - maxDeletions, deletions - 2*maxDeletions, 0} {
-		if m.must(&Sweep{m.scope, 1, false}); m.project().deletions.len() != want || m.project().sweep.Again {
-			t.Fatalf("%d deletions are kept, want %d; the sweep is %+v", m.project().deletions.len(), want, m.project().sweep)
+	for _, want := range []int{deletions - base.MaxDeletions, deletions - 2*base.MaxDeletions, 0} {
+		if m.must(&Sweep{m.scope, 1, false}); project.ViewOf(m.project()).KeptDeletions().Len() != want || m.project().sweep.Again {
+			t.Fatalf("%d deletions are kept, want %d; the sweep is %+v", project.ViewOf(m.project()).KeptDeletions().Len(), want, m.project().sweep)
 		}
 	}
 }
@@ -123,8 +126,8 @@ func TestOneSweepServesManyDeletions(t *testing.T) {
 // Nobody can fill a role or a grant with deleted permissions.
 func TestDeletedNumbersInOnePlaceAreBounded(t *testing.T) {
 	m := newFixture(t)
-	ids := m.putPermissions(3 * maxDeletions / 2)
-	for part := range slices.Chunk(ids, maxDeletions/2) {
+	ids := m.putPermissions(3 * base.MaxDeletions / 2)
+	for part := range slices.Chunk(ids, base.MaxDeletions/2) {
 		m.must(&PutGrant{m.scope, "u", "/a", part, nil})
 		m.must(&UpdateRole{m.scope, viewerID, "", "", part, nil})
 		m.mustAll(len(part), func(i int) Body { return &DeletePermission{m.scope, part[i]} })
@@ -133,7 +136,7 @@ func TestDeletedNumbersInOnePlaceAreBounded(t *testing.T) {
 	m.must(&UpdateRole{m.scope, viewerID, "", "", nil, nil})
 	m.must(&UndeletePermission{m.scope, ids[0], "oldest", "", false})
 	m.must(&UndeletePermission{m.scope, ids[len(ids)-1], "newest", "", false})
-	if n := m.deletedNumbers(); n != 2*(maxDeletions-1) || m.holds("u", "/a") != "doc.read newest; " {
+	if n := m.deletedNumbers(); n != 2*(base.MaxDeletions-1) || m.holds("u", "/a") != "doc.read newest; " {
 		t.Errorf("%d deleted numbers are kept, and u holds %q", n, m.holds("u", "/a"))
 	}
 }
@@ -150,7 +153,7 @@ func TestUndeletedRoleKeepsItsScope(t *testing.T) {
 	m.must(&DeleteRole{m.scope, scoped})
 	m.restart()
 	for name, id := range map[string]ID{"old@/ws/1": plain, "new": scoped, "new@/ws/2": scoped} {
-		m.refuses(byCluster(&UndeleteRole{m.scope, id, name, ""}), because(scopeOfDeleted, name))
+		m.refuses(byCluster(&UndeleteRole{m.scope, id, name, ""}), because(base.ScopeOfDeleted, name))
 	}
 	m.must(&MoveResource{m.scope, "/ws/1/a", "/ws/2/a"})
 	m.must(&MoveResource{m.scope, "/ws/1/b", "/ws/1/c"})
@@ -161,7 +164,7 @@ func TestUndeletedRoleKeepsItsScope(t *testing.T) {
 }
 
 func TestManyDeletedGroups(t *testing.T) {
-	for _, level := range []uint32{levelOfScopes - 1, levelOfScopes} {
+	for _, level := range []uint32{base.LevelOfScopes - 1, base.LevelOfScopes} {
 		m := newMachineAt(t, level)
 		var members []string
 		for i := range MaxCallMembers {
@@ -177,7 +180,7 @@ func TestManyDeletedGroups(t *testing.T) {
 		if got := slices.Collect(m.project().deletedGroups()); !slices.Equal(got, []string{"group:a", "group:c", "group:b"}) || m.project().IsMember("zoe", "group:c") {
 			t.Errorf("at level %d, the deleted groups are %q", level, got)
 		}
-		if m.sweepAll(2); m.project().groups.memberships.Len() > 0 || m.project().isDeletedGroup("group:c") {
+		if m.sweepAll(2); m.project().groups.memberships.Len() > 0 || project.ViewOf(m.project()).IsDeletedGroup("group:c") {
 			t.Errorf("at level %d, the sweep left something", level)
 		}
 	}

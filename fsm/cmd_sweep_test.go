@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // sweepKeys applies SweepKeys commands until the sweep is done, and returns how many.
@@ -19,7 +22,7 @@ func (m *machine) sweepKeys(limit int) (steps int) {
 	return steps
 }
 
-func (m *machine) keyCount() int { return m.store.State().keys.ids.tree.Len() }
+func (m *machine) keyCount() int { return m.store.State().keys.ids.Tree.Len() }
 
 // putKeys creates n keys in a project, in one batch.
 func (m *machine) putKeys(scope Scope, n int) (ids []ID) {
@@ -105,10 +108,10 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 	uri := own("project", "production")
 	const grants = 13_000
 	m.grantMany("much", grants, func(i int) string { return fmt.Sprint(uri, "/resource/", i) })
-	left := func() int { return m.builtIn().grants.Len() }
+	left := func() int { return project.ViewOf(m.builtIn()).GrantIndex().Len() }
 	before := left()
 	m.must(&DeleteProject{m.scope})
-	if removed := before - left(); removed != maxRemovedAtOnce {
+	if removed := before - left(); removed != base.MaxRemovedAtOnce {
 		t.Errorf("the deletion removed %d grants", removed)
 	}
 	again := &CreateProject{Scope{m.scope.Organisation, newID}, "production"}
@@ -117,7 +120,7 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 		if !m.store.State().IsSweeping(builtInScope) {
 			t.Fatal("the state needs no sweep")
 		}
-		m.refuses(byCluster(again), because(projectBeingDeleted, "production"))
+		m.refuses(byCluster(again), because(base.ProjectBeingDeleted, "production"))
 		now := left()
 		m.must(&Sweep{builtInScope, limit, true})
 		if removed := now - left(); removed != max(limit, 1) {
@@ -140,7 +143,7 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 		t.Errorf("one sweep removed %d", removed)
 	}
 	for _, below := range []string{uri, uri + "/resource", uri + "/*", uri + "/resource/1/*"} {
-		m.refuses(byCluster(&PutGrant{builtInScope, "u", below, []ID{permissionID("role.get")}, nil}), because(resourceBeingDeleted))
+		m.refuses(byCluster(&PutGrant{builtInScope, "u", below, []ID{permissionID("role.get")}, nil}), because(base.ResourceBeingDeleted))
 	}
 	for steps := 0; m.store.State().IsSweeping(builtInScope); steps++ {
 		m.must(&Sweep{builtInScope, 10_000, false})
@@ -176,7 +179,7 @@ func TestGrantsOfInvalidKey(t *testing.T) {
 			t.Fatalf("the key holds %d assignments", n)
 		}
 		m.sweepKeys(100) // of the fixture's deleted project
-		others := m.builtIn().grants.Len() - MaxBuiltInGrants
+		others := project.ViewOf(m.builtIn()).GrantIndex().Len() - MaxBuiltInGrants
 		if how == "invalidated" {
 			m.must(&InvalidateKey{m.scope, appKey})
 		} else {
@@ -186,13 +189,13 @@ func TestGrantsOfInvalidKey(t *testing.T) {
 			}
 			m.sweepKeys(1)
 		}
-		if n := held(); n != 0 || m.builtIn().grants.Len() != others {
-			t.Errorf("%s: %d grants are left, and %d of others, who had %d", how, n, m.builtIn().grants.Len()-n, others)
+		if n := held(); n != 0 || project.ViewOf(m.builtIn()).GrantIndex().Len() != others {
+			t.Errorf("%s: %d grants are left, and %d of others, who had %d", how, n, project.ViewOf(m.builtIn()).GrantIndex().Len()-n, others)
 		}
 		if m.store.State().IsSweeping(builtInScope) || len(m.organisation().deletedProjects) > 0 {
 			t.Errorf("%s: something is left to be swept: %q", how, m.organisation().deletedProjects)
 		}
-		m.refuses(by(appKey, &Sweep{m.scope, 1, true}), because(keyInvalid))
+		m.refuses(by(appKey, &Sweep{m.scope, 1, true}), because(base.KeyInvalid))
 		before := content(t, m.store.State())
 		m.must(&Sweep{builtInScope, 500, false})
 		if !bytes.Equal(before, content(t, m.store.State())) {
@@ -210,9 +213,9 @@ func TestSweepOfKeysThatHoldMuch_Long(t *testing.T) {
 	}
 	m.must(&DeleteProject{m.scope})
 	for steps := 0; m.store.State().SweepingKeys(); steps++ {
-		before := m.builtIn().grants.Len()
+		before := project.ViewOf(m.builtIn()).GrantIndex().Len()
 		m.must(&SweepKeys{500})
-		if removed := before - m.builtIn().grants.Len(); removed > 500+300 {
+		if removed := before - project.ViewOf(m.builtIn()).GrantIndex().Len(); removed > 500+300 {
 			t.Errorf("a step of 500 removed %d grants", removed)
 		}
 		if steps > 20 {
@@ -246,7 +249,7 @@ func TestSweepKeysIsBounded(t *testing.T) {
 		for ; m.store.State().SweepingKeys(); steps++ {
 			from, before := m.store.State().keySweep.After, m.keyCount()
 			var ahead []ID
-			for k := range m.store.State().keys.ids.from(from.mapKey()) {
+			for k := range m.store.State().keys.ids.From(base.MapKey(from)) {
 				if k.ID != from {
 					ahead = append(ahead, k.ID)
 				}
@@ -300,7 +303,7 @@ func TestSweepKeysStartsAgain(t *testing.T) {
 		}
 		m.must(&DeleteProject{second})
 		m.sweepKeys(2)
-		if got, want := m.keyCount(), start.keys.ids.tree.Len()-21; got != want {
+		if got, want := m.keyCount(), start.keys.ids.Tree.Len()-21; got != want {
 			t.Errorf("deleted after %d steps there are %d keys left, want %d", at, got, want)
 		}
 	}
@@ -355,7 +358,7 @@ func TestRestoreInAnySweep_Long(t *testing.T) {
 			}
 		}
 	}
-	if n := straight.builtIn().grants.Len(); n != 2 { // the root key's and the editor's
+	if n := project.ViewOf(straight.builtIn()).GrantIndex().Len(); n != 2 { // the root key's and the editor's
 		t.Errorf("%d grants are left", n)
 	}
 }

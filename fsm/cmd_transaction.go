@@ -9,11 +9,10 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// levelOfTransactions is the level from which on there are transactions.
-const levelOfTransactions = 10
 
 // A Transaction makes several changes atomically: all of them or, if one fails, none. Each is authorized as if it came alone after
 // those before it. Together they have one revision, and one entry in the history.
@@ -34,13 +33,15 @@ const (
 )
 
 // RequireTransactions returns an error that says what is missing if the cluster has no transactions yet.
-func (s *State) RequireTransactions() error { return s.requireLevel(levelOfTransactions).orNil() }
+func (s *State) RequireTransactions() error {
+	return base.OrNil(s.requireLevel(base.LevelOfTransactions))
+}
 
 // HasOperations reports whether the cluster's level is high enough for envelopes to have Operation.
-func (s *State) HasOperations() bool { return s.Level >= levelOfOperations }
+func (s *State) HasOperations() bool { return s.Level >= base.LevelOfOperations }
 
 // canBePart reports whether a command can be a part of a transaction.
-func canBePart(body Body) bool { return kindOf(body).is(inTransaction) }
+func canBePart(body Body) bool { return hasTrait(kindOf(body), inTransaction) }
 
 // atomically runs a command that needs a level, and that can fail after it has changed something. It rolls that back.
 func (b *batch) atomically(level uint32, run func(*batch) (Result, *Error)) Result {
@@ -57,7 +58,7 @@ func (b *batch) atomically(level uint32, run func(*batch) (Result, *Error)) Resu
 	return result
 }
 
-func (c *Transaction) apply(b *batch) Result { return b.atomically(levelOfTransactions, c.run) }
+func (c *Transaction) apply(b *batch) Result { return b.atomically(base.LevelOfTransactions, c.run) }
 
 func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 	existed := false
@@ -72,19 +73,19 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 		if removals.add(&r); r.Err != nil {
 			if existed && r.Err.Code == CodeNotFound {
 				// Somebody else has created a record first, and later parts have the id that it was to get.
-				return result, namesChanged.with()
+				return result, base.NamesTaken.With()
 			}
-			setPart(r.Err, i+1)
+			base.SetPart(r.Err, i+1)
 			return result, r.Err
 		}
 		existed = existed || r.existedBefore(part.Body)
 		result.Parts = append(result.Parts, r)
-		if i < len(c.Parts)-1 && len(b.changes)+len(b.hidden.changes) < maxEntryChanges {
+		if i < len(c.Parts)-1 && len(b.changes)+len(b.hidden.Changes) < maxEntryChanges {
 			continue
 		}
 		bytes += b.entryBytes(b.changes[sizedChanges:], b.causes[sizedCauses:])
-		bytes += b.entryBytes(b.hidden.changes[sizedHidden:], nil)
-		sizedChanges, sizedHidden, sizedCauses = len(b.changes), len(b.hidden.changes), len(b.causes)
+		bytes += b.entryBytes(b.hidden.Changes[sizedHidden:], nil)
+		sizedChanges, sizedHidden, sizedCauses = len(b.changes), len(b.hidden.Changes), len(b.causes)
 		if err := fitsEntry(bytes); err != nil {
 			return result, err
 		}
@@ -98,12 +99,12 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 }
 
 // maxEntryChanges is about how many changes fit into an entry. So a transaction that removes much more fails early.
-const maxEntryChanges = maxEntryBytes / 60
+const maxEntryChanges = base.MaxEntryBytes / 60
 
 // fitsEntry fails if the history takes no entry of this size.
 func fitsEntry(bytes int) *Error {
-	if bytes > maxEntryBytes {
-		return historyEntryTooLarge.with(bytes, maxEntryBytes)
+	if bytes > base.MaxEntryBytes {
+		return base.HistoryEntryTooLarge.With(bytes, base.MaxEntryBytes)
 	}
 	return nil
 }
@@ -111,13 +112,13 @@ func fitsEntry(bytes int) *Error {
 // part authorizes and makes one change of a transaction.
 func (b *batch) part(c *Command) Result {
 	if !canBePart(c.Body) {
-		return failed(partUnsupported.with(kindOf(c.Body)))
+		return failed(base.PartUnsupported.With(kindOf(c.Body)))
 	}
 	if err := b.authorizeBody(c); err != nil {
 		return failed(err)
 	}
 	from := len(b.changes)
-	b.hidden.settled = len(b.hidden.changes)
+	b.hidden.Settled = len(b.hidden.Changes)
 	r := c.Body.apply(b)
 	r.Changes = b.changes[from:]
 	return r
@@ -138,7 +139,7 @@ func (r *Result) existedBefore(body Body) bool {
 
 // restart makes a state the one that the batch goes on from.
 func (b *batch) restart(from State) {
-	b.state, b.drafts = from, map[ID]*organisationDraft{}
+	b.state, b.drafts = from, map[ID]*project.OrganisationDraft{}
 	b.ownsOrganisations, b.ownsKeys, b.ownsSweeps, b.ownsExpiring, b.requests = false, false, false, false, nil
 }
 
@@ -181,15 +182,15 @@ func (c *Transaction) writeParts(w io.Writer) (err error) {
 	size := 0
 	for _, part := range c.Parts {
 		kind := kindOf(part.Body)
-		if !kind.is(inTransaction) { // a node may not even be able to read it
-			return partUnsupported.with(kind)
+		if !hasTrait(kind, inTransaction) { // a node may not even be able to read it
+			return base.PartUnsupported.With(kind)
 		}
 		if data, err = part.appendTo(data[:0]); err != nil {
 			return err
 		}
 		head = binary.AppendUvarint(append(head[:0], byte(kind)), uint64(len(data)))
 		if size += len(head) + len(data); size > maxTransactionBytes {
-			return commandTooLarge.with(size, maxTransactionBytes)
+			return base.CommandTooLarge.With(size, maxTransactionBytes)
 		}
 		for _, piece := range [][]byte{head, data} {
 			if _, err := w.Write(piece); err != nil {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -59,7 +60,7 @@ func TestRandomTransactions_Long(t *testing.T) {
 				continue
 			}
 			var r Result
-			for m, r = checkTransaction(t, m.store.State(), c); r.Err != nil && (r.Err.part > 0 || r.Err.problem == namesChanged) && len(all.Parts) > 1; {
+			for m, r = checkTransaction(t, m.store.State(), c); r.Err != nil && (r.Err.part > 0 || r.Err.problem == base.NamesTaken) && len(all.Parts) > 1; {
 				refused++
 				wrong := max(r.Err.part, 1)
 				all.Parts = slices.Delete(all.Parts, wrong-1, wrong) // so that most are made in the end

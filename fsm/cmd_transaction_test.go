@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // transaction returns a transaction of a key.
@@ -55,12 +58,12 @@ func checkTransaction(t testing.TB, before *State, c *Command) (*machine, Result
 
 	if last := len(each) - 1; last >= 0 && each[last].Err != nil {
 		refused := *each[last].Err
-		if refused.part = last + 1; last == 0 && refused.problem == keyInvalid {
+		if refused.part = last + 1; last == 0 && refused.problem == base.KeyInvalid {
 			refused.part = 0 // that says nothing of the part
 		}
 		for i, one := range each[:last] {
 			if refused.Code == CodeNotFound && one.existedBefore(c.Body.(*Transaction).Parts[i].Body) {
-				refused = *namesChanged.with() // the part may mean what an earlier one was to create
+				refused = *base.NamesTaken.With() // the part may mean what an earlier one was to create
 			}
 		}
 		if !reflect.DeepEqual(r.Err, &refused) || tried == nil || tried.Error() != r.Err.Error() {
@@ -157,26 +160,26 @@ func TestTransaction(t *testing.T) {
 			part(&PutGroup{m.scope, "group:new", ""}), part(&AddMembers{m.scope, "group:new", []string{"usr_9"}}),
 		}},
 		"a part names what comes later": {rootID, []*Command{part(&PutGrant{m.scope, "usr_9", "/a", []ID{newID}, nil}), part(&PutPermission{m.scope, newID, "doc.print", "", nil})},
-			1, because(permissionNotFound, newID)},
+			1, because(base.PermissionNotFound, newID)},
 		"two deletions":                  {key: rootID, parts: []*Command{part(&DeletePermission{m.scope, readID}), part(&DeletePermission{m.scope, shareID}), part(&DeleteRole{m.scope, viewerID})}},
 		"a deletion, and the name again": {key: rootID, parts: []*Command{part(&DeletePermission{m.scope, readID}), part(&PutPermission{m.scope, newID, "doc.read", "", nil})}},
-		"what is deleted is gone":        {rootID, []*Command{part(&DeletePermission{m.scope, readID}), grant("usr_9")}, 2, because(permissionNotFound, readID)},
+		"what is deleted is gone":        {rootID, []*Command{part(&DeletePermission{m.scope, readID}), grant("usr_9")}, 2, because(base.PermissionNotFound, readID)},
 		"a grant, and taken back":        {key: rootID, parts: []*Command{grant("usr_9"), part(&Revoke{m.scope, "usr_9", "/a", []ID{readID}, nil})}},
 		"what was there already":         {key: rootID, parts: []*Command{part(&PutGrant{m.scope, "usr_2", "/project/*/documents", nil, []ID{viewerID}})}},
 		"a missing right":                {viewerKey, []*Command{put("x"), put("y")}, 1, missing("permission.create", own("permission", "x"))},
 		"its own rights are gone": {owner, []*Command{put("x"), part(&Revoke{builtInScope, KeyPrincipal(owner), own(), nil, []ID{roleOwner}}), put("y")},
 			3, missing("permission.create", own("permission", "y"))},
-		"its own key ended":            {owner, []*Command{put("x"), part(&InvalidateKey{builtInScope, owner}), put("y")}, 3, because(keyInvalid)},
+		"its own key ended":            {owner, []*Command{put("x"), part(&InvalidateKey{builtInScope, owner}), put("y")}, 3, because(base.KeyInvalid)},
 		"its own key ends at the last": {key: owner, parts: []*Command{put("x"), part(&InvalidateKey{builtInScope, owner})}},
-		"the last owner":               {rootID, []*Command{part(&InvalidateKey{builtInScope, owner}), part(&Revoke{builtInScope, KeyPrincipal(rootID), own(), nil, []ID{roleOwner}})}, 2, because(lastOwner)},
-		"another project":              {appKey, []*Command{part(&PutGroup{m.scope, "group:new", ""}), part(&PutGroup{builtInScope, "group:new", ""})}, 2, because(keyOfOtherProject)},
-		"another organisation":         {rootID, []*Command{grant("usr_9"), acmeGrant(1)}, 2, because(keyOfOtherProject)},
-		"an invalid key":               {invalidKey, nil, 0, because(keyInvalid)},
-		"a quota":                      {acmeKey, []*Command{acmeGrant(1), acmeGrant(2), acmeGrant(3), acmeGrant(4)}, 4, because(grantQuotaExceeded)},
+		"the last owner":               {rootID, []*Command{part(&InvalidateKey{builtInScope, owner}), part(&Revoke{builtInScope, KeyPrincipal(rootID), own(), nil, []ID{roleOwner}})}, 2, because(base.LastOwner)},
+		"another project":              {appKey, []*Command{part(&PutGroup{m.scope, "group:new", ""}), part(&PutGroup{builtInScope, "group:new", ""})}, 2, because(base.KeyOfOtherProject)},
+		"another organisation":         {rootID, []*Command{grant("usr_9"), acmeGrant(1)}, 2, because(base.KeyOfOtherProject)},
+		"an invalid key":               {invalidKey, nil, 0, because(base.KeyInvalid)},
+		"a quota":                      {acmeKey, []*Command{acmeGrant(1), acmeGrant(2), acmeGrant(3), acmeGrant(4)}, 4, because(base.GrantQuotaExceeded)},
 		"some end by themselves": {key: rootID, parts: []*Command{until(70, grant("usr_9")), grant("usr_8"), until(60, part(newKey(builtInScope, newID, roleViewer))),
 			until(90, grant("usr_9")), until(50, part(&Revoke{m.scope, "usr_8", "/a", []ID{readID}, nil}))}},
-		"one cannot end by itself": {rootID, []*Command{grant("usr_9"), until(70, put("x"))}, 2, because(endUnsupported)},
-		"one ended before":         {rootID, []*Command{until(70, grant("usr_9")), until(1, grant("usr_8"))}, 2, because(endPassed)},
+		"one cannot end by itself": {rootID, []*Command{grant("usr_9"), until(70, put("x"))}, 2, because(base.EndUnsupported)},
+		"one ended before":         {rootID, []*Command{until(70, grant("usr_9")), until(1, grant("usr_8"))}, 2, because(base.EndPassed)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			command := transaction(c.key, c.parts...)
@@ -215,10 +218,10 @@ func TestPartsOfTransactions(t *testing.T) {
 		}
 		for _, key := range []ID{rootID, {}} {
 			c := transaction(key, grant, part(body))
-			if _, err := m.store.State().Try(c); !because(partUnsupported, kind).is(err) || err.(*Error).part != 2 {
+			if _, err := m.store.State().Try(c); !because(base.PartUnsupported, kind).is(err) || err.(*Error).part != 2 {
 				t.Errorf("a %T in a transaction comes to %v", body, err)
 			}
-			if _, err := c.Encode(); !because(partUnsupported, kind).is(err) {
+			if _, err := c.Encode(); !because(base.PartUnsupported, kind).is(err) {
 				t.Errorf("a %T in a transaction is encoded: %v", body, err)
 			}
 		}
@@ -235,12 +238,12 @@ func TestNothingOfLevel10BeforeIt(t *testing.T) {
 		m.must(&PutPermission{m.scope, readID, "doc.read", "", nil})
 		ending := part(&PutGrant{m.scope, "usr_9", "/a", []ID{readID}, nil})
 		ending.Envelope.Until = 70
-		m.refuses(transaction(rootID, ending), because(levelTooLow, level+1, level))
+		m.refuses(transaction(rootID, ending), because(base.LevelTooLow, level+1, level))
 	}
 	// One revision has one deletion there.
 	for level, wrong := range map[uint32]bool{9: true, 10: false} {
-		twice := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: 2, ID: ID{2}}, {Revision: 5, Number: 4, ID: ID{3}}}}
-		if err := newLoader(level, false).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
+		twice := &deletionsRecord{ID{1}, []project.Deletion{{Revision: 5, Number: 2, ID: ID{2}}, {Revision: 5, Number: 4, ID: ID{3}}}}
+		if err := project.NewLoader(level, false).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
 			t.Errorf("level %d: two deletions of one revision: %v", level, err)
 		}
 	}
@@ -286,8 +289,8 @@ func TestLargeTransaction_Long(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	most := 2 * (maxEntryBytes / few.batch.entryBytes(few.Changes(), nil))
-	m.refuses(transaction(rootID, parts[:most+2]...), because(historyEntryTooLarge, maxEntryBytes))
+	most := 2 * (base.MaxEntryBytes / few.batch.entryBytes(few.Changes(), nil))
+	m.refuses(transaction(rootID, parts[:most+2]...), because(base.HistoryEntryTooLarge, base.MaxEntryBytes))
 	many, err := m.store.State().Try(byCluster(parts[0].Body))
 	for i := 0; i < 1000 && err == nil; i++ { // a dry run fails before it is much too large
 		_, err = many.Add(byCluster(&AddMembers{project, "group:00", members}))
@@ -295,7 +298,7 @@ func TestLargeTransaction_Long(t *testing.T) {
 			_, err = many.Add(byCluster(&RemoveMembers{project, "group:00", members}))
 		}
 	}
-	if !because(historyEntryTooLarge, maxEntryBytes).is(err) {
+	if !because(base.HistoryEntryTooLarge, base.MaxEntryBytes).is(err) {
 		t.Errorf("%d changes can be tried together: %v", len(many.Changes()), err)
 	}
 	m.mustBy(transaction(rootID, parts[:most]...))

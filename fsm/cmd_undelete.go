@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 // UndeletePermission brings a deleted permission back. All roles and grants that had it have it again, as long as the project keeps
 // the deletion.
@@ -22,36 +26,29 @@ type UndeleteRole struct {
 
 // Deletion returns the revision at which a permission or role was deleted, if the project keeps what it was in.
 func (s *State) Deletion(p *Project, id ID) (revision uint64, kept bool) {
-	if d := viewOf(p).deletionOf(id, s.Epoch); d != nil {
+	if d := project.ViewOf(p).DeletionOf(id, s.Epoch); d != nil {
 		return d.Revision, true
 	}
 	return 0, false
 }
 
-// Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
-func (p *Project) Keeps(id ID, epoch Epoch, revision uint64) bool {
-	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *deletion) bool {
-		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
-	})
-}
-
 func (c *UndeletePermission) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
-	if err := firstOf(err, ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
+	if err := base.FirstOf(err, ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
-	if _, exists := p.permissions.named(c.Name); exists {
-		return failed(permissionExists.with(c.Name))
+	if _, exists := p.PermissionTable().Named(c.Name); exists {
+		return failed(base.PermissionExists.With(c.Name))
 	}
 	permission := &Permission{ID: c.ID, Name: c.Name, Description: c.Description}
-	if err := firstOf(b.markSensitive(p, permission, &c.Sensitive), b.checkQuotas(o, Usage{Bytes: permission.bytes()})); err != nil {
+	if err := base.FirstOf(b.markSensitive(p, permission, &c.Sensitive), b.checkQuotas(o, Usage{Bytes: project.BytesOf(permission)})); err != nil {
 		return failed(err)
 	}
-	deleted, err := p.restorable(c.ID, false, b.state.Epoch, b.state.Level)
+	deleted, err := p.Restorable(c.ID, false, b.state.Epoch, b.state.Level)
 	if err != nil {
 		return failed(err)
 	}
-	p.undeletePermission(permission, deleted)
+	p.UndeletePermission(permission, deleted)
 	b.permissionChanged(c.Scope, nil, permission)
 	b.givesAgain(permission.Sensitive)
 	return Result{Permission: permission}
@@ -63,24 +60,24 @@ func (c *UndeleteRole) apply(b *batch) Result {
 		return failed(err)
 	}
 	role := &Role{ID: c.ID, Name: c.Name, Description: c.Description}
-	if err := role.validate(b.state.Level); err != nil {
+	if err := project.ValidateRole(role, b.state.Level); err != nil {
 		return failed(err)
 	}
-	if _, exists := p.roles.named(c.Name); exists {
-		return failed(roleExists.with(c.Name))
+	if _, exists := p.RoleTable().Named(c.Name); exists {
+		return failed(base.RoleExists.With(c.Name))
 	}
 	if err := b.mayRestoreRole(o, p, c.ID, c.Name); err != nil {
 		return failed(err)
 	}
-	deleted, err := p.restorable(c.ID, true, b.state.Epoch, b.state.Level)
+	deleted, err := p.Restorable(c.ID, true, b.state.Epoch, b.state.Level)
 	if err != nil {
 		return failed(err)
 	}
-	if err := p.undeleteRole(role, deleted, b.state.Level, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
+	if err := p.UndeleteRole(role, deleted, b.state.Level, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
 		return failed(err)
 	}
 	result := b.putRole(c.Scope, p, nil, role)
-	b.givesAgain(p.escalates([]number{role.number}))
+	b.givesAgain(p.Escalates([]number{project.NumberOf(role)}))
 	return result
 }
 
@@ -89,7 +86,7 @@ func (c *UndeleteRole) apply(b *batch) Result {
 func (b *batch) givesAgain(sensitive bool) {
 	c := &b.changes[len(b.changes)-1]
 	if c.Escalation = sensitive; b.state.HasExactHistory() {
-		markUndeleted(c)
+		journal.MarkUndeleted(c)
 	}
 }
 
@@ -104,20 +101,20 @@ type ChangeDeletedGrant struct {
 
 func (c *ChangeDeletedGrant) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
-	if err := firstOf(err, b.requireLevel(levelOfExactUndo)); err != nil {
+	if err := base.FirstOf(err, b.requireLevel(base.LevelOfExactUndo)); err != nil {
 		return failed(err)
 	}
-	pattern, err := validatePattern(c.URI)
+	pattern, err := base.ValidatePattern(c.URI)
 	right := "principal.assignment.create"
 	if c.Revoked {
 		right = "principal.assignment.delete"
 	}
-	if err := firstOf(validateGrantee(p.Project, c.Principal, b.state.Level), err, b.requireOn(right, o, p, pattern)); err != nil {
+	if err := base.FirstOf(project.ValidateGrantee(p.Project, c.Principal, b.state.Level), err, b.requireOn(right, o, p, pattern)); err != nil {
 		return failed(err)
 	}
-	d := p.deletionOf(c.ID, b.state.Epoch)
+	d := p.DeletionOf(c.ID, b.state.Epoch)
 	if d == nil {
-		return failed(deletionNotKept.with(c.ID))
+		return failed(base.DeletionNotKept.With(c.ID))
 	}
 	numbers := []number{d.Number}
 	if c.Revoked {
@@ -132,91 +129,14 @@ func (c *ChangeDeletedGrant) apply(b *batch) Result {
 }
 
 // mayGrantDeleted fails unless the caller could grant a deleted permission or role on a pattern if it came back.
-func (b *batch) mayGrantDeleted(o *organisationDraft, p *projectDraft, d *deletion, pattern string) *Error {
-	switch scope := d.scope(); {
+func (b *batch) mayGrantDeleted(o *project.OrganisationDraft, p *project.Draft, d *project.Deletion, pattern string) *Error {
+	switch scope := d.Scope(); {
 	case !d.Number.IsRole():
 		return b.require("permission.get", ManagementURI(o.ID, "permission"))
 	case scope == "":
 		return b.require("role.get", ManagementURI(o.ID, "role", d.ID.String()))
-	case !isWithinScope(scope, pattern):
-		return grantOutsideScope.with(d.ID, scope, excerpt(pattern))
+	case !project.IsWithinScope(scope, pattern):
+		return base.GrantOutsideScope.With(d.ID, scope, base.Excerpt(pattern))
 	}
-	return b.requireOn("role.get", o, p, d.scope())
-}
-
-// restorable returns the deletion of a permission or role, or an error if it cannot be undone in this epoch.
-func (d *projectDraft) restorable(id ID, isRole bool, epoch Epoch, level uint32) (*deletion, *Error) {
-	if err := requireLevel(level, levelOfTransactions); err != nil {
-		return nil, err
-	}
-	deleted := d.deletionOf(id, epoch)
-	_, isPermissionNow := d.permissions.byID(id) // a very late retry has reused the ID
-	_, isRoleNow := d.roles.byID(id)
-	if deleted == nil || isPermissionNow || isRoleNow || deleted.Number.IsRole() != isRole || isRole && deleted.Role == nil { // or a role was deleted at a lower level
-		return nil, deletionNotKept.with(id)
-	}
-	return deleted, nil
-}
-
-// deletionOf returns the kept deletion of a permission or role, or nil if there is none in this epoch.
-func (p view) deletionOf(id ID, epoch Epoch) *deletion {
-	if all := p.deletions.withID(id); len(all) > 0 && p.deletions.epoch == epoch {
-		return all[0]
-	}
-	return nil
-}
-
-// undeletePermission stores a permission under the number that it had.
-func (d *projectDraft) undeletePermission(permission *Permission, deleted *deletion) {
-	d.forgetDeletion(deleted)
-	permission.number = deleted.Number
-	d.putPermission(permission)
-}
-
-// undeleteRole completes a role with what it had, and drops its deletion. The caller stores it. Nothing changes if the role has become
-// invalid, or if admit rejects the growth.
-func (d *projectDraft) undeleteRole(role *Role, deleted *deletion, level uint32, admit func(growth Usage) *Error) *Error {
-	kept := d.deletions
-	d.ownsDeletions = false // so that kept stays as it is
-	d.forgetDeletion(deleted)
-	err := d.recreate(role, deleted, level)
-	if err == nil {
-		err = admit(Usage{Bytes: d.roleGrowth(role)})
-	}
-	if err != nil {
-		d.deletions, d.ownsDeletions = kept, false
-	}
-	return err
-}
-
-// recreate gives a role what it had when it was deleted.
-func (d *projectDraft) recreate(role *Role, deleted *deletion, level uint32) (err *Error) {
-	if d.ScopeOf(role.Name) != deleted.scope() { // as for a name that was plain text before the project used scopes
-		return scopeOfDeleted.with(role.Name)
-	}
-	isGone := d.isDeletedForGood()
-	role.number = deleted.Number
-	if role.conditions, err = parseConditions(deleted.Role.Conditions, level); err != nil {
-		return err
-	}
-	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
-	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
-	for _, n := range role.includes { // one of them may have got conditions since
-		if included, ok := d.roles.byNumber(n); ok && len(included.conditions) > 0 && level < levelOfComparisons {
-			return conditionNotIncluded.with(included.Name)
-		}
-	}
-	if including := d.including(role.number); including != nil && len(role.conditions) > 0 && level < levelOfComparisons {
-		return conditionIncluded.with(role.Name, including.Name)
-	}
-	switch {
-	case len(role.includes) > 0 && !d.mayComposeMore(level):
-		return tooManyComposed.with(d.Name, MaxComposedRoles)
-	case d.includes(role.includes, role.number): // by way of a role that was changed since
-		return roleInItself.with(role.Name)
-	}
-	if err = firstOf(d.requireNesting(role), d.requireIncludersFit(role, level)); err == nil && level < levelOfScopes {
-		err = d.requireFits(role)
-	}
-	return err
+	return b.requireOn("role.get", o, p, d.Scope())
 }

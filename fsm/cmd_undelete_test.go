@@ -1,6 +1,11 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 // What was deleted comes back wherever it was, in the same transaction too, and only once.
 func TestUndelete(t *testing.T) {
@@ -9,7 +14,7 @@ func TestUndelete(t *testing.T) {
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&PutGrant{m.scope, "usr_4", "/d", []ID{writeID}, nil})
 	editor, write := &UndeleteRole{m.scope, editorID, "editor", "Edits"}, &UndeletePermission{m.scope, writeID, "doc.write", "", true}
-	m.refuses(byCluster(editor), because(roleExists, "editor"))
+	m.refuses(byCluster(editor), because(base.RoleExists, "editor"))
 	all := func(want bool) {
 		t.Helper()
 		for _, c := range [][2]string{{"usr_1", "/project/456/x"}, {"usr_3", "/c"}, {"usr_4", "/d"}} {
@@ -34,14 +39,14 @@ func TestUndelete(t *testing.T) {
 	m.must(editor) // which has the deleted permission, too
 	m.must(write)
 	all(true)
-	if d := m.project().deletions; d != nil {
+	if d := project.ViewOf(m.project()).KeptDeletions(); d != nil {
 		t.Errorf("%+v are still deleted", d)
 	}
-	m.refuses(byCluster(&UndeletePermission{m.scope, writeID, "again", "", false}), because(deletionNotKept, writeID))
-	if got, want := m.project().RolePermissions(must(m.project().Role("chief"))), before.RolePermissions(must(before.Role("chief"))); permissionNames(got) != permissionNames(want) {
+	m.refuses(byCluster(&UndeletePermission{m.scope, writeID, "again", "", false}), because(base.DeletionNotKept, writeID))
+	if got, want := m.project().RolePermissions(base.Must(m.project().Role("chief"))), before.RolePermissions(base.Must(before.Role("chief"))); permissionNames(got) != permissionNames(want) {
 		t.Errorf("the role that includes it has %s, want %s", permissionNames(got), permissionNames(want))
 	}
-	if !must(m.project().Permission("doc.write")).Sensitive {
+	if !base.Must(m.project().Permission("doc.write")).Sensitive {
 		t.Error("the permission is not sensitive any more")
 	}
 }
@@ -53,7 +58,7 @@ func TestUndeleteWithConditions(t *testing.T) {
 	m.must(&DeleteRole{m.scope, editorID})
 	m.restart()
 	m.must(&UndeleteRole{m.scope, editorID, "editor", "Edits"})
-	if got := must(m.project().Role("editor")).content().Conditions; got != "amount <= 500\nregion in eu, us" {
+	if got := project.ContentOf(base.Must(m.project().Role("editor"))).Conditions; got != "amount <= 500\nregion in eu, us" {
 		t.Errorf("it comes back with the conditions %q", got)
 	}
 	if m.allows("usr_1", "/project/456/x", "doc.write") {
@@ -66,8 +71,8 @@ func TestUndeleteOfTheOtherKind(t *testing.T) {
 	m := newFixture(t)
 	m.must(&DeletePermission{m.scope, writeID})
 	m.must(&DeleteRole{m.scope, editorID})
-	m.refuses(byCluster(&UndeleteRole{m.scope, writeID, "writer", ""}), because(deletionNotKept, writeID))
-	m.refuses(byCluster(&UndeletePermission{m.scope, editorID, "doc.edit", "", false}), because(deletionNotKept, editorID))
+	m.refuses(byCluster(&UndeleteRole{m.scope, writeID, "writer", ""}), because(base.DeletionNotKept, writeID))
+	m.refuses(byCluster(&UndeletePermission{m.scope, editorID, "doc.edit", "", false}), because(base.DeletionNotKept, editorID))
 }
 
 // Whoever had something sensitive has it again. The history marks that.
@@ -96,10 +101,10 @@ func TestUndeleteOfATakenID(t *testing.T) {
 	m := newFixture(t)
 	m.must(&DeletePermission{m.scope, writeID})
 	m.must(&PutPermission{m.scope, writeID, "other", "", nil})
-	m.refuses(byCluster(&UndeletePermission{m.scope, writeID, "doc.write", "", false}), because(deletionNotKept))
+	m.refuses(byCluster(&UndeletePermission{m.scope, writeID, "doc.write", "", false}), because(base.DeletionNotKept))
 	m.must(&DeleteRole{m.scope, viewerID})
 	m.must(&PutRole{m.scope, viewerID, "other", "", nil, nil})
-	m.refuses(byCluster(&UndeleteRole{m.scope, viewerID, "viewer", ""}), because(deletionNotKept))
+	m.refuses(byCluster(&UndeleteRole{m.scope, viewerID, "viewer", ""}), because(base.DeletionNotKept))
 }
 
 // A damaged snapshot must not give a role what it cannot have had.
@@ -107,20 +112,20 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 	for _, c := range []struct {
 		level uint32
 		of    number
-		role  *deletedRole
+		role  *project.DeletedRole
 		want  bool
 	}{
-		{levelOfTransactions, 3, &deletedRole{[]number{0, 4}, []number{5}, nil, ""}, true},
-		{levelOfTransactions - 1, 3, &deletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{levelOfTransactions, 2, &deletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{levelOfTransactions, 3, &deletedRole{[]number{4, 0}, nil, nil, ""}, false},
-		{levelOfTransactions, 3, &deletedRole{[]number{0, 20}, nil, nil, ""}, false}, // somebody could get that number later
-		{levelOfTransactions, 3, &deletedRole{[]number{5}, nil, nil, ""}, false},
-		{levelOfTransactions, 3, &deletedRole{nil, []number{4}, nil, ""}, false},
-		{levelOfScopes, 3, &deletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
+		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{0, 4}, []number{5}, nil, ""}, true},
+		{base.LevelOfTransactions - 1, 3, &project.DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
+		{base.LevelOfTransactions, 2, &project.DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
+		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{4, 0}, nil, nil, ""}, false},
+		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{0, 20}, nil, nil, ""}, false}, // somebody could get that number later
+		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{5}, nil, nil, ""}, false},
+		{base.LevelOfTransactions, 3, &project.DeletedRole{nil, []number{4}, nil, ""}, false},
+		{base.LevelOfScopes, 3, &project.DeletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
 	} {
-		d := &deletionsRecord{ID{1}, []deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
-		if err := newLoader(c.level, false).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
+		d := &deletionsRecord{ID{1}, []project.Deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
+		if err := project.NewLoader(c.level, false).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
 			t.Errorf("at level %d, number %d with %v: %v", c.level, c.of, *c.role, err)
 		}
 	}
@@ -128,17 +133,17 @@ func TestDeletedRolesOfSnapshots(t *testing.T) {
 
 // A role that comes back must not give without conditions what has got some since.
 func TestUndeleteIntoConditions(t *testing.T) {
-	m := newFixtureAt(t, levelOfComparisons-1)
+	m := newFixtureAt(t, base.LevelOfComparisons-1)
 	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{[]ID{editorID}}})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&DeleteRole{m.scope, newID})
 	m.must(&SetConditions{m.scope, editorID, []string{"amount <= 500"}})
 	chief := &UndeleteRole{m.scope, newID, "chief", ""}
-	m.refuses(byCluster(chief), because(conditionNotIncluded, "editor"))
+	m.refuses(byCluster(chief), because(base.ConditionNotIncluded, "editor"))
 	m.must(&DeleteRole{m.scope, editorID})
 	m.must(chief)
-	m.refuses(byCluster(&UndeleteRole{m.scope, editorID, "editor", ""}), because(conditionIncluded, "editor", "chief"))
-	m.must(&RaiseLevel{levelOfComparisons})
+	m.refuses(byCluster(&UndeleteRole{m.scope, editorID, "editor", ""}), because(base.ConditionIncluded, "editor", "chief"))
+	m.must(&RaiseLevel{base.LevelOfComparisons})
 	m.must(&UndeleteRole{m.scope, editorID, "editor", ""})
 	if m.allows("usr_3", "/c", "doc.write") {
 		t.Error("it counts for a question without values")

@@ -8,6 +8,7 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
@@ -48,14 +49,6 @@ type Requirement struct {
 	Prefix     string   `msgpack:"prefix"`
 	Suffixes   []string `msgpack:"suffixes"`
 }
-
-// A Scope names the project that a command changes.
-type Scope struct {
-	Organisation ID `msgpack:"organisation"`
-	Project      ID `msgpack:"project"`
-}
-
-func (s Scope) scope() Scope { return s }
 
 // A Body says what a command does. Each kind has its own type.
 type Body interface{ apply(b *batch) Result }
@@ -108,11 +101,6 @@ type PutRole struct {
 	Permissions []ID   `msgpack:"permissions"`
 	// Includes are the roles that the role includes. nil leaves them as they are. From level 7 on.
 	Includes *IncludedRoles `msgpack:"includes,omitempty"`
-}
-
-// IncludedRoles are the roles that a role includes.
-type IncludedRoles struct {
-	Roles []ID `msgpack:"roles"`
 }
 
 // UpdateRole replaces description and permissions and, unless Name is empty, the name.
@@ -236,10 +224,6 @@ type decoded struct {
 	Body     msgpack.RawMessage `msgpack:"body"`
 }
 
-// ErrUpgrade marks a command or snapshot that a later version wrote. A node must not skip it, or
-// its state would differ from that of the others.
-var ErrUpgrade = codec.ErrUpgrade
-
 // Encode returns the command as the log keeps it: [format][kind][msgpack map][CRC-32C]. The same
 // command always gives the same bytes, at most MaxCommandBytes. A flipped bit could turn a grant
 // into another one, and the log has no checksums of its own.
@@ -253,7 +237,7 @@ func (c *Command) Encode() ([]byte, error) {
 		return nil, fmt.Errorf("encode a command of kind %d: %w", kind, err)
 	}
 	if n := len(data) + checksumBytes; n > MaxCommandBytes {
-		return nil, commandTooLarge.with(n, MaxCommandBytes)
+		return nil, base.CommandTooLarge.With(n, MaxCommandBytes)
 	}
 	return seal(data), nil
 }
@@ -273,7 +257,7 @@ const checksumBytes = 4
 
 // seal appends the checksum.
 func seal(command []byte) []byte {
-	return binary.BigEndian.AppendUint32(command, crc32.Checksum(command, castagnoli))
+	return binary.BigEndian.AppendUint32(command, crc32.Checksum(command, base.Castagnoli))
 }
 
 // DecodeCommand reads what Encode wrote. It fails with ErrUpgrade for a format, kind, field or
@@ -286,7 +270,7 @@ func DecodeCommand(data []byte) (*Command, error) {
 		return nil, fmt.Errorf("unknown command format %d: %w", data[0], ErrUpgrade)
 	}
 	data, sum := data[:len(data)-checksumBytes], binary.BigEndian.Uint32(data[len(data)-checksumBytes:])
-	if found := crc32.Checksum(data, castagnoli); found != sum {
+	if found := crc32.Checksum(data, base.Castagnoli); found != sum {
 		return nil, fmt.Errorf("a command of kind %d is corrupt: its checksum is %08x, but the log has %08x", data[1], found, sum)
 	}
 	kind := Kind(data[1])
@@ -319,18 +303,10 @@ func readCommand(kind Kind, data []byte) (*Command, error) {
 	return &Command{parts.Envelope, body}, nil
 }
 
-// embeddedScope returns the Scope that a struct embeds.
-func embeddedScope(v any) (Scope, bool) {
-	if s, ok := v.(interface{ scope() Scope }); ok {
-		return s.scope(), true
-	}
-	return Scope{}, false
-}
-
 // scopeOf returns what a command changes, if that is within one organisation.
 func scopeOf(body Body) (Scope, bool) {
 	if c, ok := body.(interface{ within() Scope }); ok {
 		return c.within(), true
 	}
-	return embeddedScope(body)
+	return base.EmbeddedScope(body)
 }

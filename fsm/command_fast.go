@@ -84,7 +84,7 @@ const maxFastBytes = 4 << 10
 // everything else, which codec.Decode reads or rejects.
 func readFast(kind Kind, data []byte) (*Command, bool) {
 	isGrant := kind == KindGrant || kind == KindRevoke
-	isPart := int(kind) < len(commandTypes) && kind.is(inTransaction)
+	isPart := int(kind) < len(commandTypes) && hasTrait(kind, inTransaction)
 	if !isGrant && (len(data) > maxFastBytes || kind != KindTransaction && !isPart) {
 		return nil, false
 	}

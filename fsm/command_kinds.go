@@ -5,10 +5,6 @@ import (
 	"reflect"
 )
 
-// A Kind is the second byte and says what the command does. Logs keep kinds, so only append to
-// them.
-type Kind byte
-
 // The kinds of commands.
 const (
 	KindInit Kind = iota + 1
@@ -159,7 +155,7 @@ func kindOf(body Body) Kind {
 	return kind
 }
 
-func (k Kind) is(trait commandTrait) bool { return commandTypes[k].traits&trait != 0 }
+func hasTrait(k Kind, trait commandTrait) bool { return commandTypes[k].traits&trait != 0 }
 
 // newBody returns an empty body of a kind, if this version knows it.
 func newBody(kind Kind) (Body, bool) {

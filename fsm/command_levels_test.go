@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // A kind of command is first in the golden log of some level, and is rejected below that level: older nodes would halt on it. The logs of
@@ -23,7 +25,7 @@ func TestEveryKindNeedsItsLevel(t *testing.T) {
 	// These are older than the first log that has them, if any does.
 	since[KindRaiseLevel] = 1
 	for _, kind := range []Kind{KindRemovePrincipal, KindRemoveResource, KindMoveResource, KindUndeletePermission, KindUndeleteRole} {
-		since[kind] = levelOfTransactions
+		since[kind] = base.LevelOfTransactions
 	}
 	for _, name := range slices.Sorted(maps.Keys(goldenCommands)) {
 		body := goldenCommands[name]
@@ -38,7 +40,7 @@ func TestEveryKindNeedsItsLevel(t *testing.T) {
 		first.Level = level - 1
 		m := &machine{t: t, store: newStore(t)}
 		m.must(&first)
-		if r := m.apply(body)[0]; r.Err == nil || r.Err.problem != levelTooLow {
+		if r := m.apply(body)[0]; r.Err == nil || r.Err.problem != base.LevelTooLow {
 			t.Errorf("%s is of level %d, but at level %d it comes to %v: see batch.requireLevel", name, level, level-1, r.Err)
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func encode(t testing.TB, body Body) []byte {
@@ -30,11 +32,11 @@ func TestCommandSize(t *testing.T) {
 	}
 	c := Command{Envelope{Request: ID{1}, Key: ID{2}, Caller: "key:2", Peer: "10.0.0.1:5", Time: 3}, &PutPermission{Description: fits.Description + "x"}}
 	_, err := c.Encode()
-	if !because(commandTooLarge, 1048577, 1048576).is(err) {
+	if !because(base.CommandTooLarge, 1048577, 1048576).is(err) {
 		t.Errorf("a command of a byte more: %v", err)
 	}
 	c.Body = &PutGrant{Permissions: make([]ID, 100_000)}
-	if _, err := c.Encode(); !because(commandTooLarge).is(err) {
+	if _, err := c.Encode(); !because(base.CommandTooLarge).is(err) {
 		t.Errorf("a grant of 100,000 permissions: %v", err)
 	}
 }

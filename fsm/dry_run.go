@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/journal"
+)
 
 // A Trial is a dry run: a change that was made on a copy of a state.
 type Trial struct {
@@ -44,7 +48,7 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 	}
 	t.removals.add(&r)
 	if !repeated {
-		t.hidden = append(t.hidden, t.batch.hidden.changes...)
+		t.hidden = append(t.hidden, t.batch.hidden.Changes...)
 	}
 	if t.changes == nil {
 		t.changes = slices.Clip(r.Changes) // most dry runs have one command
@@ -52,13 +56,13 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 		t.changes = append(t.changes, r.Changes...)
 	}
 	if len(t.changes) >= maxEntryChanges {
-		t.bytes, t.sized = t.bytes+len((&Entry{Changes: t.changes[t.sized:]}).appendTo(nil, 0)), len(t.changes)
+		t.bytes, t.sized = t.bytes+len(journal.AppendEntry((&Entry{Changes: t.changes[t.sized:]}), nil, 0)), len(t.changes)
 		if err := fitsEntry(t.bytes); err != nil {
 			return nil, err
 		}
 	}
 	if many, ok := c.Body.(*ChangeGrants); ok && t.commands == 1 && !repeated {
-		draft := t.batch.drafts[many.Organisation].projectDrafts[many.Project]
+		draft := t.batch.drafts[many.Organisation].ProjectDrafts[many.Project]
 		t.grants = &preparedGrants{before: t.Before, command: many, draft: draft, result: r, hidden: t.batch.hidden}
 	}
 	return &r, nil

@@ -1,6 +1,11 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 // preparedGrants is what the rows of a ChangeGrants came to in a dry run. All writes wait while a command is applied, so apply takes this
 // instead of repeating the work, if the inputs are the same.
@@ -10,9 +15,9 @@ import "slices"
 type preparedGrants struct {
 	before  *State
 	command *ChangeGrants
-	draft   *projectDraft
+	draft   *project.Draft
 	result  Result
-	hidden  hidden
+	hidden  journal.Hidden
 	encoded []byte // the changes, as the last fields of a history entry
 }
 
@@ -30,9 +35,9 @@ func (s *Store) Prepare(t *Trial) (release func()) {
 	if _, taken := s.prepared.LoadOrStore(id, nil); taken {
 		return func() {}
 	}
-	p.draft.builder.Index() // inserts the buffered grants
+	p.draft.Builder.Index() // inserts the buffered grants
 	t.batch.nameProjects(p.result.Changes)
-	p.encoded = (&Entry{Changes: p.result.Changes}).appendTo(nil, p.before.Level)
+	p.encoded = journal.AppendEntry((&Entry{Changes: p.result.Changes}), nil, p.before.Level)
 	s.prepared.Store(id, p)
 	return func() { s.prepared.CompareAndDelete(id, p) }
 }

@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
 // TestProblems compares the errors of this package with the list of those that a snapshot may have.
@@ -36,7 +39,7 @@ func TestProblems(t *testing.T) {
 		for _, v := range p.values {
 			samples = append(samples, "<"+v+">")
 		}
-		sample := p.with(samples...)
+		sample := p.With(samples...)
 		line := fmt.Sprintf("%s %d (%s)\n", name, p.code, strings.Join(p.values, ", "))
 		if _, ok := frozen[name]; !ok && *update {
 			frozen[name] = line
@@ -45,7 +48,7 @@ func TestProblems(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		worded := strings.TrimSuffix(line, "\n") + " " + sample.stored(1).Message + "\n"
+		worded := strings.TrimSuffix(line, "\n") + " " + base.StoredError(sample, 1).Message + "\n"
 		if frozen[name] != line && frozen[name] != worded {
 			t.Errorf("snapshots hold this otherwise, and levels below 4 the words, too:\ngot  %swant %s", worded, frozen[name])
 		}
@@ -65,17 +68,17 @@ func TestMessages(t *testing.T) {
 		err     *Error
 		message string
 	}{
-		{checkpointNotKept.with(7, 5), "this node, at revision 7, no longer has the checkpoint of revision 5 because it loaded a snapshot or has a newer checkpoint: create a new one"},
-		{checkNotNamed.with(), "a check requires at least one resource URI and one permission"},
-		{tooManyWildcards.with("u", "/a", 5), `"u" has too many wildcard grants that overlap "/a" (the limit is 5): grant on fewer resources`},
-		{resourceBeingDeleted.with("/a"), "'/a' belongs to a project that is still being deleted: retry in a moment"},
-		{projectBeingDeleted.with("beta"), `project "beta" is still being deleted: retry in a moment`},
-		{projectNameNotFound.with("beta"), `project "beta" does not exist`},
-		{requestIDReused.with("aa"), "remit-request-id aa was already used for a different request: generate a new one"},
-		{checkTooLarge.with(101, 100, 10_000), "the check is too large: 101 resources times 100 permissions exceeds the limit of 10000 pairs; split the check"},
-		{commandTooLarge.with(6, 5), "the request is too large: its command of 6 bytes exceeds the limit of 5; split it"},
-		{revisionNotReached.with(1, 99), "this node is at revision 1 and did not reach 99 in time: retry, or use another node"},
-		{tooManyWaiting.with(5), "5 reads are already waiting for a newer revision on this node: retry, or use another node"},
+		{base.CheckpointNotKept.With(7, 5), "this node, at revision 7, no longer has the checkpoint of revision 5 because it loaded a snapshot or has a newer checkpoint: create a new one"},
+		{base.CheckNotNamed.With(), "a check requires at least one resource URI and one permission"},
+		{base.TooManyWildcards.With("u", "/a", 5), `"u" has too many wildcard grants that overlap "/a" (the limit is 5): grant on fewer resources`},
+		{base.ResourceBeingDeleted.With("/a"), "'/a' belongs to a project that is still being deleted: retry in a moment"},
+		{base.ProjectBeingDeleted.With("beta"), `project "beta" is still being deleted: retry in a moment`},
+		{base.ProjectNameNotFound.With("beta"), `project "beta" does not exist`},
+		{base.RequestIDReused.With("aa"), "remit-request-id aa was already used for a different request: generate a new one"},
+		{base.CheckTooLarge.With(101, 100, 10_000), "the check is too large: 101 resources times 100 permissions exceeds the limit of 10000 pairs; split the check"},
+		{base.CommandTooLarge.With(6, 5), "the request is too large: its command of 6 bytes exceeds the limit of 5; split it"},
+		{base.RevisionNotReached.With(1, 99), "this node is at revision 1 and did not reach 99 in time: retry, or use another node"},
+		{base.TooManyWaiting.With(5), "5 reads are already waiting for a newer revision on this node: retry, or use another node"},
 	} {
 		if c.err.Error() != c.message {
 			t.Errorf("%s has the message\n%s\nwant\n%s", c.err.problem.name, c.err, c.message)
@@ -108,7 +111,7 @@ func missingRight(m *machine) *Command {
 // TestStoredErrors: from level 4 on the state stores errors as data, and below it as messages.
 // Stored messages stay when the level is raised.
 func TestStoredErrors(t *testing.T) {
-	for level := uint32(levelOfClusters); level <= MaxLevel; level++ {
+	for level := uint32(base.LevelOfClusters); level <= MaxLevel; level++ {
 		m := newMachineAt(t, level)
 		first := m.play(missingRight(m))[0].Err
 		if first == nil || first.Reason() != "PERMISSION_NOT_FOUND" || !reflect.DeepEqual(first.Metadata(), map[string]string{"permission": newID.String()}) {
@@ -116,15 +119,15 @@ func TestStoredErrors(t *testing.T) {
 		}
 		for _, step := range []func(){func() {}, m.restart, func() { m.must(&RaiseLevel{MaxLevel}) }, m.restart} {
 			step()
-			kept, _ := m.store.State().requests.young.errors.get(requestKey(rootID, ID{0xaa}))
-			if asData := level >= levelOfReasons; (kept.problem != nil) != asData || (kept.Message == "") != asData {
+			kept, _ := m.store.State().requests.young.errors.Get(requestKey(rootID, ID{0xaa}))
+			if asData := level >= base.LevelOfReasons; (kept.problem != nil) != asData || (kept.Message == "") != asData {
 				t.Errorf("level %d keeps %+v", level, kept)
 			}
 			r := m.play(missingRight(m))[0]
 			if !r.Repeated || r.Err.Code != CodeNotFound || r.Err.Message != first.Message {
 				t.Errorf("level %d: the repetition came to %+v", level, r.Err)
 			}
-			if level >= levelOfReasons && !reflect.DeepEqual(r.Err, first) {
+			if level >= base.LevelOfReasons && !reflect.DeepEqual(r.Err, first) {
 				t.Errorf("level %d: the repetition came to %s with %v", level, r.Err.Reason(), r.Err.Metadata())
 			}
 		}
@@ -134,24 +137,24 @@ func TestStoredErrors(t *testing.T) {
 // TestStoredErrorBytes: stored errors have limited size, and their values are valid UTF-8.
 func TestStoredErrorBytes(t *testing.T) {
 	long := strings.Repeat("é", 5000)
-	_, refused := validatePattern("/\xff" + long)
+	_, refused := base.ValidatePattern("/\xff" + long)
 	for name, err := range map[string]*Error{
-		"denial":     permissionMissing.with(long, long),
+		"denial":     base.PermissionMissing.With(long, long),
 		"resource":   refused,
-		"principal":  nameNotUTF8.with("principal", "\xff\xfe"+long),
-		"many":       grantTooLarge.with(long, long, long, long),
+		"principal":  base.NameNotUTF8.With("principal", "\xff\xfe"+long),
+		"many":       base.GrantTooLarge.With(long, long, long, long),
 		"no problem": {Code: CodeNotFound, Message: long},
 	} {
-		for _, level := range []uint32{levelOfClusters, levelOfReasons} {
-			kept, size := err.stored(level), 0
+		for _, level := range []uint32{base.LevelOfClusters, base.LevelOfReasons} {
+			kept, size := base.StoredError(err, level), 0
 			for _, v := range append(kept.values, kept.Message) {
 				size += len(v)
 			}
 			if size > maxStoredBytes+5*len("…") {
 				t.Errorf("%s: level %d keeps %d bytes", name, level, size)
 			}
-			record := kept.record(0)
-			if back, err := record.error(level); err != nil || !reflect.DeepEqual(back, kept) {
+			record := base.RecordOfError(kept, 0)
+			if back, err := record.Error(level); err != nil || !reflect.DeepEqual(back, kept) {
 				t.Errorf("%s: level %d: %+v comes back as %+v, %v", name, level, kept, back, err)
 			}
 		}
@@ -169,21 +172,21 @@ func TestCraftedFailures(t *testing.T) {
 	entry[0], entry[16], entry[requestBytes-1] = 1, 1, 1
 	for name, c := range map[string]struct {
 		level   uint32
-		failure failedRecord
+		failure base.FailedRecord
 		wrong   string
 	}{
-		"all well":             {4, failedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, ""},
-		"words at level 4":     {4, failedRecord{Code: CodeNotFound, Message: "x"}, ""},
-		"before the level":     {3, failedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "level 3 stores only messages"},
-		"values of nothing":    {4, failedRecord{Code: CodeNotFound, Values: []string{"x"}}, `unknown problem ""`},
-		"a problem to come":    {4, failedRecord{Code: CodeNotFound, Problem: "ROLE_ON_FIRE"}, `unknown problem "ROLE_ON_FIRE": upgrade this node`},
-		"another code":         {4, failedRecord{Code: CodeAlreadyExists, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "wrong code"},
-		"a value too few":      {4, failedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND"}, "wrong code or values"},
-		"a message besides":    {4, failedRecord{Code: CodeNotFound, Message: "x", Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "unexpected message"},
-		"a value that is long": {4, failedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{strings.Repeat("x", 600)}}, "600 bytes"},
+		"all well":             {4, base.FailedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, ""},
+		"words at level 4":     {4, base.FailedRecord{Code: CodeNotFound, Message: "x"}, ""},
+		"before the level":     {3, base.FailedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "level 3 stores only messages"},
+		"values of nothing":    {4, base.FailedRecord{Code: CodeNotFound, Values: []string{"x"}}, `unknown problem ""`},
+		"a problem to come":    {4, base.FailedRecord{Code: CodeNotFound, Problem: "ROLE_ON_FIRE"}, `unknown problem "ROLE_ON_FIRE": upgrade this node`},
+		"another code":         {4, base.FailedRecord{Code: CodeAlreadyExists, Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "wrong code"},
+		"a value too few":      {4, base.FailedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND"}, "wrong code or values"},
+		"a message besides":    {4, base.FailedRecord{Code: CodeNotFound, Message: "x", Problem: "ROLE_NOT_FOUND", Values: []string{"x"}}, "unexpected message"},
+		"a value that is long": {4, base.FailedRecord{Code: CodeNotFound, Problem: "ROLE_NOT_FOUND", Values: []string{strings.Repeat("x", 600)}}, "600 bytes"},
 	} {
-		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, c.level, raw(t, recordCluster, &clusterRecord{Cluster: ID{1}}),
-			raw(t, recordRequests, &requestsRecord{false, entry, []failedRecord{c.failure}}))))
+		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, c.level, raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}),
+			raw(t, codec.RecordRequests, &requestsRecord{false, entry, []base.FailedRecord{c.failure}}))))
 		if (err == nil) != (c.wrong == "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
 			t.Errorf("%s: %v, want %q", name, err, c.wrong)
 		}

@@ -5,6 +5,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // An expiryModel says when things expire. Nothing has to forget an expiry: whoever is given something anew gets the expiry of that time.
@@ -70,7 +73,7 @@ func (model *clusterModel) validateExpiry() Code {
 	switch {
 	case model.until == 0:
 		return 0
-	case model.level < levelOfExpiry:
+	case model.level < base.LevelOfExpiry:
 		return CodeFailedPrecondition
 	case model.until <= model.now:
 		return CodeInvalidArgument
@@ -157,7 +160,7 @@ func (model *clusterModel) expiring() (all []string) {
 func stateExpiries(s *State, model *clusterModel) (all []string) {
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
-			for e := range p.Endings("", maxExpiry) {
+			for e := range p.Endings("", project.MaxExpiry) {
 				names := []string{e.Principal, e.URI}
 				switch {
 				case e.Key != nil:

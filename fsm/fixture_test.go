@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // Records of newFixture.
@@ -141,11 +142,11 @@ func newFixtureWithKeys(t testing.TB) *machine {
 
 // A refusal is why something has to be refused: the problem, and values that the error must have.
 type refusal struct {
-	problem *problem
+	problem *base.Problem
 	values  []string
 }
 
-func because(p *problem, values ...any) refusal {
+func because(p *base.Problem, values ...any) refusal {
 	r := refusal{problem: p}
 	for _, v := range values {
 		r.values = append(r.values, fmt.Sprint(v))
@@ -162,9 +163,9 @@ func (r refusal) is(err error) bool {
 		!slices.ContainsFunc(r.values, func(v string) bool { return !slices.Contains(e.values, v) })
 }
 
-func missingOwner(uri string) refusal { return because(roleMissing, RoleOwner, uri) }
+func missingOwner(uri string) refusal { return because(base.RoleMissing, RoleOwner, uri) }
 
-func missing(permission, uri string) refusal { return because(permissionMissing, permission, uri) }
+func missing(permission, uri string) refusal { return because(base.PermissionMissing, permission, uri) }
 
 // refuses applies a command that has to be refused, with this reason and without any change.
 func (m *machine) refuses(c *Command, want refusal) {
@@ -205,7 +206,7 @@ func (m *machine) mustBy(c *Command) Result {
 }
 
 func (m *machine) holdsRight(key ID, permission, uri string) bool {
-	k, _ := m.store.State().keys.ids.get(key.mapKey())
+	k, _ := m.store.State().keys.ids.Get(base.MapKey(key))
 	o, ok := m.store.State().Organisation(k.Organisation)
 	return ok && o.Holds(KeyPrincipal(key), permission, uri)
 }

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"reflect"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
 // goldenFiles returns the bytes of the golden files whose names match.
@@ -91,7 +94,7 @@ func FuzzCommand_Long(f *testing.F) {
 	alive := fixture.store.State()
 	fixture.must(&DeleteRole{fixture.scope, ID{30}})
 	short := fixture.store.State().history
-	fixture.grantMany("u", maxRemovedAtOnce+2, func(i int) string { return ManagementURI(builtInScope.Organisation, "project", "beta", fmt.Sprint(i)) })
+	fixture.grantMany("u", base.MaxRemovedAtOnce+2, func(i int) string { return ManagementURI(builtInScope.Organisation, "project", "beta", fmt.Sprint(i)) })
 	granted := *fixture.store.State()
 	granted.history = short // a thousand entries that are alike would take most of the time of each input
 	fixture.store.publish(&granted)
@@ -161,7 +164,7 @@ func FuzzCommand_Long(f *testing.F) {
 			if (refusal == nil) != (first.Err == nil) && !commits {
 				t.Errorf("asked before: %v, applied: %v", refusal, first.Err)
 			}
-			if _, kept := store.State().Remembered(c.Envelope.Key, c.Envelope.Request); kept && (!second.Repeated || !reflect.DeepEqual(second.Err, first.Err.stored(state.Level).withMessage())) {
+			if _, kept := store.State().Remembered(c.Envelope.Key, c.Envelope.Request); kept && (!second.Repeated || !reflect.DeepEqual(second.Err, base.WithMessage(base.StoredError(first.Err, state.Level)))) {
 				t.Errorf("the repetition came to %+v, after %+v", second, first)
 			}
 			if !bytes.Equal(whole(t, state), snapshots[i]) {
@@ -196,7 +199,7 @@ func FuzzSnapshot(f *testing.F) {
 	f.Add(whole(f, newFixtureWithKeys(f).store.State()))
 	for _, data := range hostile() {
 		if len(data) < 1000 {
-			f.Add(craft(f, rawRecord{recordProject, []byte(data)}))
+			f.Add(craft(f, rawRecord{codec.RecordProject, []byte(data)}))
 		}
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
@@ -220,7 +223,7 @@ func FuzzSnapshot(f *testing.F) {
 			if err := checkUsage(state); err != nil {
 				t.Error(err)
 			}
-			for o := range state.organisations.from("") {
+			for o := range state.organisations.From("") {
 				for p := range o.Projects("") {
 					p.Check("u", []string{"/a"}, []string{"document.open"})
 				}
@@ -249,7 +252,7 @@ func withTrailer(t *testing.T, data []byte) []byte {
 	var records []rawRecord
 	for {
 		kind, record, err := in.record()
-		if err != nil || kind == recordTrailer {
+		if err != nil || kind == codec.RecordTrailer {
 			return craft(t, records...)
 		}
 		records = append(records, rawRecord{kind, bytes.Clone(record)})

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // goldenCursors use what level 21 adds. At it, only the last two fail.
@@ -31,7 +33,7 @@ func goldenStateOfLevel21(t testing.TB) *State {
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
 	m.store.publish(goldenStateOfLevel20(t))
 	m.index = m.store.Revision()
-	m.refuses(byCluster(&SetCursor{goldenScope, "outbox", "", "1"}), because(levelTooLow))
+	m.refuses(byCluster(&SetCursor{goldenScope, "outbox", "", "1"}), because(base.LevelTooLow))
 	m.must(&RaiseLevel{21})
 	results := m.play(goldenCursors(0)...)
 	for i, r := range results {
@@ -51,10 +53,10 @@ func TestCursors(t *testing.T) {
 		m.must(&SetDisplayName{m.scope, fmt.Sprint("/large/", i), "x"})
 	}
 	before, remove := m.store.State(), &RemoveResource{m.scope, "/large"}
-	m.refuses(byCluster(&SetCursor{m.scope, "outbox", "2", strings.Repeat("x", 129)}), because(cursorInvalid))
-	m.refuses(byCluster(&SetCursor{m.scope, "a\nb", "", "1"}), because(cursorInvalid))
-	m.refuses(byCluster(together(&SetDisplayName{m.scope, "/a", "x"}, &SetCursor{m.scope, "outbox", "1", "3"})), because(cursorMoved))
-	m.refuses(byCluster(together(remove, &SetCursor{m.scope, "outbox", "2", "3"})), because(cursorAfterRemoval))
+	m.refuses(byCluster(&SetCursor{m.scope, "outbox", "2", strings.Repeat("x", 129)}), because(base.CursorInvalid))
+	m.refuses(byCluster(&SetCursor{m.scope, "a\nb", "", "1"}), because(base.CursorInvalid))
+	m.refuses(byCluster(together(&SetDisplayName{m.scope, "/a", "x"}, &SetCursor{m.scope, "outbox", "1", "3"})), because(base.CursorMoved))
+	m.refuses(byCluster(together(remove, &SetCursor{m.scope, "outbox", "2", "3"})), because(base.CursorAfterRemoval))
 	m.must(together(&SetCursor{m.scope, "outbox", "2", "3"}, remove))
 	m.must(together(remove, &SetCursor{m.scope, "outbox", "3", "4"}))
 	if old, now := before.projectIn(m.scope).Cursor("outbox"), m.store.State().projectIn(m.scope).Cursor("outbox"); old != "2" || now != "4" {
@@ -63,6 +65,6 @@ func TestCursors(t *testing.T) {
 	for i := range maxCursors - 2 {
 		m.must(&SetCursor{m.scope, fmt.Sprint(i), "", "1"})
 	}
-	m.refuses(byCluster(&SetCursor{m.scope, "more", "", "1"}), because(tooManyCursors))
+	m.refuses(byCluster(&SetCursor{m.scope, "more", "", "1"}), because(base.TooManyCursors))
 	m.must(&SetCursor{m.scope, "outbox", "4", "5"})
 }

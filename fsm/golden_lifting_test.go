@@ -4,6 +4,8 @@ import (
 	"crypto/sha256"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // goldenLiftingKey may give nothing.
@@ -67,7 +69,7 @@ func goldenStateOfLevel17(t testing.TB) *State {
 		m.mustBy(c)
 	}
 	for i, r := range m.play(goldenLiftings(0)...) {
-		if !because(permissionMissing).is(r.Err) {
+		if !because(base.PermissionMissing).is(r.Err) {
 			t.Fatalf("command %d: %v", i, r.Err)
 		}
 	}

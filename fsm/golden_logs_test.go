@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -177,21 +179,21 @@ func TestGoldenLogs(t *testing.T) {
 		}
 		digest := store.State().Digest()
 		outcome := append(outcomes, digest[:]...)
-		if level >= levelOfSums {
+		if level >= base.LevelOfSums {
 			outcome = binary.BigEndian.AppendUint64(outcome, store.State().Sum())
 		}
 		golden(t, name+"_outcome", outcome)
 		epoch := goldenID(0xe2)
-		if level >= levelOfHistory {
+		if level >= base.LevelOfHistory {
 			epoch = goldenID(0xe3)
 		}
-		if level >= levelOfExpiry {
+		if level >= base.LevelOfExpiry {
 			epoch = goldenID(0xe4)
 		}
-		if level >= levelOfKeptRestrictions {
+		if level >= base.LevelOfKeptRestrictions {
 			epoch = goldenID(0xe6)
-			if p := must(must(restored.Organisation(goldenScope.Organisation)).ProjectByID(goldenScope.Project)); !p.HasStop("corp/id of Anna") ||
-				!p.providers.hasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
+			if p := base.Must(base.Must(restored.Organisation(goldenScope.Organisation)).ProjectByID(goldenScope.Project)); !p.HasStop("corp/id of Anna") ||
+				!p.providers.HasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
 				t.Errorf("at level %d, a restriction was lifted: %v", level, outcomes)
 			}
 		}
@@ -204,14 +206,14 @@ func TestGoldenLogs(t *testing.T) {
 // everyField has all fields of all records, also those that snapshots may lack.
 func everyField(s *State) (all []string) {
 	add := func(format string, record any) { all = append(all, fmt.Sprintf(format, record)) }
-	for k := range s.keys.ids.from("") {
+	for k := range s.keys.ids.From("") {
 		add("key %+v", *k)
 	}
-	for o := range s.organisations.from("") {
+	for o := range s.organisations.From("") {
 		own := *o
-		own.projects, own.names, own.providers = orderedMap[*Project]{}, orderedMap[string]{}, nil
+		own.projects, own.names, own.providers = base.OrderedMap[*Project]{}, base.OrderedMap[string]{}, nil
 		add("organisation %+v", own)
-		for _, p := range o.providers {
+		for _, p := range project.ProvidersOf(o) {
 			add("provider %#v", p.ProviderSettings)
 			for _, e := range slices.AppendSeq(slices.Collect(p.Pushed(false, 0)), p.Pushed(true, 0)) {
 				add("pushed %+v", *e)
@@ -223,14 +225,14 @@ func everyField(s *State) (all []string) {
 			own.keys, own.permissions, own.roles = keyList{}, catalogue[*Permission]{}, catalogue[*Role]{}
 			own.grants, own.groups, own.deletions, own.expiries, own.closed, own.stopped = index.Index{}, nil, nil, nil, nil, stops{}
 			own.providers, own.roleIndexes, own.sweep.Scoped = nil, roleIndexes{}, nil
-			own.links, own.displayNames = nil, orderedMap[string]{}
+			own.links, own.displayNames = nil, base.OrderedMap[string]{}
 			add("links %v", slices.Collect(p.LinksTo("/", Link{})))
 			add("display names %v", slices.Collect(p.NamedResources("/", "")))
 			add("sweep %+v", p.sweep.Scoped)
-			add("deletions %v", p.deletions.len())
+			add("deletions %v", project.ViewOf(p).KeptDeletions().Len())
 			add("project %+v", own)
 			if p.HasEnds() {
-				add("ends %v", slices.Collect(p.expiries.due(maxExpiry)))
+				add("ends %v", slices.Collect(project.ViewOf(p).Expiries().Due(project.MaxExpiry)))
 			}
 			for x := range p.Permissions("") {
 				add("permission %+v", *x)

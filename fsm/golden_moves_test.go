@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // goldenLogOfLevel22 is what that log has behind the one of level 21. It moves a scoped group's grant of a deleted role out of the
 // scope, before and after the upgrade, and then restores the role.
@@ -28,7 +32,7 @@ func goldenStateOfLevel22(t testing.TB) *State {
 	m.index = m.store.Revision()
 	for i, c := range goldenLogOfLevel22() {
 		if _, isMove := c.Body.(*MoveResource); isMove && m.store.State().Level < 22 {
-			m.refuses(c, because(grantOutsideScope))
+			m.refuses(c, because(base.GrantOutsideScope))
 		} else if err := m.play(c)[0].Err; err != nil {
 			t.Fatalf("command %d: %v", i, err)
 		}

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 var (
@@ -36,7 +38,7 @@ func goldenStateOfLevel23(t testing.TB) *State {
 	m := &machine{t: t, store: newStore(t), scope: goldenScope}
 	m.store.publish(goldenStateOfLevel22(t))
 	m.index = m.store.Revision()
-	rejected := map[int]*problem{0: nameTooLong, 1: nameInvisible, 5: nameTooLong, 6: nameInvisible}
+	rejected := map[int]*base.Problem{0: base.NameTooLong, 1: base.NameInvisible, 5: base.NameTooLong, 6: base.NameInvisible}
 	for i, c := range goldenLogOfLevel23() {
 		if why := rejected[i]; why != nil {
 			m.refuses(c, because(why))
@@ -70,13 +72,13 @@ func TestLongestDisplayNamesFitIntoHistoryEntries(t *testing.T) {
 	for _, body := range []Body{&MoveResource{m.scope, "/old", "/new"}, &RemoveResource{m.scope, "/new"}} {
 		for more := true; more; {
 			r := m.must(body)
-			if more = r.More; HistoryBytesOf(r.Changes) > maxEntryBytes {
+			if more = r.More; HistoryBytesOf(r.Changes) > base.MaxEntryBytes {
 				t.Fatalf("%T: an entry has %d bytes", body, HistoryBytesOf(r.Changes))
 			}
 		}
 		m.restart()
 	}
-	if n := m.store.State().projectIn(m.scope).displayNames.len(); n != 0 {
+	if n := m.store.State().projectIn(m.scope).displayNames.Len(); n != 0 {
 		t.Errorf("%d names remain", n)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // goldenCommand compares a command with the dump in a file and returns the bytes of the dump.
@@ -102,7 +104,7 @@ func goldenStateOfLevel10(t testing.TB) *State {
 		}
 	}
 	m.store.publish(b.finish(m.index))
-	if d := m.project().deletions.all(); len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
+	if d := project.ViewOf(m.project()).KeptDeletions().all(); len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
 		t.Fatalf("the deletions are %+v", d)
 	}
 	return m.store.State()
@@ -119,7 +121,7 @@ func goldenStateOfLevel11(t testing.TB) *State {
 			t.Fatalf("command %d: %v", i, r.Err)
 		}
 	}
-	if expiries := slices.Collect(m.project().expiries.due(maxExpiry)); len(expiries) != 2 {
+	if expiries := slices.Collect(project.ViewOf(m.project()).Expiries().Due(project.MaxExpiry)); len(expiries) != 2 {
 		t.Fatalf("these end: %q", expiries)
 	}
 	return m.store.State()

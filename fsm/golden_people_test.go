@@ -1,6 +1,10 @@
 package fsm
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 var (
 	goldenProvider = ProviderSettings{
@@ -9,7 +13,7 @@ var (
 		RequiredClaims: []string{"hd=example.com"}, SCIMKey: goldenID(0x41), UsersByExternalID: true,
 	}
 	goldenPartner = ProviderSettings{Name: "partner", Issuer: "https://partner.example.com", ClientID: "console", SubjectClaim: "sub", GroupsClaim: "groups"}
-	goldenPerson  = &Person{goldenScope.Organisation, "partner/zoë", goldenPartner.fingerprint(), "Zoë", []string{"group:partner/admins"}, false, goldenEnd}
+	goldenPerson  = &Person{goldenScope.Organisation, "partner/zoë", fingerprintOf(&goldenPartner), "Zoë", []string{"group:partner/admins"}, false, goldenEnd}
 )
 
 // goldenPeople are commands that use all of level 16. The last one is refused.
@@ -34,7 +38,7 @@ func goldenPeople() (commands []*Command) {
 	} {
 		c := goldenRequest(0, body)
 		if c.Envelope.Request = (ID{0x17, byte(i)}); body == goldenCommands["08_grant_with_person"] {
-			_, key, _ := (&Organisation{ID: org, providers: providers{NewProvider(org, goldenPartner)}}).admit(goldenPerson, &Project{})
+			_, key, _ := project.AdmitPerson((&Organisation{ID: org, providers: providers{NewProvider(org, goldenPartner)}}), goldenPerson, &Project{})
 			c.Envelope.Key, c.Envelope.Person = key.ID, goldenPerson
 		}
 		commands = append(commands, c)
@@ -55,7 +59,7 @@ func goldenStateOfLevel16(t testing.TB) *State {
 		}
 	}
 	p := m.project()
-	if !p.IsMember("corp/id of Anna", "group:corp/office") || !p.IsStopped("corp/id of ben") || !p.grants.Has("group:corp/office") || p.grants.Has("gone/dora") {
+	if !p.IsMember("corp/id of Anna", "group:corp/office") || !p.IsStopped("corp/id of ben") || !project.ViewOf(p).GrantIndex().Has("group:corp/office") || project.ViewOf(p).GrantIndex().Has("gone/dora") {
 		t.Fatal("the state lacks something")
 	}
 	return m.store.State()

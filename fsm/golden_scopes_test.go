@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // goldenScopes use what level 18 adds. Below it, the commands of scopes fail. At it, only the last two do.
@@ -12,7 +15,7 @@ func goldenScopes(round byte) (log []*Command) {
 	const uuid = "0f8fad5b-d9cb-469f-a165-70867728950e" // which the estimate of level 18 counts as shorter
 	swept, large := ID{0x1b, round, 4}, "group:large@/ws/1"
 	var members []string
-	for i := range maxRemovedAtOnce + 1 {
+	for i := range base.MaxRemovedAtOnce + 1 {
 		members = append(members, fmt.Sprint(i))
 	}
 	for i, body := range []Body{
@@ -92,8 +95,8 @@ func goldenStateOfLevel18(t testing.TB) *State {
 			t.Fatalf("command %d of the tenant's key: %v", i, r.Err)
 		}
 	}
-	if p := m.store.State().projectIn(goldenScope); p.sweep.Scoped == nil || p.deletions.len() == 0 || !p.hasDeletedGroups() {
-		t.Fatalf("the sweep is %+v, with %d kept deletions", p.sweep, p.deletions.len())
+	if p := m.store.State().projectIn(goldenScope); p.sweep.Scoped == nil || project.ViewOf(p).KeptDeletions().Len() == 0 || !p.hasDeletedGroups() {
+		t.Fatalf("the sweep is %+v, with %d kept deletions", p.sweep, project.ViewOf(p).KeptDeletions().Len())
 	}
 	return m.store.State()
 }

@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 var update = flag.Bool("update", false, "write the golden files that are missing")
@@ -292,7 +294,7 @@ func newGoldenState(t testing.TB) *State {
 	// The deletion of a project leaves two of these grants.
 	viewer := []ID{builtInID("role", RoleViewer)}
 	var bodies []Body
-	for i := range maxRemovedAtOnce + 2 {
+	for i := range base.MaxRemovedAtOnce + 2 {
 		below := ManagementURI(goldenScope.Organisation, "project", "staging-2", fmt.Sprint(i))
 		bodies = append(bodies, &PutGrant{goldenBuiltIn, fmt.Sprint("usr_", i/500), below, nil, viewer})
 	}
@@ -338,7 +340,7 @@ func goldenStateOfLevel2(t testing.TB) *State {
 	m.must(&RestoreChunk{goldenID(0x61), 0, []byte("first")})
 	m.must(&RestoreChunk{goldenID(0x61), 5, []byte("second")})
 	s := m.store.State()
-	if young, old := s.requests.young, s.requests.old; young.len() != 2 || old.len() != 3 || young.errors.tree.Len() != 1 || old.errors.tree.Len() != 1 {
+	if young, old := s.requests.young, s.requests.old; young.len() != 2 || old.len() != 3 || young.errors.Tree.Len() != 1 || old.errors.Tree.Len() != 1 {
 		t.Fatalf("%d and %d requests are remembered", young.len(), old.len())
 	}
 	return s
@@ -362,7 +364,7 @@ func goldenStateOfLevel4(t testing.TB) *State {
 	m.must(&RaiseLevel{4})
 	m.play(goldenFailures()...)
 	s := m.store.State()
-	if old, young := s.requests.old.errors.tree.Len(), s.requests.young.errors.tree.Len(); old != 1 || young != 7 || s.Sum() == 0 {
+	if old, young := s.requests.old.errors.Tree.Len(), s.requests.young.errors.Tree.Len(); old != 1 || young != 7 || s.Sum() == 0 {
 		t.Fatalf("%d and %d errors are remembered, the sum is %x", old, young, s.Sum())
 	}
 	return s
@@ -411,7 +413,7 @@ func goldenStateOfLevel7(t testing.TB) *State {
 		}
 	}
 	s := m.store.State()
-	if p := m.project(); p.groups.deleted.names.len() != 1 || !s.IsSweeping(goldenScope) {
+	if p := m.project(); p.groups.deleted.names.Len() != 1 || !s.IsSweeping(goldenScope) {
 		t.Fatalf("the groups %q are being deleted", slices.Collect(p.deletedGroups()))
 	}
 	return s
@@ -512,7 +514,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		// The digest is compared across versions.
 		digest := want.Digest()
 		golden(t, "digest"+suffix, digest[:])
-		if want.Level >= levelOfQuotas { // and so is the usage
+		if want.Level >= base.LevelOfQuotas { // and so is the usage
 			usage := fmt.Appendln(nil, got.Bytes())
 			for o := range got.Organisations(ID{}) {
 				usage = fmt.Appendf(usage, "%+v\n", o.Usage())

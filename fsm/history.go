@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"bytes"
 	"cmp"
 	"fmt"
 	"iter"
@@ -9,16 +8,11 @@ import (
 	"sync"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// levelOfHistory is the level from which on the state has a history.
-const levelOfHistory = 5
-
-// HistoryLimits say how much of the history the cluster keeps. 0 stands for the default.
-type HistoryLimits struct {
-	Bytes int64 `msgpack:"bytes,omitempty"`
-	Age   int64 `msgpack:"age,omitempty"` // in milliseconds; without a limit by default
-}
 
 // These are part of level 5, so they never change.
 const (
@@ -36,43 +30,43 @@ type SetHistoryLimits struct {
 }
 
 func (c *SetHistoryLimits) apply(b *batch) Result {
-	if err := firstOf(b.requireOperator(), b.requireLevel(levelOfHistory), c.Limits.validate()); err != nil {
+	if err := base.FirstOf(b.requireOperator(), b.requireLevel(base.LevelOfHistory), validateHistoryLimits(c.Limits)); err != nil {
 		return failed(err)
 	}
 	if c.Limits != b.state.historyLimits {
 		b.changed(Change{Action: Updated, Type: TypeCluster, ID: b.state.Cluster, Content: Content{History: c.Limits}, Before: Content{History: b.state.historyLimits},
-			Escalation: c.Limits.areLower(b.state.historyLimits)})
+			Escalation: areLowerLimits(c.Limits, b.state.historyLimits)})
 	}
 	b.state.historyLimits, b.state.retention.HeldUntil = c.Limits, 0
 	b.trimHistory(math.MaxInt)
 	return Result{}
 }
 
-// areLower reports whether one of the limits is lower than before.
-func (l HistoryLimits) areLower(before HistoryLimits) bool {
+// areLowerLimits reports whether one of the limits is lower than before.
+func areLowerLimits(l HistoryLimits, before HistoryLimits) bool {
 	return cmp.Or(l.Bytes, defaultHistoryBytes) < cmp.Or(before.Bytes, defaultHistoryBytes) || l.Age != 0 && (before.Age == 0 || l.Age < before.Age)
 }
 
-func (l HistoryLimits) validate() *Error {
+func validateHistoryLimits(l HistoryLimits) *Error {
 	switch {
 	case l.Bytes != 0 && l.Bytes < minHistoryBytes:
-		return historyLimitWrong.with(fmt.Sprint(l.Bytes, " bytes"), fmt.Sprint(minHistoryBytes, " bytes"))
+		return base.HistoryLimitWrong.With(fmt.Sprint(l.Bytes, " bytes"), fmt.Sprint(minHistoryBytes, " bytes"))
 	case l.Age != 0 && l.Age < minHistoryAge:
-		return historyLimitWrong.with(fmt.Sprint(l.Age/60_000, " minutes"), "24 hours")
+		return base.HistoryLimitWrong.With(fmt.Sprint(l.Age/60_000, " minutes"), "24 hours")
 	}
 	return nil
 }
 
 // HasHistory reports whether the cluster's level is high enough to have a history. If so, envelopes may
 // have Reason and OnBehalfOf.
-func (s *State) HasHistory() bool { return s.Level >= levelOfHistory }
+func (s *State) HasHistory() bool { return s.Level >= base.LevelOfHistory }
 
 // RequireHistory returns an error that says what is missing if the cluster has no history yet.
-func (s *State) RequireHistory() error { return s.requireLevel(levelOfHistory).orNil() }
+func (s *State) RequireHistory() error { return base.OrNil(s.requireLevel(base.LevelOfHistory)) }
 
 // HistoryLimits returns the limits that apply.
 func (s *State) HistoryLimits() HistoryLimits {
-	return HistoryLimits{cmp.Or(s.historyLimits.Bytes, defaultHistoryBytes), s.historyLimits.Age}
+	return HistoryLimits{Bytes: cmp.Or(s.historyLimits.Bytes, defaultHistoryBytes), Age: s.historyLimits.Age}
 }
 
 // beginHistory begins the history of the state's epoch after a revision.
@@ -83,8 +77,8 @@ func (b *batch) beginHistory(after uint64) {
 // record adds the last command to the history, if it changed anything or can matter to an undo.
 func (b *batch) record(c *Command, changes []Change) {
 	kind, isExact := kindOf(c.Body), b.state.HasExactHistory()
-	matters := len(b.causes)+len(b.hidden.noOps) > 0 && !(c.Envelope.Redundant && isExact) || c.Envelope.Undo != nil && isExact
-	if b.state.Level < levelOfHistory || len(changes)+len(b.hidden.changes) == 0 && !matters || kind.is(notInHistory) {
+	matters := len(b.causes)+len(b.hidden.NoOps) > 0 && !(c.Envelope.Redundant && isExact) || c.Envelope.Undo != nil && isExact
+	if b.state.Level < base.LevelOfHistory || len(changes)+len(b.hidden.Changes) == 0 && !matters || hasTrait(kind, notInHistory) {
 		return
 	}
 	if kind == KindEndAccessInProjects {
@@ -95,7 +89,7 @@ func (b *batch) record(c *Command, changes []Change) {
 		Reason: c.Envelope.Reason, OnBehalfOf: c.Envelope.OnBehalfOf, Operation: c.Envelope.Operation,
 		Changes: changes, Causes: b.causes, IsExact: isExact && len(b.causes)+b.kept > 0,
 	}
-	b.hidden.addTo(e)
+	b.hidden.AddTo(e)
 	if len(changes) > 0 {
 		e.Organisation = changes[len(changes)-1].Organisation
 	} else {
@@ -104,7 +98,7 @@ func (b *batch) record(c *Command, changes []Change) {
 	if u := c.Envelope.Undo; u != nil {
 		if e.Undoes, e.UndoesPartly = u.Revisions, u.Partial; u.Project != nil && isExact {
 			e.UndoesIn = *u.Project
-			addNoOps(e, u.Idle...)
+			journal.AddNoOps(e, u.Idle...)
 		}
 	}
 	if b.caller != nil {
@@ -120,8 +114,8 @@ func (b *batch) record(c *Command, changes []Change) {
 		e.Changes, encoded = nil, b.prepared.encoded
 	}
 	b.nameProjects(e.Changes)
-	b.nameProjects(b.hidden.changes)
-	b.entry = append(e.appendTo(b.entry[:0], b.state.Level), encoded...)
+	b.nameProjects(b.hidden.Changes)
+	b.entry = append(journal.AppendEntry(e, b.entry[:0], b.state.Level), encoded...)
 	b.state.history = b.state.history.Append(b.revision, e.Time, b.entry)
 	// A few at a time: a node whose clock is wrong cannot end the history at once.
 	b.trimHistory(2)
@@ -131,7 +125,7 @@ func (b *batch) record(c *Command, changes []Change) {
 // entryBytes is how many bytes changes and causes take in the history, if they are no table. So it adds up over parts of them.
 func (b *batch) entryBytes(changes []Change, causes []Cause) int {
 	b.nameProjects(changes)
-	b.entry = (&Entry{Changes: changes, Causes: causes}).appendTo(b.entry[:0], 0)
+	b.entry = journal.AppendEntry((&Entry{Changes: changes, Causes: causes}), b.entry[:0], 0)
 	return len(b.entry)
 }
 
@@ -151,7 +145,7 @@ func (b *batch) projectName(c *Change) string {
 		return c.Name
 	}
 	if o, ok := b.organisation(c.Organisation); ok {
-		name := projectNameOf(o, c.Project)
+		name := project.ProjectNameOf(o, c.Project)
 		return name
 	}
 	return ""
@@ -159,11 +153,6 @@ func (b *batch) projectName(c *Change) string {
 
 // HistoryBytes returns how many bytes the history has.
 func (s *State) HistoryBytes() int64 { return s.history.Bytes() }
-
-// HistoryBytesOf returns how many bytes the changes of one command take in the history, without who made them and why.
-func HistoryBytesOf(changes []Change) int {
-	return len((&Entry{Changes: changes}).appendTo(nil, MaxLevel))
-}
 
 // HistoryStart returns the position behind which the history is complete.
 func (s *State) HistoryStart() (Epoch, uint64) {
@@ -181,83 +170,6 @@ func (s *State) OldestEntry() (*Entry, bool) {
 	return nil, false
 }
 
-// A StoredEntry is an entry as the state keeps it.
-type StoredEntry struct {
-	record history.Record
-	marks  [][]byte // of the parts that a search has selected; nil for all changes
-}
-
-// Place returns the epoch and revision of the entry.
-func (e StoredEntry) Place() (Epoch, uint64) { return e.record.Epoch, e.record.Revision }
-
-// Organisation returns whose data the entry is about, as Entry has it. It costs nothing.
-func (e StoredEntry) Organisation() ID {
-	r := fieldReader{rest: e.record.Data}
-	if n, _, text := r.next(); n == entryOrganisation {
-		return r.id(text)
-	}
-	return ID{}
-}
-
-// Operation returns what the entry belongs to, and whose key made it. It does not read the changes, which can be thousands.
-func (e StoredEntry) Operation() (key ID, name string) {
-	r := fieldReader{rest: e.record.Data}
-	for {
-		switch n, _, text := r.next(); n {
-		case 0:
-			return key, name
-		case entryKey:
-			key = r.id(text)
-		case entryOperation:
-			name = string(text)
-		}
-	}
-}
-
-// Header returns what the entry says apart from its changes, which can be thousands.
-func (e StoredEntry) Header() *Entry {
-	entry, err := parseFields(e.record, false)
-	if err != nil {
-		panic(err) // as in Read
-	}
-	return entry
-}
-
-// Bytes returns the size of the entry, without the changes that a search has left out.
-func (e StoredEntry) Bytes() int {
-	if e.marks == nil {
-		return len(e.record.Data)
-	}
-	size := len(e.record.Data) - len(e.table())
-	for _, mark := range e.marks {
-		_, n := markSize(mark)
-		size += n
-	}
-	return size
-}
-
-// Mentions reports whether the entry contains a text, or the 16 bytes of an id. It may be a part of a
-// longer one. For principals, use MayName.
-func (e StoredEntry) Mentions(text string) bool { return bytes.Contains(e.record.Data, []byte(text)) }
-
-// MayName reports whether the entry can have a change of a principal. A table does not contain each name in full.
-func (e StoredEntry) MayName(principal string) bool { return e.table() != nil || e.Mentions(principal) }
-
-// Read returns what the entry says.
-func (e StoredEntry) Read() *Entry {
-	var entry *Entry
-	var err error
-	if e.marks == nil {
-		entry, err = parseEntry(e.record)
-	} else {
-		entry, err = e.readNarrowed()
-	}
-	if err != nil {
-		panic(err) // apply wrote it, or the snapshot that had it was checked
-	}
-	return entry
-}
-
 // HistoryAfter yields the entries after a revision, the oldest first. It returns false if the history
 // does not have all of them.
 func (s *State) HistoryAfter(epoch Epoch, revision uint64) (entries iter.Seq[StoredEntry], complete bool) {
@@ -265,23 +177,13 @@ func (s *State) HistoryAfter(epoch Epoch, revision uint64) (entries iter.Seq[Sto
 	if !complete {
 		return nil, false
 	}
-	return stored(records), true
+	return journal.StoredEntries(records), true
 }
 
 // HistoryBefore yields the entries before a revision, the newest first. The zero epoch stands for the
 // end of the history. It skips many entries of times before since.
 func (s *State) HistoryBefore(epoch Epoch, revision uint64, since int64) iter.Seq[StoredEntry] {
-	return stored(s.history.Before(history.Position{Epoch: epoch, Revision: revision}, since))
-}
-
-func stored(records iter.Seq[history.Record]) iter.Seq[StoredEntry] {
-	return func(yield func(StoredEntry) bool) {
-		for r := range records {
-			if !yield(StoredEntry{record: r}) {
-				return
-			}
-		}
-	}
+	return journal.StoredEntries(s.history.Before(history.Position{Epoch: epoch, Revision: revision}, since))
 }
 
 // historyRecord is followed by the entries.
@@ -302,8 +204,8 @@ type entriesRecord struct {
 	Entries  []byte `msgpack:"entries"`
 }
 
-func (w *snapshotWriter) history(s *State) {
-	if s.Level < levelOfHistory {
+func writeHistory(w *codec.RecordWriter, s *State) {
+	if s.Level < base.LevelOfHistory {
 		return
 	}
 	start := s.history.Start()
@@ -311,15 +213,15 @@ func (w *snapshotWriter) history(s *State) {
 	if r := s.retention; r.HeldFrom != 0 || len(r.Truncated) > 0 {
 		record.Retention = &r
 	}
-	w.record(recordHistory, record)
+	w.Record(codec.RecordHistory, record)
 	for c := range s.history.Chunks() {
-		w.record(recordEntries, &entriesRecord{c.Epoch, c.Revision, c.First, c.Last, c.Records})
+		w.Record(codec.RecordEntries, &entriesRecord{c.Epoch, c.Revision, c.First, c.Last, c.Records})
 	}
 }
 
 func (b *snapshotLoader) addHistory(r *historyRecord) error {
-	switch err := r.Limits.validate(); {
-	case b.state.Level < levelOfHistory:
+	switch err := validateHistoryLimits(r.Limits); {
+	case b.state.Level < base.LevelOfHistory:
 		return fmt.Errorf("level %d does not support history", b.state.Level)
 	case b.history != nil:
 		return fmt.Errorf("duplicate history record")
@@ -354,11 +256,11 @@ func (b *snapshotLoader) finishHistory() error {
 	var indexing sync.WaitGroup
 	defer indexing.Wait()
 	indexing.Go(func() {
-		var indexer entryIndexer
-		b.state.history = loaded.Indexed(&indexer, &indexer.parts)
+		var indexer journal.EntryIndexer
+		b.state.history = loaded.Indexed(&indexer, &indexer.Parts)
 	})
 	for r := range loaded.Before(history.Position{}, math.MinInt64) {
-		if _, err := parseEntry(r); err != nil {
+		if _, err := journal.ParseEntry(r); err != nil {
 			return fmt.Errorf("the history at revision %d: %w", r.Revision, err)
 		}
 	}

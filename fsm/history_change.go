@@ -1,195 +1,23 @@
 package fsm
 
 import (
-	"slices"
-	"strings"
+	"iter"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
-
-// A Change is one thing that a command did to one record. All changes together tell what the state
-// holds. A command that changes nothing visible has no changes.
-//
-// A deletion is one change, and removes more than its record: a permission or role wherever it was
-// granted, a project with all that is in it and all admin permissions on it. A key that is invalidated loses
-// its own admin permissions.
-type Change struct {
-	Action      Action
-	Type        RecordType
-	Scope               // the organisation and project of the record, if it has them
-	ProjectName string  // set only when the change is recorded
-	ID          ID      // of the record; grants have none
-	Content             // of the record now, or the last one if it was deleted
-	Before      Content // of an updated record
-	// Grant says what was granted or revoked. It leaves out what the principal had before. For
-	// Swept it has only the principal or the URI whose grants were removed.
-	Grant Grant
-	// Added and Removed are the permissions that a role gained and lost, without those of included roles.
-	Added, Removed []*Permission
-	// Included and Excluded are the roles that a role includes now, and does not any more.
-	Included, Excluded []*Role
-	// Escalation says that somebody was given a sensitive permission or an admin permission, that
-	// the name of a sensitive permission does not stand for it any more, or that the history was cut.
-	Escalation bool
-	// undeleted says that a created permission or role is back in the roles and grants that had it. From level 24 on.
-	undeleted bool
-	// kept is what a deleted group had, as the history stores it. KeptChanges reads it.
-	kept []byte
-}
-
-// Content is what a record says.
-type Content struct {
-	Name        string
-	Description string        // of a permission or role
-	Sensitive   bool          // of a permission
-	Quotas      Quotas        // of an organisation
-	History     HistoryLimits // of the cluster
-	RateLimits  RateLimits    // of a key, an organisation or the cluster
-	Review      Review
-	Conditions  string // of a role, a line each
-	Actor       string // of a key: who acts with it
-	Parent      string // of a link
-	Until       int64  // when a grant, a membership or a key expires; 0 if it does not
-}
-
-func (p *Permission) content() Content {
-	return Content{Name: p.Name, Description: p.Description, Sensitive: p.Sensitive}
-}
-
-func (r *Role) content() Content {
-	return Content{Name: r.Name, Description: r.Description, Conditions: strings.Join(r.conditionTexts(), "\n")}
-}
-
-func (o *organisationDraft) content() Content {
-	return Content{Name: o.Name, Quotas: o.quotas, RateLimits: o.rateLimits}
-}
-
-// An Action says what happened to a record.
-type Action string
-
-// These are the actions.
-const (
-	Created     Action = "created"
-	Updated     Action = "updated"
-	Deleted     Action = "deleted"
-	Invalidated Action = "invalidated" // an API key
-	Granted     Action = "granted"
-	Revoked     Action = "revoked"
-	Swept       Action = "swept"    // the rest of the grants on, or of, something that was deleted
-	Restored    Action = "restored" // a backup replaced all data
-	Closed      Action = "closed"   // a resource
-	Opened      Action = "opened"
-	Stopped     Action = "stopped" // a principal
-	Started     Action = "started"
-	Linked      Action = "linked"
-	Unlinked    Action = "unlinked"
-)
-
-// A RecordType says what kind of record changed.
-type RecordType string
-
-// These are the types of records.
-const (
-	TypeCluster      RecordType = "cluster"
-	TypeOrganisation RecordType = "organisation"
-	TypeProject      RecordType = "project"
-	TypePermission   RecordType = "permission"
-	TypeRole         RecordType = "role"
-	TypeKey          RecordType = "key"
-	TypeGrant        RecordType = "grant"
-	TypeBackup       RecordType = "backup" // a backup that is being restored
-	TypeGroup        RecordType = "group"
-	// TypeMembership is granted and revoked. Its content has the name of the group, and Grant the member.
-	TypeMembership RecordType = "membership"
-	// TypeReview is signed once. Grant has the resource.
-	TypeReview RecordType = "review"
-	// TypeResource is closed and opened. Grant has the resource.
-	TypeResource RecordType = "resource"
-	// TypePrincipal is stopped and started. Grant has the principal.
-	TypePrincipal RecordType = "principal"
-	// TypeProvider has its settings as the description. Like the next three, it is in the built-in project, and counts in all.
-	TypeProvider RecordType = "provider"
-	// TypePushedUser is also stopped and started. Like the next one, it has its principal as its name and in Grant, and what the
-	// provider calls it as the description.
-	TypePushedUser  RecordType = "pushed user"
-	TypePushedGroup RecordType = "pushed group"
-	// TypePushedMembership is like TypeMembership.
-	TypePushedMembership RecordType = "pushed membership"
-	// TypeLink is linked and unlinked. Grant has the child, and the content the parent.
-	TypeLink RecordType = "link"
-	// TypeDisplayName is created, updated and deleted. Grant has the resource.
-	TypeDisplayName RecordType = "display name"
-)
-
-// A recordType declares how the history and conflict detection treat one type of record.
-type recordType struct {
-	name       RecordType
-	owner      recordOwner
-	identifier recordIdentifier
-}
-
-// A recordOwner says where a record counts.
-type recordOwner byte
-
-const (
-	ofOrganisation recordOwner = iota // or of one of its projects
-	ofCluster
-	ofProvider // it is in the built-in project, and counts in all
-)
-
-// A recordIdentifier says which fields of a change tell its record from others. All but ids are unique only within a project.
-type recordIdentifier byte
-
-const (
-	byID        recordIdentifier = iota
-	byName                       // which is that of a principal
-	byPrincipal                  // and by Grant.URI, if it has one
-	byMember                     // Grant.Principal, in the group that Name has
-	byURI
-)
-
-// recordTypes has a row for each type. The history stores a type as its index, and apply depends on the rows, so only append to them.
-var recordTypes = []recordType{
-	{},
-	{TypeCluster, ofCluster, byID},
-	{TypeOrganisation, ofOrganisation, byID},
-	{TypeProject, ofOrganisation, byID},
-	{TypePermission, ofOrganisation, byID},
-	{TypeRole, ofOrganisation, byID},
-	{TypeKey, ofOrganisation, byID},
-	{TypeGrant, ofOrganisation, byPrincipal},
-	{TypeBackup, ofCluster, byID},
-	{TypeGroup, ofOrganisation, byName},
-	{TypeMembership, ofOrganisation, byMember},
-	{TypeReview, ofOrganisation, byID},
-	{TypeResource, ofOrganisation, byURI},
-	{TypePrincipal, ofOrganisation, byPrincipal},
-	{TypeProvider, ofProvider, byID},
-	{TypePushedUser, ofProvider, byID},
-	{TypePushedGroup, ofProvider, byID},
-	{TypePushedMembership, ofProvider, byID},
-	{TypeLink, ofOrganisation, byURI},
-	{TypeDisplayName, ofOrganisation, byURI},
-}
-
-func (t RecordType) index() int {
-	return slices.IndexFunc(recordTypes, func(row recordType) bool { return row.name == t })
-}
-
-func (t RecordType) row() recordType { return recordTypes[max(t.index(), 0)] }
-
-// IsOfProvider reports whether such a record counts in all projects of its organisation.
-func (t RecordType) IsOfProvider() bool { return t.row().owner == ofProvider }
 
 // changed adds a change of the current command. It does not count if the command fails.
 func (b *batch) changed(c Change) { b.changes = append(b.changes, c) }
 
 // grantChanged reports permissions and roles, by number, that were granted or are to be revoked: one change for each expiry.
-func (b *batch) grantChanged(action Action, o *organisationDraft, d *projectDraft, principal, pattern string, numbers []number) {
-	for expiry, numbers := range d.groupByExpiry(principal, pattern, numbers) {
-		what := Grant{principal, pattern, d.permissions.existing(numbers), d.roles.existing(numbers)}
-		c := Change{Action: action, Type: TypeGrant, Scope: Scope{o.ID, d.ID}, Grant: what, Content: Content{Until: expiry}}
-		if d.deletions != nil {
+func (b *batch) grantChanged(action Action, o *project.OrganisationDraft, d *project.Draft, principal, pattern string, numbers []number) {
+	for expiry, numbers := range d.GroupByExpiry(principal, pattern, numbers) {
+		what := Grant{Principal: principal, URI: pattern, Permissions: d.PermissionTable().Existing(numbers), Roles: d.RoleTable().Existing(numbers)}
+		c := Change{Action: action, Type: TypeGrant, Scope: Scope{Organisation: o.ID, Project: d.ID}, Grant: what, Content: Content{Until: expiry}}
+		if d.KeptDeletions() != nil {
 			b.hide(d, c, numbers)
 		}
 		if what.HoldsAnything() { // what was deleted is gone already
@@ -201,9 +29,9 @@ func (b *batch) grantChanged(action Action, o *organisationDraft, d *projectDraf
 
 // permissionChanged reports a permission that is new, if old is nil, or that replaced the old one.
 func (b *batch) permissionChanged(scope Scope, old, permission *Permission) {
-	c := Change{Action: Created, Type: TypePermission, Scope: scope, ID: permission.ID, Content: permission.content()}
+	c := Change{Action: Created, Type: TypePermission, Scope: scope, ID: permission.ID, Content: project.ContentOf(permission)}
 	if old != nil {
-		c.Action, c.Before = Updated, old.content()
+		c.Action, c.Before = Updated, project.ContentOf(old)
 		// Somebody could give the old name to a permission that is not sensitive.
 		c.Escalation = old.Sensitive && (!permission.Sensitive || permission.Name != old.Name)
 	}
@@ -215,17 +43,17 @@ func (b *batch) permissionChanged(scope Scope, old, permission *Permission) {
 }
 
 // roleChanged reports a role that is new, if old is nil, or that replaced the old one.
-func (b *batch) roleChanged(scope Scope, d *projectDraft, old, role *Role) {
-	c := Change{Action: Created, Type: TypeRole, Scope: scope, ID: role.ID, Content: role.content()}
+func (b *batch) roleChanged(scope Scope, d *project.Draft, old, role *Role) {
+	c := Change{Action: Created, Type: TypeRole, Scope: scope, ID: role.ID, Content: project.ContentOf(role)}
 	if old == nil {
 		old = &Role{}
 	} else {
-		c.Action, c.Before, c.Escalation = Updated, old.content(), d.widens(old, role)
+		c.Action, c.Before, c.Escalation = Updated, project.ContentOf(old), d.Widens(old, role)
 	}
-	c.Added = d.permissions.existing(packed.Without(role.own, old.own))
-	c.Removed = d.permissions.existing(packed.Without(old.own, role.own))
-	c.Included = d.roles.existing(packed.Without(role.includes, old.includes))
-	c.Excluded = d.roles.existing(packed.Without(old.includes, role.includes))
+	c.Added = d.PermissionTable().Existing(packed.Without(project.RuleOf(role).Permissions, project.RuleOf(old).Permissions))
+	c.Removed = d.PermissionTable().Existing(packed.Without(project.RuleOf(old).Permissions, project.RuleOf(role).Permissions))
+	c.Included = d.RoleTable().Existing(packed.Without(project.RuleOf(role).Includes, project.RuleOf(old).Includes))
+	c.Excluded = d.RoleTable().Existing(packed.Without(project.RuleOf(old).Includes, project.RuleOf(role).Includes))
 	if c.Content != c.Before || len(c.Added)+len(c.Removed)+len(c.Included)+len(c.Excluded) > 0 {
 		b.changed(c)
 	} else {
@@ -233,8 +61,110 @@ func (b *batch) roleChanged(scope Scope, d *projectDraft, old, role *Role) {
 	}
 }
 
-// markUndeleted notes that a created permission or role is back in the roles and grants that had it.
-func markUndeleted(c *Change) { c.undeleted = true }
+// caused records the cause of the current command's changes, from the one at index first on.
+func (b *batch) caused(first int, c Cause) {
+	if c.First, c.Count = first, len(b.changes)-first; c.Count > 0 || b.hidden.IsUncaused() || c.Kind == ResourceRemoved && b.state.HasExactHistory() {
+		b.addCause(c)
+	}
+}
 
-// isUndeleted reports whether a change has that mark.
-func isUndeleted(c *Change) bool { return c.undeleted }
+func (b *batch) addCause(c Cause) {
+	if b.state.Level >= base.LevelOfCauses {
+		b.causes = append(b.causes, c)
+	}
+	for h := &b.hidden; h.IsUncaused(); h.Settled++ {
+		h.Places[h.Settled][1] = len(b.causes)
+	}
+}
+
+// maxNoOps limits the no-ops of one entry. A request can name half as many records.
+const maxNoOps = 1 << 16
+
+// HasExactHistory reports whether the cluster's level is high enough for ChangeDeletedGrant and Envelope.Redundant.
+func (s *State) HasExactHistory() bool { return s.Level >= base.LevelOfExactUndo }
+
+func (b *batch) noOp(project ID, r Record) {
+	if b.state.HasExactHistory() && len(b.hidden.NoOps) < maxNoOps {
+		b.hidden.NoOps = append(b.hidden.NoOps, NoOp{Project: project, Record: r})
+	}
+}
+
+// grantNoOps is noOp for permissions and roles of a grant.
+func (b *batch) grantNoOps(p *project.Draft, principal, pattern string, numbers []number) {
+	if !b.state.HasExactHistory() || len(b.hidden.NoOps) == maxNoOps {
+		return
+	}
+	for _, id := range p.IDsOf(numbers) {
+		b.noOp(p.ID, Record{Type: TypeGrant, Who: principal, On: pattern, ID: id})
+	}
+}
+
+// hide records a change of a grant for those of the numbers that are deleted and kept.
+func (b *batch) hide(p *project.Draft, c Change, numbers []number) {
+	c.Grant = Grant{Principal: c.Grant.Principal, URI: c.Grant.URI}
+	if b.addDeleted(p, &c.Grant, numbers); c.Grant.HoldsAnything() {
+		h := &b.hidden
+		h.Changes, h.Places = append(h.Changes, c), append(h.Places, [2]int{len(b.changes)})
+	}
+}
+
+// addDeleted adds those of the numbers to a grant that are deleted and kept. They have no names.
+func (b *batch) addDeleted(p *project.Draft, g *Grant, numbers []number) {
+	if p.KeptDeletions() == nil || !b.state.HasExactHistory() {
+		return
+	}
+	for _, n := range numbers {
+		if d := p.KeptDeletions().Of(n); d != nil && n.IsRole() {
+			g.Roles = append(g.Roles, &Role{ID: d.ID})
+		} else if d != nil {
+			g.Permissions = append(g.Permissions, &Permission{ID: d.ID})
+		}
+	}
+}
+
+// NoOps returns what the history would record of a dry run that changed nothing: records, and removals that found nothing.
+func (t *Trial) NoOps() (records []NoOp, causes []Cause) {
+	if b := t.batch; t.commands == 1 && len(t.changes)+len(b.hidden.Changes) == 0 && b.state.HasExactHistory() {
+		return b.hidden.NoOps, b.causes
+	}
+	return nil, nil
+}
+
+// maxKeptBytes limits what the history keeps of the groups that one command deletes: some 50,000 members and grants.
+const maxKeptBytes = base.MaxEntryBytes / 2
+
+// had yields what a group has, each as what the history would say if that was revoked: its members, the groups that it is in, and its
+// grants. What all of them have in common is left out.
+func (b *batch) had(d *project.Draft, group string) iter.Seq[*Change] {
+	return func(yield func(*Change) bool) {
+		for member := range d.Members(group, "") {
+			if !yield(&Change{Type: TypeMembership, Grant: Grant{Principal: member}, Content: Content{Until: d.Expiries().Of(project.MembershipExpiry(member, group))}}) {
+				return
+			}
+		}
+		for other := range d.GroupsOf(group, "") {
+			if !yield(&Change{Type: TypeMembership, Content: Content{Name: other, Until: d.Expiries().Of(project.MembershipExpiry(group, other))}}) {
+				return
+			}
+		}
+		for pattern, value := range d.Builder.Held(group) {
+			for expiry, numbers := range d.GroupByExpiry(group, pattern, packed.Set(value).Numbers()) {
+				what := Grant{URI: pattern, Permissions: d.PermissionTable().Existing(numbers), Roles: d.RoleTable().Existing(numbers)}
+				if b.addDeleted(d, &what, numbers); what.HoldsAnything() && !yield(&Change{Type: TypeGrant, Grant: what, Content: Content{Until: expiry}}) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// keep returns what a group has that is deleted, for whoever undoes that. It returns nothing if that is too much.
+func (b *batch) keep(d *project.Draft, group string) []byte {
+	if b.state.Level < base.LevelOfOperations {
+		return nil
+	}
+	_, exists := d.Group(group)
+	kept := journal.EncodeKept(b.had(d, group), exists, maxKeptBytes-b.kept)
+	b.kept += len(kept)
+	return kept
+}

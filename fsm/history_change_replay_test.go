@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A replayedProject is what the changes of a history say of a project.
@@ -199,7 +202,7 @@ func (r *replay) lines() (all []string) {
 func replayOf(s *State) *replay {
 	r := &replay{map[ID]string{}, map[Scope]*replayedProject{}}
 	for o := range s.Organisations(ID{}) {
-		r.organisations[o.ID] = fmt.Sprint(o.Name, o.quotas)
+		r.organisations[o.ID] = fmt.Sprint(o.Name, o.OwnQuotas())
 		for known := range o.Projects("") {
 			p := r.project(Scope{o.ID, known.ID})
 			p.name = known.Name
@@ -212,7 +215,7 @@ func replayOf(s *State) *replay {
 				}
 				for x := range known.Roles("") {
 					granted := map[ID]bool{}
-					for _, permission := range known.permissions.existing(x.own) {
+					for _, permission := range project.ViewOf(known).PermissionTable().Existing(project.RuleOf(x).Permissions) {
 						granted[permission.ID] = true
 					}
 					for _, included := range known.IncludedRoles(x) {
@@ -254,7 +257,7 @@ func TestHistoryTellsTheState_Long(t *testing.T) {
 		}
 		draw = withExpiries(seed, draw)
 		r, heard, revision := &replay{map[ID]string{}, map[Scope]*replayedProject{}}, m.store.State().Epoch, uint64(0)
-		if m.store.State().Level < levelOfHistory { // the history begins now
+		if m.store.State().Level < base.LevelOfHistory { // the history begins now
 			m.must(&RaiseLevel{MaxLevel})
 			r, revision = replayOf(m.store.State()), m.store.Revision()
 		}

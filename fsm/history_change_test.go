@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // digestOfRecords tells states of one log apart as Digest does, but for their idempotency records. A log only appends to its history and
@@ -154,7 +155,7 @@ func TestChanges(t *testing.T) {
 func TestSweepsAreChanges(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	uri := own("project", "production")
-	m.grantMany("u", maxRemovedAtOnce+200, func(i int) string { return fmt.Sprint(uri, "/", i) })
+	m.grantMany("u", base.MaxRemovedAtOnce+200, func(i int) string { return fmt.Sprint(uri, "/", i) })
 	if got := m.must(&DeleteProject{m.scope}).Changes; len(got) != 1 {
 		t.Errorf("the deletion has %d changes", len(got))
 	}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func redundant(c *Command) *Command {
@@ -163,13 +165,13 @@ func TestLargestEntryFitsASnapshot(t *testing.T) {
 	for i := range 1540 {
 		parts = append(parts, part(&ChangeDeletedGrant{m.scope, "u", fmt.Sprint("/", i%10, i, strings.Repeat("x", 2000)), viewerID, false}))
 	}
-	if err := m.play(transaction(ID{}, parts...))[0].Err; !because(historyEntryTooLarge).is(err) {
+	if err := m.play(transaction(ID{}, parts...))[0].Err; !because(base.HistoryEntryTooLarge).is(err) {
 		t.Fatalf("too many hidden changes: %v", err)
 	}
 	e, size := m.recorded(transaction(ID{}, parts[:len(parts)-20]...))
 	// With the smallest hidden changes, their places take more than here.
 	const mostPlaces = 6 * maxEntryChanges
-	if len(e.noOps) != 8*maxNoOps || size < maxEntryBytes || maxEntryBytes+8*maxNoOps+mostPlaces > maxRecordBytes {
+	if len(e.noOps) != 8*maxNoOps || size < base.MaxEntryBytes || base.MaxEntryBytes+8*maxNoOps+mostPlaces > maxRecordBytes {
 		t.Errorf("%d no-ops in %d bytes", len(e.noOps)/8, size)
 	}
 	digest := m.store.State().Digest()
@@ -205,7 +207,7 @@ func TestUndoRacesWithNoOps(t *testing.T) {
 			undo := log[len(log)-1]
 			undo.Envelope.Undo = &Undo{Revisions: []uint64{1}, Checked: apart.index, Project: &s.Project}
 			if apart.apply(c.meanwhile...); c.rejected {
-				apart.refuses(undo, because(changedMeanwhile))
+				apart.refuses(undo, because(base.ChangedMeanwhile))
 			} else {
 				apart.mustBy(undo)
 			}

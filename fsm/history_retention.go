@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 )
 
 // These are part of level 17, so they never change.
@@ -51,11 +53,11 @@ func (b *batch) trimHistory(most int) {
 	} else {
 		b.state.history = before.Trim(limits.Bytes, after, most)
 	}
-	if b.state.Level < levelOfCauses || b.state.history.Start() == before.Start() {
+	if b.state.Level < base.LevelOfCauses || b.state.history.Start() == before.Start() {
 		return
 	}
 	truncated := slices.Clip(r.Truncated) // earlier states share it
-	for e := range stored(before.DroppedIn(b.state.history)) {
+	for e := range journal.StoredEntries(before.DroppedIn(b.state.history)) {
 		if key, name := e.Operation(); name != "" {
 			if hash := operationHash(key, name); len(truncated) == 0 || truncated[len(truncated)-1] != hash {
 				truncated = append(truncated, hash)
@@ -76,7 +78,7 @@ func (s *State) IsTruncated(key ID, operation string) bool {
 	if len(s.retention.Truncated) > 0 {
 		return slices.Contains(s.retention.Truncated, operationHash(key, operation))
 	}
-	if _, start := s.HistoryStart(); start == 0 || s.Level >= levelOfCauses {
+	if _, start := s.HistoryStart(); start == 0 || s.Level >= base.LevelOfCauses {
 		return false
 	}
 	oldest, ok := s.OldestEntry()

@@ -3,6 +3,8 @@ package fsm
 import (
 	"fmt"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // fill writes about so many bytes into the history, at a time and in an operation.
@@ -58,7 +60,7 @@ func TestTruncatedOperationsAreBounded_Long(t *testing.T) {
 }
 
 func TestUndoNeedsLevel17(t *testing.T) {
-	m := newMachineAt(t, levelOfCauses-1)
+	m := newMachineAt(t, base.LevelOfCauses-1)
 	c := byCluster(&PutPermission{m.scope, readID, "doc.read", "", nil})
 	c.Envelope.Undo = &Undo{Revisions: []uint64{1}, Checked: m.store.State().Revision}
 	if r := m.play(c)[0]; r.Err == nil || r.Err.Reason() != "LEVEL_TOO_LOW" {

@@ -1,236 +1,16 @@
 package fsm
 
 import (
-	"bytes"
 	"iter"
-	"slices"
-
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/journal"
 )
-
-// maxQueryKeys is the size of a query from which on it costs less to read all entries.
-const maxQueryKeys = 4096
-
-// A HistoryQuery says which changes of one organisation a search must find. Each method adds some, and returns the query. A search
-// always finds the changes of the cluster itself, such as restores. It can also find others, so callers must test what they get.
-// A nil query finds everything.
-type HistoryQuery struct {
-	salt  keySalt
-	keys  map[history.Key]bool
-	pairs [][2]*HistoryQuery
-	all   bool
-}
-
-// NewHistoryQuery returns an empty query.
-func NewHistoryQuery(organisation ID) *HistoryQuery {
-	return &HistoryQuery{salt: saltOf(organisation[:]), keys: map[history.Key]bool{}}
-}
-
-// New returns an empty query about the same organisation.
-func (q *HistoryQuery) New() *HistoryQuery {
-	return &HistoryQuery{salt: q.salt, keys: map[history.Key]bool{}}
-}
-
-func (q *HistoryQuery) addKey(key history.Key) *HistoryQuery {
-	if !q.all {
-		q.keys[key] = true
-		q.all = len(q.keys) > maxQueryKeys
-	}
-	return q
-}
-
-func (q *HistoryQuery) add(kind keyKind, text string) *HistoryQuery {
-	return q.addKey(q.salt.key(kind, []byte(text)))
-}
-
-// FindsEverything reports whether a search has to read all entries, because the query asks for them or is too large.
-func (q *HistoryQuery) FindsEverything() bool {
-	return q == nil || q.all || q.Len() > maxQueryKeys || slices.ContainsFunc(q.pairs, func(p [2]*HistoryQuery) bool { return p[0].all && p[1].all })
-}
-
-// Len grows when something is added that the query did not have, unless it finds everything.
-func (q *HistoryQuery) Len() int {
-	n := len(q.keys)
-	for _, pair := range q.pairs {
-		n += len(pair[0].keys) + len(pair[1].keys)
-	}
-	return n
-}
-
-// Everything adds all changes, of all organisations.
-func (q *HistoryQuery) Everything() *HistoryQuery {
-	q.all = true
-	return q
-}
-
-// Both adds the changes that two queries about changes have in common. Neither may use Both itself. A search costs about what it does
-// for the smaller one.
-func (q *HistoryQuery) Both(a, b *HistoryQuery) *HistoryQuery {
-	q.pairs = append(q.pairs, [2]*HistoryQuery{a, b})
-	return q
-}
-
-// Principal adds a principal's grants, memberships and stops, and the changes of a provisioned user.
-func (q *HistoryQuery) Principal(name string) *HistoryQuery { return q.add(keyPrincipal, name) }
-
-// Members adds the memberships in a group.
-func (q *HistoryQuery) Members(group string) *HistoryQuery { return q.add(keyMembers, group) }
-
-// Group adds the changes of a group itself.
-func (q *HistoryQuery) Group(name string) *HistoryQuery { return q.add(keyGroup, name) }
-
-// Record adds the changes of the record with an id.
-func (q *HistoryQuery) Record(id ID) *HistoryQuery {
-	if id == (ID{}) { // which is not stored
-		return q.add(keyChanged, "")
-	}
-	return q.add(keyChanged, string(id[:]))
-}
-
-// Uses adds the changes of grants and roles that give or take a permission or role.
-func (q *HistoryQuery) Uses(id ID) *HistoryQuery { return q.add(keyUses, string(id[:])) }
-
-// RoleName is Record and Uses for the roles that had a name.
-func (q *HistoryQuery) RoleName(name string) *HistoryQuery { return q.add(keyRoleName, name) }
-
-// On adds the changes whose resource or scope is exactly this one. A name counts as scoped here if it has that form.
-func (q *HistoryQuery) On(pattern string) *HistoryQuery {
-	return q.addKey(q.salt.key(keyOn, indexedPath([]byte(pattern))))
-}
-
-// Above adds the changes whose resource or scope covers a resource.
-func (q *HistoryQuery) Above(pattern string) *HistoryQuery { return q.addAbove(keyOn, pattern) }
-
-// Near adds those, the changes below the resource, and those of links whose parent is on or below it.
-func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
-	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
-}
-
-// anyHidden is the hash under which the index has all entries with changes to grants of deleted roles. They are rare.
-const anyHidden = 0
-
-// Within is Near without the changes above the resource, and with those that events do not show: the deletions of groups that had grants
-// there, and all changes to grants of deleted roles.
-func (q *HistoryQuery) Within(pattern string) *HistoryQuery {
-	q.NoOps(anyHidden).addKey(q.salt.key(keyKeptOn, indexedPath([]byte(pattern))))
-	return q.On(pattern).addBelow(keyBelow, pattern).addBelow(keyKeptBelow, pattern)
-}
-
-func (q *HistoryQuery) addAbove(kind keyKind, pattern string) *HistoryQuery {
-	for path := indexedPath([]byte(pattern)); ; path = path[:max(bytes.LastIndexByte(path, '/'), 0)] {
-		if q.addKey(q.salt.key(kind, path)); len(path) == 0 {
-			return q
-		}
-	}
-}
-
-func (q *HistoryQuery) addBelow(kind keyKind, pattern string) *HistoryQuery {
-	path := indexedPath([]byte(pattern))
-	if len(path) == 0 {
-		return q.Everything()
-	}
-	for depth := bytes.Count(path, []byte("/")); depth > indexedDepth; depth-- {
-		path = path[:bytes.LastIndexByte(path, '/')]
-	}
-	return q.addKey(q.salt.key(kind, path))
-}
-
-// Unscoped adds the changes of some types other than grants, unless their name has the form of a scoped one.
-func (q *HistoryQuery) Unscoped(types ...RecordType) *HistoryQuery {
-	for _, t := range types {
-		q.addKey(q.salt.typeKey(t.index(), false))
-	}
-	return q
-}
-
-// Scoped adds the changes of the roles, groups or memberships that Unscoped leaves out.
-func (q *HistoryQuery) Scoped(types ...RecordType) *HistoryQuery {
-	for _, t := range types {
-		q.addKey(q.salt.typeKey(t.index(), true))
-	}
-	return q
-}
-
-// Organisations adds the changes of all organisations' own records.
-func (q *HistoryQuery) Organisations() *HistoryQuery {
-	return q.addKey(keySalt(0).key(keyOrganisation, nil))
-}
-
-// The following methods add whole entries, and cannot be used in Both.
-
-// CausesNear adds the moves and removals of a resource, and of those above and below it.
-func (q *HistoryQuery) CausesNear(pattern string) *HistoryQuery {
-	return q.addAbove(keyCauseOn, pattern).addBelow(keyCauseBelow, pattern).add(keyCauseInferred, "")
-}
-
-// CausesOf adds the removals of a principal, and the renames from and to its name.
-func (q *HistoryQuery) CausesOf(principal string) *HistoryQuery {
-	return q.add(keyCausePrincipal, principal).add(keyCauseInferred, "")
-}
-
-// NoOps adds the entries that set the record with a hash to the value that it had.
-func (q *HistoryQuery) NoOps(hash uint64) *HistoryQuery {
-	return q.addKey(q.salt.numberKey(keyNoOp, hash))
-}
-
-// Revision adds the entry at a revision.
-func (q *HistoryQuery) Revision(revision uint64) *HistoryQuery {
-	return q.addKey(q.salt.numberKey(keyRevision, revision))
-}
-
-// Undos adds the entries that undo a revision.
-func (q *HistoryQuery) Undos(revision uint64) *HistoryQuery {
-	return q.addKey(q.salt.numberKey(keyUndoes, revision))
-}
-
-// Operation adds the entries of the operations with a name.
-func (q *HistoryQuery) Operation(name string) *HistoryQuery { return q.add(keyOperation, name) }
-
-// Caller adds the entries of a person, or of the keys with a name or id.
-func (q *HistoryQuery) Caller(nameOrID string) *HistoryQuery {
-	if id, isID := ParseID(nameOrID); isID && id == (ID{}) { // the cluster's own entries have no key
-		return q.Everything()
-	} else if isID {
-		q.add(keyCaller, string(id[:]))
-	}
-	return q.add(keyCaller, nameOrID)
-}
-
-// OnBehalfOf adds the entries that were made for a person.
-func (q *HistoryQuery) OnBehalfOf(person string) *HistoryQuery { return q.add(keyOnBehalfOf, person) }
-
-// compile returns nil if the search has to read everything.
-func (q *HistoryQuery) compile() *history.Query {
-	if q.FindsEverything() {
-		return nil
-	}
-	c := &history.Query{Keys: q.appendKeys([]history.Key{keySalt(0).key(keyCluster, nil), q.salt.key(keyUnindexed, nil)})}
-	for _, pair := range q.pairs {
-		switch a, b := pair[0], pair[1]; {
-		case a.all:
-			c.Keys = b.appendKeys(c.Keys)
-		case b.all:
-			c.Keys = a.appendKeys(c.Keys)
-		default:
-			c.Pairs = append(c.Pairs, [2][]history.Key{a.appendKeys(nil), b.appendKeys(nil)})
-		}
-	}
-	return c
-}
-
-func (q *HistoryQuery) appendKeys(to []history.Key) []history.Key {
-	for key := range q.keys {
-		to = append(to, key)
-	}
-	return to
-}
 
 // SearchAfter is HistoryAfter for the entries that a query finds. Of a large entry, Read returns only the changes near those that were
 // asked for. The search ends early if the budget does.
 func (s *State) SearchAfter(q *HistoryQuery, epoch Epoch, revision uint64, budget *Budget) (entries iter.Seq[StoredEntry], complete bool) {
-	compiled := q.compile()
+	compiled := journal.CompileQuery(q)
 	if compiled == nil {
 		return s.HistoryAfter(epoch, revision)
 	}
@@ -238,116 +18,22 @@ func (s *State) SearchAfter(q *HistoryQuery, epoch Epoch, revision uint64, budge
 	if !complete {
 		return nil, false
 	}
-	return storedHits(hits), true
+	return journal.StoredHits(hits), true
 }
 
 // SearchBefore is the same for HistoryBefore.
 func (s *State) SearchBefore(q *HistoryQuery, epoch Epoch, revision uint64, since int64, budget *Budget) iter.Seq[StoredEntry] {
-	compiled := q.compile()
+	compiled := journal.CompileQuery(q)
 	if compiled == nil {
 		return s.HistoryBefore(epoch, revision, since)
 	}
-	return storedHits(s.history.SearchBefore(compiled, history.Position{Epoch: epoch, Revision: revision}, since, budget.Spend))
-}
-
-func storedHits(hits iter.Seq[history.Hit]) iter.Seq[StoredEntry] {
-	return func(yield func(StoredEntry) bool) {
-		for hit := range hits {
-			if !yield(StoredEntry{hit.Record, hit.Marks}) {
-				return
-			}
-		}
-	}
+	return journal.StoredHits(s.history.SearchBefore(compiled, history.Position{Epoch: epoch, Revision: revision}, since, budget.Spend))
 }
 
 // HistoryIndexBytes returns how much memory the history's index takes.
 func (s *State) HistoryIndexBytes() int64 { return s.history.IndexBytes() }
 
-// Whole returns the entry with all its changes.
-func (e StoredEntry) Whole() StoredEntry { return StoredEntry{record: e.record} }
-
-// Narrowed reports whether a search has selected only some changes of the entry, and how many.
-func (e StoredEntry) Narrowed() (changes int, ok bool) {
-	for _, mark := range e.marks {
-		rows, _ := markSize(mark)
-		changes += rows
-	}
-	return changes, e.marks != nil
-}
-
-// table returns the entry's changes if they are stored as a table, and nil otherwise.
-func (e StoredEntry) table() []byte {
-	r := fieldReader{rest: e.record.Data}
-	for {
-		switch n, _, text := r.next(); n {
-		case 0, entryChange:
-			return nil
-		case entryTable:
-			return text
-		}
-	}
-}
-
-// readNarrowed returns the entry as if it had only the selected changes.
-func (e StoredEntry) readNarrowed() (*Entry, error) {
-	entry, table := e.Header(), e.table()
-	count, _ := e.Narrowed()
-	entry.Changes = make([]Change, 0, count)
-	numbers, first := make([]int, 0, count), map[int]int{} // of the rows; the first change with each template
-	for _, mark := range e.marks {
-		part := parseMark(mark)
-		rows := newTableRows(table[part.offset:][:part.size])
-		rows.resume(part.principal, part.uri, part.until)
-		for i, offset := range part.templates {
-			if !rows.next(anyTemplates) {
-				return nil, rows.texts.Err
-			}
-			var c Change
-			if same, known := first[offset]; known {
-				c = entry.Changes[same]
-			} else {
-				data, _ := protowire.ConsumeBytes(table[offset:])
-				var err error
-				if c, err = parseChange(data, entry.Organisation); err != nil {
-					return nil, err
-				}
-				first[offset] = len(entry.Changes)
-			}
-			entry.Changes, numbers = append(entry.Changes, c), append(numbers, part.first+i)
-			rows.fill(&entry.Changes[len(entry.Changes)-1])
-		}
-	}
-	for i := range entry.Causes {
-		c := &entry.Causes[i]
-		end, _ := slices.BinarySearch(numbers, c.First+c.Count)
-		c.First, _ = slices.BinarySearch(numbers, c.First)
-		c.Count = end - c.First
-	}
-	entry.inferCause()
-	return entry, nil
-}
-
-// Beginning returns the entry with at most its first n changes, how many it has, and one example of each kind of them, without its
-// principal, URI and expiry. That costs much less than to read them all. It returns nil unless the changes are a whole table.
-func (e StoredEntry) Beginning(n int) (entry *Entry, count int, kinds []Change) {
-	table := e.table()
-	if table == nil || e.marks != nil {
-		return nil, 0, nil
-	}
-	entry = e.Header()
-	for rows := newTableRows(table); rows.next(len(kinds)); count++ {
-		if rows.template != nil {
-			kind, err := parseChange(rows.template, entry.Organisation)
-			if err != nil {
-				panic(err) // as in Read
-			}
-			kinds = append(kinds, kind)
-		}
-		if count < n {
-			entry.Changes = append(entry.Changes, kinds[rows.number-1])
-			rows.fill(&entry.Changes[count])
-		}
-	}
-	entry.inferCause()
-	return entry, count, kinds
+// indexHistory adds the new entries to the index.
+func (b *batch) indexHistory() {
+	b.state.history = b.state.history.Indexed(&b.indexer, &b.indexer.Parts)
 }

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/index"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
@@ -118,7 +120,7 @@ func queriesFor(e *Entry, c *Change) map[string]*HistoryQuery {
 	if c.Type == TypeMembership {
 		all["members"] = q.New().Members(c.Name)
 	}
-	if c.Type.row().identifier == byID {
+	if journal.TypeInfo(c.Type).Identifier == journal.ByID {
 		all["record"] = q.New().Record(c.ID)
 	}
 	if c.Type != TypeGrant {
@@ -191,7 +193,7 @@ func TestConflictsAgreeWithScan(t *testing.T) {
 			s, body := m.store.State(), w.command()
 			if trial, err := s.Try(byCluster(body)); err == nil {
 				since := Since{s.Epoch, s.Revision - uint64(w.IntN(20))}
-				got, want := s.Unchanged(since, trial.Changes(), nil), s.unchanged(since, trial.Changes(), false, nil).orNil()
+				got, want := s.Unchanged(since, trial.Changes(), nil), base.OrNil(s.unchanged(since, trial.Changes(), false, nil))
 				gotEffect, wantEffect := trial.EffectUnchanged(since, []Body{body}, nil), trial.effectUnchanged(since, []Body{body}, everything, nil)
 				if fmt.Sprint(got, gotEffect) != fmt.Sprint(want, wantEffect) {
 					t.Fatalf("seed %d, %+v: got %v and %v, want %v and %v", seed, body, got, gotEffect, want, wantEffect)
@@ -241,9 +243,9 @@ func FuzzEntryIndex(f *testing.F) {
 		f.Add(e.record.Data)
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
-		var indexer entryIndexer
-		s := &State{history: history.Log{}.Begin(history.Position{Epoch: ID{1}}).Append(1, 0, data).Indexed(&indexer, &indexer.parts)}
-		whole, err := parseEntry(history.Record{Data: data})
+		var indexer journal.EntryIndexer
+		s := &State{history: history.Log{}.Begin(history.Position{Epoch: ID{1}}).Append(1, 0, data).Indexed(&indexer, &indexer.Parts)}
+		whole, err := journal.ParseEntry(history.Record{Data: data})
 		if err != nil || len(whole.Changes) == 0 {
 			return
 		}
@@ -271,19 +273,19 @@ func BenchmarkHistoryIndex(b *testing.B) {
 					Grant: Grant{Principal: uuid(), URI: fmt.Sprint("/ws/", r.IntN(100_000), "/doc/", uuid()), Roles: []*Role{{ID: ID{4}, Name: "editor"}}},
 				})
 			}
-			log = log.Append(revision+1, 0, e.appendTo(nil, MaxLevel))
+			log = log.Append(revision+1, 0, journal.AppendEntry(e, nil, MaxLevel))
 		}
 		b.Run(name+"/index", func(b *testing.B) {
-			var indexer entryIndexer
+			var indexer journal.EntryIndexer
 			for b.Loop() {
-				b.ReportMetric(float64(log.Indexed(&indexer, &indexer.parts).IndexBytes())/float64(log.Bytes()), "index/history")
+				b.ReportMetric(float64(log.Indexed(&indexer, &indexer.Parts).IndexBytes())/float64(log.Bytes()), "index/history")
 			}
 			b.ReportMetric(float64(b.Elapsed())/float64(b.N*grants), "ns/grant")
 		})
 		b.Run(name+"/validate", func(b *testing.B) {
 			for b.Loop() {
 				for record := range log.Before(history.Position{}, 0) {
-					if _, err := parseEntry(record); err != nil {
+					if _, err := journal.ParseEntry(record); err != nil {
 						b.Fatal(err)
 					}
 				}

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // entries returns the history, the oldest entry first.
@@ -85,7 +87,7 @@ func TestEscalations(t *testing.T) {
 	for i := range MaxSensitivePermissions {
 		m.must(&PutPermission{m.scope, ID{97, byte(i)}, fmt.Sprint("s", i), "", new(true)})
 	}
-	m.refuses(byCluster(&UpdatePermission{m.scope, readID, "", "", new(true)}), because(tooManySensitive, "production", MaxSensitivePermissions))
+	m.refuses(byCluster(&UpdatePermission{m.scope, readID, "", "", new(true)}), because(base.TooManySensitive, "production", MaxSensitivePermissions))
 }
 
 // TestBeforeHistory: below level 5 nothing is recorded, and what the level adds does not exist.
@@ -93,10 +95,10 @@ func TestBeforeHistory(t *testing.T) {
 	m := newMachineAt(t, 4)
 	auditor := builtInID("role", RoleAuditor)
 	builtIn := Scope{m.scope.Organisation, remitID}
-	m.refuses(byCluster(&PutPermission{m.scope, newID, "p", "", new(true)}), because(levelTooLow, 5, 4))
-	m.refuses(byCluster(&SetHistoryLimits{}), because(levelTooLow, 5, 4))
-	m.refuses(byCluster(newKey(builtIn, ID{70}, auditor)), because(roleNotFound, auditor))
-	m.refuses(byCluster(&PutGrant{builtIn, "u", ManagementURI(builtIn.Organisation), nil, []ID{auditor}}), because(roleNotFound, auditor))
+	m.refuses(byCluster(&PutPermission{m.scope, newID, "p", "", new(true)}), because(base.LevelTooLow, 5, 4))
+	m.refuses(byCluster(&SetHistoryLimits{}), because(base.LevelTooLow, 5, 4))
+	m.refuses(byCluster(newKey(builtIn, ID{70}, auditor)), because(base.RoleNotFound, auditor))
+	m.refuses(byCluster(&PutGrant{builtIn, "u", ManagementURI(builtIn.Organisation), nil, []ID{auditor}}), because(base.RoleNotFound, auditor))
 	if n := len(m.entries()); n != 0 {
 		t.Errorf("%d entries", n)
 	}
@@ -112,8 +114,8 @@ func TestBeforeHistory(t *testing.T) {
 
 func TestHistoryLimits(t *testing.T) {
 	m := newMachine(t)
-	m.refuses(byCluster(&SetHistoryLimits{HistoryLimits{Bytes: 1000}}), because(historyLimitWrong, "1000 bytes", "1048576 bytes"))
-	m.refuses(byCluster(&SetHistoryLimits{HistoryLimits{Age: 300_000}}), because(historyLimitWrong, "5 minutes", "24 hours"))
+	m.refuses(byCluster(&SetHistoryLimits{HistoryLimits{Bytes: 1000}}), because(base.HistoryLimitWrong, "1000 bytes", "1048576 bytes"))
+	m.refuses(byCluster(&SetHistoryLimits{HistoryLimits{Age: 300_000}}), because(base.HistoryLimitWrong, "5 minutes", "24 hours"))
 	m.must(&SetHistoryLimits{HistoryLimits{Bytes: minHistoryBytes, Age: minHistoryAge}})
 	description := strings.Repeat("x", MaxDescriptionBytes-10)
 	for i := range 2000 {

@@ -3,6 +3,9 @@ package fsm
 import (
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
 )
 
 // Undo marks a command as the inverse of earlier entries of the history. The leader works the inverse out; apply records what it undoes.
@@ -22,18 +25,18 @@ type Undo struct {
 }
 
 // CanRecordUndo reports whether the cluster's level is high enough for envelopes to have Undo.
-func (s *State) CanRecordUndo() bool { return s.Level >= levelOfCauses }
+func (s *State) CanRecordUndo() bool { return s.Level >= base.LevelOfCauses }
 
 // undo applies an undo, unless an entry has come into the log, since the leader looked for conflicts, that could be one. That error is not
-// remembered, so the leader looks again. Unlike footprintOf, it ignores other grants of the same principals: in a busy project, a large
+// remembered, so the leader looks again. Unlike FootprintOf, it ignores other grants of the same principals: in a busy project, a large
 // undo would never get through.
 func (b *batch) undo(c *Command) Result {
-	if err := b.requireLevel(levelOfCauses); err != nil {
+	if err := b.requireLevel(base.LevelOfCauses); err != nil {
 		return failed(err)
 	}
 	entries, complete := b.state.HistoryAfter(b.state.Epoch, c.Envelope.Undo.Checked)
 	if !complete {
-		return failed(changedMeanwhile.with())
+		return failed(base.ChangedMeanwhile.With())
 	}
 	changed, noOps, steps := map[target]bool{}, map[uint64]bool{}, 0
 	for stored := range entries {
@@ -41,26 +44,26 @@ func (b *batch) undo(c *Command) Result {
 			continue
 		}
 		if steps += entrySteps + stored.Bytes()/entryStepBytes; steps > lateSteps {
-			return failed(changedMeanwhile.with())
+			return failed(base.ChangedMeanwhile.With())
 		}
 		e := stored.Read()
-		e.addTargets(changed)
+		addTargets(e, changed)
 		for hash := range e.NoOps() {
 			noOps[hash] = true
 		}
 	}
 	if len(changed) > 0 && concerns(c.Body, changed) {
-		return failed(changedMeanwhile.with())
+		return failed(base.ChangedMeanwhile.With())
 	}
 	if len(noOps) == 0 {
 		return c.Body.apply(b)
 	}
-	return b.atomically(levelOfExactUndo, func(b *batch) (Result, *Error) { // only the changes tell the records of a command
+	return b.atomically(base.LevelOfExactUndo, func(b *batch) (Result, *Error) { // only the changes tell the records of a command
 		r := c.Body.apply(b)
-		for change := range chained(slices.Values(b.changes), slices.Values(b.hidden.changes)) {
+		for change := range base.Chained(slices.Values(b.changes), slices.Values(b.hidden.Changes)) {
 			for record := range change.Records() {
 				if noOps[record.Hash(change.Project)] {
-					return r, changedMeanwhile.with()
+					return r, base.ChangedMeanwhile.With()
 				}
 			}
 		}
@@ -94,7 +97,7 @@ func (t target) isIn(changed map[target]bool) bool {
 }
 
 // addTargets adds what an entry has changed, moved or removed.
-func (e *Entry) addTargets(to map[target]bool) {
+func addTargets(e *Entry, to map[target]bool) {
 	for _, c := range e.Causes {
 		if c.Kind == PrincipalRenamed || c.Kind == PrincipalRemoved || c.Kind == PrincipalRemovedFrom {
 			to[target{principal: c.From}] = true
@@ -104,12 +107,12 @@ func (e *Entry) addTargets(to map[target]bool) {
 	}
 	for i := range e.Changes {
 		c := &e.Changes[i]
-		switch by := c.Type.row().identifier; {
-		case by == byPrincipal || by == byURI:
+		switch by := journal.TypeInfo(c.Type).Identifier; {
+		case by == journal.ByPrincipal || by == journal.ByURI:
 			to[target{c.Grant.Principal, c.Grant.URI}] = true
-		case by == byMember:
+		case by == journal.ByMember:
 			to[target{c.Grant.Principal, c.Name}] = true
-		case c.Action == Deleted && (by == byName || c.Type == TypePushedUser || c.Type == TypePushedGroup):
+		case c.Action == Deleted && (by == journal.ByName || c.Type == TypePushedUser || c.Type == TypePushedGroup):
 			to[target{principal: c.Name}] = true
 		}
 	}

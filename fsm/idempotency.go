@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/index"
 )
 
@@ -25,7 +27,7 @@ func (s *State) Remembered(key, request ID) (Outcome, bool) { return s.requests.
 
 // RemembersRequests reports whether the cluster's level is high enough to remember requests. If so,
 // envelopes need Content.
-func (s *State) RemembersRequests() bool { return s.Level >= levelOfClusters }
+func (s *State) RemembersRequests() bool { return s.Level >= base.LevelOfClusters }
 
 // idempotencyRecords remember requests, so that a request that is sent again is not applied again.
 // There are two generations. When the young one is full, it replaces the old one. So nothing is
@@ -35,8 +37,8 @@ type idempotencyRecords struct{ young, old generation }
 // A generation holds the outcomes of requests. Errors are rare, so they are kept apart. Then the
 // requests have no pointers that the garbage collector must follow.
 type generation struct {
-	requests index.Table        // requestKey → the rest of the request
-	errors   orderedMap[*Error] // by requestKey
+	requests index.Table             // requestKey → the rest of the request
+	errors   base.OrderedMap[*Error] // by requestKey
 }
 
 // A request has the id of its key, its own id, the id of its record, content and revision, big-endian.
@@ -72,15 +74,15 @@ func (g *generation) find(key string) (Outcome, bool) {
 	}
 	var r request
 	copy(r[requestKeyBytes:], rest)
-	err, _ := g.errors.get(key)
-	return Outcome{err.withMessage(), ID(r[32:]), binary.BigEndian.Uint64(r[48:]), binary.BigEndian.Uint64(r[56:])}, true
+	err, _ := g.errors.Get(key)
+	return Outcome{base.WithMessage(err), ID(r[32:]), binary.BigEndian.Uint64(r[48:]), binary.BigEndian.Uint64(r[56:])}, true
 }
 
 // put adds a request. The errors must be a copy.
 func (g *generation) put(e *index.Edit, r request, err *Error) {
 	g.requests.Put(e, r.key(), string(r[requestKeyBytes:]))
 	if err != nil {
-		g.errors.tree.Set(r.key(), err)
+		g.errors.Tree.Set(r.key(), err)
 	}
 }
 
@@ -114,7 +116,7 @@ func (b *batch) findRepetition(e *Envelope) (Result, bool) {
 	case !ok:
 		return Result{}, false
 	case m.Content != 0 && m.Content != e.Content: // 0 if the command is from before level 2
-		return failed(requestIDReused.with(hex.EncodeToString(e.Request[:]))), true
+		return failed(base.RequestIDReused.With(hex.EncodeToString(e.Request[:]))), true
 	}
 	return Result{Err: m.Err, Repeated: true, Outcome: &m, Received: b.state.upload.bytes()}, true
 }
@@ -126,17 +128,17 @@ func (b *batch) remember(e *Envelope, r *Result) {
 		return
 	}
 	m := &b.state.requests
-	if m.young.len() >= generationSize {
+	if m.young.len() >= base.GenerationSize {
 		m.old, m.young, b.requests = m.young, generation{}, nil
 	}
 	if b.requests == nil {
-		m.young.errors, b.requests = m.young.errors.copy(), new(index.Edit)
+		m.young.errors, b.requests = m.young.errors.Copy(), new(index.Edit)
 	}
 	outcome := Outcome{ID: r.id(), Content: e.Content, Revision: b.revision}
-	if (r.isRemoval || r.More) && b.state.Level >= levelOfPeople {
+	if (r.isRemoval || r.More) && b.state.Level >= base.LevelOfPeople {
 		outcome.ID = r.removalID()
 	}
-	m.young.put(b.requests, newRequest(requestKey(e.Key, e.Request), &outcome), r.Err.stored(b.state.Level))
+	m.young.put(b.requests, newRequest(requestKey(e.Key, e.Request), &outcome), base.StoredError(r.Err, b.state.Level))
 }
 
 // A Removal is what came of a command that removes or moves some of many.
@@ -184,82 +186,36 @@ func (r *Result) id() ID {
 
 // requestsRecord is a part of a generation. The old generation comes first. Requests are in order.
 type requestsRecord struct {
-	Old      bool           `msgpack:"old"`
-	Requests []byte         `msgpack:"requests"`
-	Failures []failedRecord `msgpack:"failures"` // in the order of the requests
-}
-
-// failedRecord has either a message, or a problem with its values.
-type failedRecord struct {
-	Request int      `msgpack:"request"` // its place in requestsRecord.Requests
-	Code    Code     `msgpack:"code"`
-	Message string   `msgpack:"message"`
-	Problem string   `msgpack:"problem,omitempty"` // from level 4 on
-	Values  []string `msgpack:"values,omitempty"`
-	Part    int      `msgpack:"part,omitempty"` // of the change that failed, of several; from level 10 on
+	Old      bool                `msgpack:"old"`
+	Requests []byte              `msgpack:"requests"`
+	Failures []base.FailedRecord `msgpack:"failures"` // in the order of the requests
 }
 
 const requestsInRecord = 1024
 
-// record returns the record of a stored error.
-func (e *Error) record(request int) failedRecord {
-	r := failedRecord{Request: request, Code: e.Code, Message: e.Message, Values: e.values, Part: e.part}
-	if e.problem != nil {
-		r.Problem = e.problem.name
-	}
-	return r
+func writeRequests(w *codec.RecordWriter, m *idempotencyRecords) {
+	writeGeneration(w, m.old, true)
+	writeGeneration(w, m.young, false)
 }
 
-// error returns the stored error of a record.
-func (r *failedRecord) error(level uint32) (*Error, error) {
-	size, most := len(r.Message), maxStoredBytes+len("…")
-	for _, v := range r.Values {
-		size, most = size+len(v), most+len("…")
-	}
-	if r.Code == 0 || r.Code == CodeUnavailable || size > most {
-		return nil, fmt.Errorf("invalid code %d or size of %d bytes", r.Code, size)
-	}
-	if r.Problem == "" && len(r.Values) == 0 {
-		return &Error{Code: r.Code, Message: r.Message}, nil
-	}
-	p, ok := problems[r.Problem]
-	switch {
-	case level < levelOfReasons:
-		return nil, fmt.Errorf("level %d stores only messages", level)
-	case !ok:
-		return nil, fmt.Errorf("unknown problem %q: %w", r.Problem, ErrUpgrade)
-	case p.code != r.Code || len(p.values) != len(r.Values) || r.Message != "":
-		return nil, fmt.Errorf("problem %q has the wrong code or values, or an unexpected message", r.Problem)
-	}
-	if r.Part < 0 || r.Part > 0 && level < levelOfTransactions {
-		return nil, fmt.Errorf("level %d does not support part number %d", level, r.Part)
-	}
-	return &Error{Code: r.Code, problem: p, values: r.Values, part: r.Part}, nil
-}
-
-func (w *snapshotWriter) requests(m *idempotencyRecords) {
-	w.generation(m.old, true)
-	w.generation(m.young, false)
-}
-
-func (w *snapshotWriter) generation(g generation, old bool) {
+func writeGeneration(w *codec.RecordWriter, g generation, old bool) {
 	if g.len() == 0 {
 		return
 	}
 	r, n := requestsRecord{Old: old}, 0
 	flush := func() {
-		w.record(recordRequests, &r)
+		w.Record(codec.RecordRequests, &r)
 		r, n = requestsRecord{Old: old, Requests: r.Requests[:0]}, 0
 	}
 	for _, q := range g.all() {
 		r.Requests = append(r.Requests, q[:]...)
-		if err, ok := g.errors.get(q.key()); ok {
-			r.Failures = append(r.Failures, err.record(n))
+		if err, ok := g.errors.Get(q.key()); ok {
+			r.Failures = append(r.Failures, base.RecordOfError(err, n))
 		}
 		if n++; n == requestsInRecord {
 			flush()
 		}
-		if w.err != nil {
+		if w.Err != nil {
 			return
 		}
 	}
@@ -271,9 +227,9 @@ func (w *snapshotWriter) generation(g generation, old bool) {
 func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 	m := &b.state.requests
 	switch {
-	case b.state.Level < levelOfClusters:
+	case b.state.Level < base.LevelOfClusters:
 		return fmt.Errorf("level %d does not support idempotency records", b.state.Level)
-	case b.state.organisations.tree == nil:
+	case b.state.organisations.Tree == nil:
 		return fmt.Errorf("idempotency records precede the cluster record")
 	case r.Old && len(b.young) > 0:
 		return fmt.Errorf("old idempotency records follow the young ones")
@@ -285,7 +241,7 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 		g, requests = &m.old, &b.old
 	}
 	if len(*requests) == 0 {
-		g.errors = g.errors.copy()
+		g.errors = g.errors.Copy()
 	}
 	failures := r.Failures
 	for i := range len(r.Requests) / requestBytes {
@@ -295,11 +251,11 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 		}
 		*requests = append(*requests, q)
 		if len(failures) > 0 && failures[0].Request == i {
-			failure, err := failures[0].error(b.state.Level)
+			failure, err := failures[0].Error(b.state.Level)
 			if err != nil {
 				return fmt.Errorf("request %x has an invalid error: %w", q.key(), err)
 			}
-			g.errors.tree.Set(q.key(), failure)
+			g.errors.Tree.Set(q.key(), failure)
 			failures = failures[1:]
 		}
 	}
@@ -313,8 +269,8 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 func (b *snapshotLoader) checkRequest(before []request, old bool, q *request) error {
 	if n := len(before); n > 0 && q.compare(before[n-1]) <= 0 {
 		return fmt.Errorf("the requests are out of order: %x", q.key())
-	} else if n == generationSize {
-		return fmt.Errorf("a generation has more than %d requests", generationSize)
+	} else if n == base.GenerationSize {
+		return fmt.Errorf("a generation has more than %d requests", base.GenerationSize)
 	}
 	_, again := slices.BinarySearchFunc(b.old, *q, request.compare)
 	if revision := binary.BigEndian.Uint64(q[56:]); ID(q[:]) == (ID{}) || revision > b.state.Revision || again && !old {

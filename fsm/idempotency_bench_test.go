@@ -5,6 +5,8 @@ import (
 	"encoding/binary"
 	"math/rand/v2"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 func randomID(r *rand.Rand) (id ID) {
@@ -15,8 +17,8 @@ func randomID(r *rand.Rand) (id ID) {
 
 // fullIdempotencyRecords are as full as they can be, with the requests of a few keys.
 func fullIdempotencyRecords(r *rand.Rand) idempotencyRecords {
-	b := newBatch(&State{Level: levelOfClusters})
-	for i := range 2 * generationSize {
+	b := newBatch(&State{Level: base.LevelOfClusters})
+	for i := range 2 * base.GenerationSize {
 		b.revision = uint64(i)
 		b.remember(&Envelope{Key: ID{byte(r.IntN(8)) + 1}, Request: randomID(r), Content: r.Uint64()}, &Result{})
 		if i%64 == 0 {
@@ -32,7 +34,7 @@ func BenchmarkIdempotency(b *testing.B) {
 	before := heapBytes()
 	m := fullIdempotencyRecords(r)
 	perRequest := float64(heapBytes()-before) / float64(m.young.len()+m.old.len())
-	state := &State{Level: levelOfClusters, requests: m}
+	state := &State{Level: base.LevelOfClusters, requests: m}
 	b.Run("remember", func(b *testing.B) { // in a batch of its own
 		envelopes := make([]Envelope, b.N)
 		for i := range envelopes {
@@ -51,7 +53,7 @@ func BenchmarkIdempotency(b *testing.B) {
 	})
 	b.Run("snapshot", func(b *testing.B) {
 		var data bytes.Buffer
-		state := &State{Level: levelOfClusters, Revision: 1 << 20, requests: m}
+		state := &State{Level: base.LevelOfClusters, Revision: 1 << 20, requests: m}
 		for b.Loop() {
 			data.Reset()
 			if err := state.WriteSnapshot(&data); err != nil {

@@ -9,6 +9,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
 // sent returns a command of a key with a request id and a hash of its content.
@@ -114,7 +117,7 @@ func TestRememberedErrors(t *testing.T) {
 	}
 
 	other := sent(rootID, ID{0xaa}, 2, missing.Body)
-	if r := m.play(other)[0]; !because(requestIDReused, "aa000000000000000000000000000000").is(r.Err) || r.Repeated {
+	if r := m.play(other)[0]; !because(base.RequestIDReused, "aa000000000000000000000000000000").is(r.Err) || r.Repeated {
 		t.Errorf("another request under the id came to %+v", r)
 	}
 	if got, _ := m.store.State().Remembered(rootID, ID{0xaa}); got.Content != 1 {
@@ -144,7 +147,7 @@ func TestRememberedErrors(t *testing.T) {
 func TestNotRemembered(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	m.must(&CreateProject{Scope{m.scope.Organisation, ID{61}}, "beta"})
-	m.grantMany("u", maxRemovedAtOnce+1, func(i int) string { return ManagementURI(m.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
+	m.grantMany("u", base.MaxRemovedAtOnce+1, func(i int) string { return ManagementURI(m.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
 	m.must(&DeleteProject{Scope{m.scope.Organisation, ID{61}}})
 	again := sent(rootID, ID{0xaa}, 1, &CreateProject{Scope{m.scope.Organisation, ID{62}}, "beta"})
 	if r := m.play(again)[0]; r.Err == nil || r.Err.Code != CodeUnavailable {
@@ -191,13 +194,13 @@ func TestNotRemembered(t *testing.T) {
 func TestGenerations_Long(t *testing.T) {
 	t.Parallel()
 	at := func(i int) ID { return ID{byte(i * 31), byte(i), byte(i >> 8), byte(i >> 16), 1} }
-	b := newBatch(&State{Level: levelOfClusters})
-	const all = 2*generationSize + 1000
+	b := newBatch(&State{Level: base.LevelOfClusters})
+	const all = 2*base.GenerationSize + 1000
 	for i := range all {
 		b.revision = uint64(i)
 		var r Result
 		if i%1000 == 0 {
-			r = failed(permissionNotFound.with(i))
+			r = failed(base.PermissionNotFound.With(i))
 		}
 		b.remember(&Envelope{Key: ID{1}, Request: at(i), Content: uint64(i)}, &r)
 		if i%5000 == 0 {
@@ -205,10 +208,10 @@ func TestGenerations_Long(t *testing.T) {
 		}
 	}
 	s := b.finish(all)
-	if young, old := s.requests.young.len(), s.requests.old.len(); young != 1000 || old != generationSize {
+	if young, old := s.requests.young.len(), s.requests.old.len(); young != 1000 || old != base.GenerationSize {
 		t.Errorf("%d and %d are remembered", young, old)
 	}
-	s.organisations = s.organisations.copy()
+	s.organisations = s.organisations.Copy()
 	back, err := ReadSnapshot(bytes.NewReader(whole(t, s)))
 	if err != nil {
 		t.Fatal(err)
@@ -216,7 +219,7 @@ func TestGenerations_Long(t *testing.T) {
 	for name, s := range map[string]*State{"built": s, "read": back} {
 		for i := range all {
 			m, ok := s.Remembered(ID{1}, at(i))
-			if want := i >= generationSize; ok != want {
+			if want := i >= base.GenerationSize; ok != want {
 				t.Fatalf("%s: request %d is remembered: %v", name, i, ok)
 			}
 			if ok && (m.Content != uint64(i) || m.Revision != uint64(i) || (m.Err != nil) != (i%1000 == 0)) {
@@ -232,7 +235,7 @@ func TestGenerations_Long(t *testing.T) {
 // TestRequestsCountInDigest: each part of a remembered request counts.
 func TestRequestsCountInDigest(t *testing.T) {
 	digest := func(key, id ID, content, revision uint64, r Result, young bool) [32]byte {
-		b := newBatch(&State{Level: levelOfClusters})
+		b := newBatch(&State{Level: base.LevelOfClusters})
 		b.revision = revision
 		b.remember(&Envelope{Key: key, Request: id, Content: content}, &r)
 		if !young {
@@ -241,7 +244,7 @@ func TestRequestsCountInDigest(t *testing.T) {
 		return b.finish(9).Digest()
 	}
 	digests := [][32]byte{
-		(&State{Level: levelOfClusters, Revision: 9}).Digest(),
+		(&State{Level: base.LevelOfClusters, Revision: 9}).Digest(),
 		digest(ID{1}, ID{2}, 3, 4, Result{}, true),
 		digest(ID{5}, ID{2}, 3, 4, Result{}, true),
 		digest(ID{1}, ID{5}, 3, 4, Result{}, true),
@@ -262,14 +265,14 @@ func TestRequestsCountInDigest(t *testing.T) {
 
 // TestCraftedRequests is like TestCraftedSnapshots.
 func TestCraftedRequests(t *testing.T) {
-	cluster := raw(t, recordCluster, &clusterRecord{Cluster: ID{1}})
+	cluster := raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}})
 	entry := func(key, id, revision byte) string {
 		data := make([]byte, requestBytes)
 		data[0], data[16], data[requestBytes-1] = key, id, revision
 		return string(data)
 	}
-	requests := func(old bool, entries string, failures ...failedRecord) rawRecord {
-		return raw(t, recordRequests, &requestsRecord{old, []byte(entries), failures})
+	requests := func(old bool, entries string, failures ...base.FailedRecord) rawRecord {
+		return raw(t, codec.RecordRequests, &requestsRecord{old, []byte(entries), failures})
 	}
 	one, two := entry(1, 1, 1), entry(1, 2, 2)
 	for name, c := range map[string]struct {
@@ -277,7 +280,7 @@ func TestCraftedRequests(t *testing.T) {
 		records []rawRecord
 		wrong   string
 	}{
-		"all well":                   {2, []rawRecord{cluster, requests(true, one), requests(false, two, failedRecord{Request: 0, Code: CodeNotFound, Message: "x"})}, ""},
+		"all well":                   {2, []rawRecord{cluster, requests(true, one), requests(false, two, base.FailedRecord{Request: 0, Code: CodeNotFound, Message: "x"})}, ""},
 		"in two records":             {2, []rawRecord{cluster, requests(false, one), requests(false, two)}, ""},
 		"at level 1":                 {1, []rawRecord{cluster, requests(false, one)}, "level 1"},
 		"before the cluster":         {2, []rawRecord{requests(false, one), cluster}, "precede the cluster"},
@@ -290,11 +293,11 @@ func TestCraftedRequests(t *testing.T) {
 		"one in both generations":    {2, []rawRecord{cluster, requests(true, one), requests(false, one)}, "invalid revision"},
 		"of the cluster itself":      {2, []rawRecord{cluster, requests(false, entry(0, 1, 1))}, "invalid revision"},
 		"of a revision to come":      {2, []rawRecord{cluster, requests(false, entry(1, 1, 8))}, "invalid revision 8"},
-		"a failure of none":          {2, []rawRecord{cluster, requests(false, one, failedRecord{Request: 1, Code: CodeNotFound, Message: "x"})}, "invalid request index 1"},
-		"two failures of one":        {2, []rawRecord{cluster, requests(false, one, failedRecord{Request: 0, Code: CodeNotFound, Message: "x"}, failedRecord{Request: 0, Code: CodeNotFound, Message: "y"})}, "invalid request index 0"},
-		"a failure without code":     {2, []rawRecord{cluster, requests(false, one, failedRecord{Request: 0, Code: 0, Message: "x"})}, "has an invalid error"},
-		"a failure that says retry":  {2, []rawRecord{cluster, requests(false, one, failedRecord{Request: 0, Code: CodeUnavailable, Message: "x"})}, "has an invalid error"},
-		"a failure of too many word": {2, []rawRecord{cluster, requests(false, one, failedRecord{Request: 0, Code: CodeNotFound, Message: strings.Repeat("x", 600)})}, "has an invalid error"},
+		"a failure of none":          {2, []rawRecord{cluster, requests(false, one, base.FailedRecord{Request: 1, Code: CodeNotFound, Message: "x"})}, "invalid request index 1"},
+		"two failures of one":        {2, []rawRecord{cluster, requests(false, one, base.FailedRecord{Request: 0, Code: CodeNotFound, Message: "x"}, base.FailedRecord{Request: 0, Code: CodeNotFound, Message: "y"})}, "invalid request index 0"},
+		"a failure without code":     {2, []rawRecord{cluster, requests(false, one, base.FailedRecord{Request: 0, Code: 0, Message: "x"})}, "has an invalid error"},
+		"a failure that says retry":  {2, []rawRecord{cluster, requests(false, one, base.FailedRecord{Request: 0, Code: CodeUnavailable, Message: "x"})}, "has an invalid error"},
+		"a failure of too many word": {2, []rawRecord{cluster, requests(false, one, base.FailedRecord{Request: 0, Code: CodeNotFound, Message: strings.Repeat("x", 600)})}, "has an invalid error"},
 	} {
 		state, err := ReadSnapshot(bytes.NewReader(craftAt(t, c.level, c.records...)))
 		switch {
@@ -307,7 +310,7 @@ func TestCraftedRequests(t *testing.T) {
 		}
 	}
 	var full []rawRecord
-	for i := range generationSize/requestsInRecord + 1 {
+	for i := range base.GenerationSize/requestsInRecord + 1 {
 		var entries strings.Builder
 		for j := range requestsInRecord {
 			data := make([]byte, requestBytes)
@@ -325,7 +328,7 @@ func TestCraftedRequests(t *testing.T) {
 // TestPublishedRequestsStay_Long: the requests of a published state never change.
 func TestPublishedRequestsStay_Long(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	b := newBatch(&State{Level: levelOfClusters})
+	b := newBatch(&State{Level: base.LevelOfClusters})
 	type kept struct {
 		state *State
 		n     int

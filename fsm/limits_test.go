@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -36,17 +38,17 @@ func TestLimitsNeverChange(t *testing.T) {
 		"parents of a resource":                   {MaxParents, 16},
 		"links above a new parent":                {MaxAncestorLinks, 10_000},
 		"calls in a minute":                       {MaxRateLimit, 1_000_000_000},
-		"roles visited by a command":              {maxVisitedRoles, 200_000},
-		"memberships searched by a command":       {maxSearched, 50_000},
-		"grants judged by a command":              {maxInspected, 5000},
-		"grants removed by a command":             {maxRemovedAtOnce, 1000},
-		"ended by a command":                      {maxExpiredAtOnce, 500},
-		"bytes of an entry of the history":        {maxEntryBytes, 3 << 20},
+		"roles visited by a command":              {base.MaxVisitedRoles, 200_000},
+		"memberships searched by a command":       {base.MaxSearched, 50_000},
+		"grants judged by a command":              {base.MaxInspected, 5000},
+		"grants removed by a command":             {base.MaxRemovedAtOnce, 1000},
+		"ended by a command":                      {base.MaxExpiredAtOnce, 500},
+		"bytes of an entry of the history":        {base.MaxEntryBytes, 3 << 20},
 		"bytes of the parts of a transaction":     {maxTransactionBytes, 16 << 20},
 		"parts of a transaction":                  {maxParts, 10_000},
-		"the latest end":                          {maxExpiry, 253_402_300_799_999},
-		"deletions kept":                          {maxDeletions, 1000},
-		"requests remembered":                     {generationSize, 131_072},
+		"the latest end":                          {project.MaxExpiry, 253_402_300_799_999},
+		"deletions kept":                          {base.MaxDeletions, 1000},
+		"requests remembered":                     {base.GenerationSize, 131_072},
 		"bytes of a remembered error":             {maxStoredBytes, 512},
 		"bytes of a backup":                       {MaxBackupBytes, 4 << 30},
 		"bytes of a part of a backup":             {MaxChunkBytes, 512 << 10},
@@ -94,14 +96,14 @@ func TestBuiltInGrantLimit_Long(t *testing.T) {
 		if results[0].Err != nil || results[1].Err == nil || results[1].Err.Code != CodeResourceExhausted {
 			t.Errorf("in one batch: %v, %v", results[0].Err, results[1].Err)
 		}
-		full := because(tooManyGrants, principal, 1000, "remit")
+		full := because(base.TooManyGrants, principal, 1000, "remit")
 		m.refuses(byCluster(grant(principal, 5001, get...)), full)
 		m.refuses(by(rootID, grant(principal, 5001, get...)), full)
 		m.restart()
 		m.refuses(byCluster(grant(principal, 5001, get...)), full)
 		// Those who may not grant do not learn how much somebody has.
 		m.refuses(by(viewerKey, grant(principal, 5001, permissionID("audit.get"))), missing("audit.get", own("role", "5001")))
-		m.refuses(byCluster(&PutGrant{builtInScope, principal, "/", get, nil}), because(outsideOrganisation, "/"))
+		m.refuses(byCluster(&PutGrant{builtInScope, principal, "/", get, nil}), because(base.OutsideOrganisation, "/"))
 
 		m.must(grant(principal, 5000, permissionID("role.list"))) // more on the same
 		m.must(grant(principal, 0, get...))                       // the same again
@@ -119,7 +121,7 @@ func TestBuiltInGrantLimit_Long(t *testing.T) {
 func TestWhoLearnsOfDeletions(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	uri := own("project", "production")
-	m.grantMany("u", maxRemovedAtOnce+2, func(i int) string { return fmt.Sprint(uri, "/resource/", i) })
+	m.grantMany("u", base.MaxRemovedAtOnce+2, func(i int) string { return fmt.Sprint(uri, "/resource/", i) })
 	m.must(&DeleteProject{m.scope})
 	if ending := m.organisation().deletedProjects; !slices.Equal(ending, []string{uri}) {
 		t.Fatalf("%q are ending", ending)
@@ -130,8 +132,8 @@ func TestWhoLearnsOfDeletions(t *testing.T) {
 			m.refuses(by(viewerKey, audit), missing("audit.get", below))
 			m.refuses(by(emptyKey, audit), missing("audit.get", below))
 			m.refuses(by(editorKey, &PutGrant{builtInScope, "v", below, nil, []ID{roleOwner}}), missingOwner(below))
-			m.refuses(by(rootID, audit), because(resourceBeingDeleted))
-			m.refuses(byCluster(audit), because(resourceBeingDeleted))
+			m.refuses(by(rootID, audit), because(base.ResourceBeingDeleted))
+			m.refuses(byCluster(audit), because(base.ResourceBeingDeleted))
 		}
 		m.restart()
 	}
@@ -184,7 +186,7 @@ func TestKeyLimit_Long(t *testing.T) {
 		}
 	}
 	another := func(i byte) *CreateKey { return newKey(m.scope, ID{0xee, i}, ID{}) }
-	exhausted := because(tooManyKeys, "production", 10_000)
+	exhausted := because(base.TooManyKeys, "production", 10_000)
 	m.refuses(byCluster(another(0)), exhausted)
 	m.refuses(byCluster(&CreateKey{m.scope, ID{0xee}, "k", hashOf(ID{0xee}), roleViewer, false, ""}), exhausted)
 	m.must(newKey(builtInScope, ID{0xee, 100}, ID{})) // another project
@@ -201,17 +203,17 @@ func TestKeyLimit_Long(t *testing.T) {
 	// A command that is refused for another reason forgets no key.
 	known := another(1)
 	known.ID = appKey
-	m.refuses(byCluster(known), because(keyIDTaken))
+	m.refuses(byCluster(known), because(base.KeyIDTaken))
 	nameless := another(1)
 	nameless.Name = ""
-	m.refuses(byCluster(nameless), because(nameEmpty, "key name"))
+	m.refuses(byCluster(nameless), because(base.NameEmpty, "key name"))
 	m.refuses(by(viewerKey, newKey(m.scope, ID{0xee, 1}, roleOwner)), missingOwner(own()))
 
 	for i, forgotten := range []ID{{0xdd, 1}, {0xdd, 2}, {0xdd, 0}} { // "a" before "b", and "c" is the youngest
 		before := m.keyCount()
 		m.must(another(byte(i)))
 		for range 1 + i%2 { // restored in between, once
-			if _, ok := m.store.State().keys.ids.get(forgotten.mapKey()); ok || m.keyCount() != before {
+			if _, ok := m.store.State().keys.ids.Get(base.MapKey(forgotten)); ok || m.keyCount() != before {
 				t.Errorf("%s is not forgotten, of %d keys there are %d", forgotten, before, m.keyCount())
 			}
 			n := 0
@@ -225,7 +227,7 @@ func TestKeyLimit_Long(t *testing.T) {
 			}
 			m.restart()
 		}
-		m.refuses(byCluster(&InvalidateKey{m.scope, forgotten}), because(keyNotFound, forgotten))
+		m.refuses(byCluster(&InvalidateKey{m.scope, forgotten}), because(base.KeyNotFound, forgotten))
 	}
 	m.refuses(byCluster(another(9)), exhausted)
 	if k, _, ok := m.store.State().Key(heir.Hash); !ok || k.ID != heir.ID {
@@ -305,12 +307,12 @@ func runKeys(t *testing.T, full fullProject, seed uint64, choose keyChoice) erro
 		if at == len(list) || k.ID != list[at].ID || k.Invalidated != list[at].Invalidated || k.Created != list[at].Created {
 			return fmt.Errorf("key %d of the list is %+v", at, k)
 		}
-		if _, ok := m.store.State().keys.ids.get(k.ID.mapKey()); !ok {
+		if _, ok := m.store.State().keys.ids.Get(base.MapKey(k.ID)); !ok {
 			return fmt.Errorf("key %s is listed and not found", k.ID)
 		}
 		at++
 	}
-	if others := full.keys; at != len(list) || m.keyCount()-at != full.State.keys.ids.tree.Len()-len(others) {
+	if others := full.keys; at != len(list) || m.keyCount()-at != full.State.keys.ids.Tree.Len()-len(others) {
 		return fmt.Errorf("%d keys of %d are listed, there are %d", at, len(list), m.keyCount())
 	}
 	return nil

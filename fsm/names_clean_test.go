@@ -3,6 +3,8 @@ package fsm
 import (
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 const womanAtLaptop = "👩🏽\u200d💻"
@@ -26,7 +28,7 @@ var displayNameCases = []struct{ name, in, want, wantBelow string }{
 
 func TestCleanDisplayName(t *testing.T) {
 	for _, c := range displayNameCases {
-		for level, want := range map[uint32]string{levelOfLongNames: c.want, levelOfLongNames - 1: c.wantBelow} {
+		for level, want := range map[uint32]string{base.LevelOfLongNames: c.want, base.LevelOfLongNames - 1: c.wantBelow} {
 			if got := CleanDisplayName(c.in, level); got != want {
 				t.Errorf("%s at level %d: got %q, want %q", c.name, level, got, want)
 			}
@@ -63,10 +65,10 @@ func FuzzClean(f *testing.F) {
 		}
 		check("reason", CleanReason, func(s string) *Error { return ValidateOrigin(s, "", MaxLevel) })
 		check("description", CleanDescription, ValidateDescription)
-		for _, level := range []uint32{levelOfLongNames - 1, levelOfLongNames} {
-			check("display name", func(s string) string { return CleanDisplayName(s, level) }, func(s string) *Error { return validateDisplayName(s, level) })
+		for _, level := range []uint32{base.LevelOfLongNames - 1, base.LevelOfLongNames} {
+			check("display name", func(s string) string { return CleanDisplayName(s, level) }, func(s string) *Error { return base.ValidateDisplayNameAt(s, level) })
 		}
-		if old := CleanDisplayName(s, levelOfLongNames-1); CleanDisplayName(old, levelOfLongNames) != old {
+		if old := CleanDisplayName(s, base.LevelOfLongNames-1); CleanDisplayName(old, base.LevelOfLongNames) != old {
 			t.Errorf("%q is not valid after the upgrade", old)
 		}
 	})

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // TestJoiners: names have the invisible characters that they need from level 9 on, and no others.
@@ -22,16 +24,16 @@ func TestJoiners(t *testing.T) {
 		t.Fatal(err, unusual)
 	}
 	for _, name := range append(unusual.Names, unusual.New...) {
-		if err := ValidateRoleName(name, levelOfJoiners); err != nil {
+		if err := ValidateRoleName(name, base.LevelOfJoiners); err != nil {
 			t.Error(err)
 		}
 	}
 	for _, name := range unusual.New {
-		err := ValidateRoleName(name, levelOfJoiners-1)
+		err := ValidateRoleName(name, base.LevelOfJoiners-1)
 		if err == nil || err.Reason() != "INVALID_NAME" || !strings.HasSuffix(err.Message, "which this cluster will accept once every node is upgraded") {
 			t.Errorf("%q below level 9: %v", name, err)
 		}
-		if stored := err.stored(levelOfReasons - 1); !strings.HasSuffix(stored.Message, "which cannot be seen: leave it out") {
+		if stored := base.StoredError(err, base.LevelOfReasons-1); !strings.HasSuffix(stored.Message, "which cannot be seen: leave it out") {
 			t.Errorf("an old level stores %q", stored.Message)
 		}
 		if got := WithoutHidden(" " + name + "\u200b"); got != " "+name {
@@ -64,7 +66,7 @@ func TestJoiners(t *testing.T) {
 		"\u0646\u0648\u06cc\u200c\u0647\u00ad": "U+00AD",
 		"anna\n":                               "U+000A",
 	} {
-		if err := ValidatePrincipal(text, levelOfJoiners); !because(nameInvisible, place).is(err) || !strings.HasSuffix(err.Message, "remove it") {
+		if err := ValidatePrincipal(text, base.LevelOfJoiners); !because(base.NameInvisible, place).is(err) || !strings.HasSuffix(err.Message, "remove it") {
 			t.Errorf("%q comes to %v, want %s refused", text, err, place)
 		}
 	}
@@ -73,19 +75,19 @@ func TestJoiners(t *testing.T) {
 // TestLinesOfReasons: from level 9 on, a reason can have several lines, and all that is written in some language.
 func TestLinesOfReasons(t *testing.T) {
 	for _, reason := range []string{"ok \u2714\ufe0f", "for the audit:\n\t- Q4", "copied\u200b from a page", "\u06a9\u0627\u0631\u200c\u0647\u0627"} {
-		if err := ValidateOrigin(reason, "", levelOfJoiners); err != nil {
+		if err := ValidateOrigin(reason, "", base.LevelOfJoiners); err != nil {
 			t.Error(err)
 		}
-		if err := ValidateOrigin(reason, "", levelOfJoiners-1); err == nil || !strings.Contains(err.Message, "once every node is upgraded") {
+		if err := ValidateOrigin(reason, "", base.LevelOfJoiners-1); err == nil || !strings.Contains(err.Message, "once every node is upgraded") {
 			t.Errorf("%q below level 9: %v", reason, err)
 		}
 	}
 	for _, reason := range []string{"a\x1b[2J", "a\rb", "a\u202eb", "a\u200fb", "a\u2028b", "a\x00", "\u0085", "\xff", strings.Repeat("x", MaxNameBytes+1)} {
-		if err := ValidateOrigin(reason, "", levelOfJoiners); err == nil {
+		if err := ValidateOrigin(reason, "", base.LevelOfJoiners); err == nil {
 			t.Errorf("%q is a reason", reason)
 		}
 	}
-	if err := ValidateOrigin("", "anna\nberg", levelOfJoiners); err == nil {
+	if err := ValidateOrigin("", "anna\nberg", base.LevelOfJoiners); err == nil {
 		t.Error("a person has two lines")
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -42,7 +43,7 @@ func checkMessage(t *testing.T, err *Error) {
 }
 
 func before9(validate func(string, uint32) *Error) func(string) *Error {
-	return func(s string) *Error { return validate(s, levelOfJoiners-1) }
+	return func(s string) *Error { return validate(s, base.LevelOfJoiners-1) }
 }
 
 const idText = "0123abcd-0000-4000-8000-00000000ffff"
@@ -59,72 +60,72 @@ func TestValidatePermissionName(t *testing.T) {
 		strings.Repeat("x", MaxNameBytes),
 		strings.ToUpper(idText), // ids are lower-case
 	}, []textCase{
-		{"", because(permissionNameEmpty)},
-		{strings.Repeat("x", MaxNameBytes+1), because(nameTooLong, 257, 256)},
-		{strings.Repeat("ü", 10_000), because(nameTooLong, 20000, 256)},
-		{".read", because(permissionNameWrong)},
-		{"_a", because(permissionNameWrong)},
-		{":a", because(permissionNameWrong)},
-		{"-a", because(permissionNameWrong)},
-		{"a b", because(permissionNameWrong)},
-		{"a/b", because(permissionNameWrong)},
-		{"a*", because(permissionNameWrong)},
-		{"*", because(permissionNameWrong)},
-		{"a\x00", because(permissionNameWrong)},
-		{"a\n", because(permissionNameWrong)},
-		{"größe", because(permissionNameWrong)},
-		{"a\xff", because(permissionNameWrong)},
-		{"ａ", because(permissionNameWrong)}, // full width
-		{"a\u200b", because(permissionNameWrong)},
-		{idText, because(nameLikeID)},
-		{"assign", because(permissionNameReserved)},
-		{"assignments", because(permissionNameReserved)},
-		{"check", because(permissionNameReserved)},
-		{"principals", because(permissionNameReserved)},
-		{"revoke", because(permissionNameReserved)},
-		{"user", because(permissionNameReserved)},
+		{"", because(base.PermissionNameEmpty)},
+		{strings.Repeat("x", MaxNameBytes+1), because(base.NameTooLong, 257, 256)},
+		{strings.Repeat("ü", 10_000), because(base.NameTooLong, 20000, 256)},
+		{".read", because(base.PermissionNameWrong)},
+		{"_a", because(base.PermissionNameWrong)},
+		{":a", because(base.PermissionNameWrong)},
+		{"-a", because(base.PermissionNameWrong)},
+		{"a b", because(base.PermissionNameWrong)},
+		{"a/b", because(base.PermissionNameWrong)},
+		{"a*", because(base.PermissionNameWrong)},
+		{"*", because(base.PermissionNameWrong)},
+		{"a\x00", because(base.PermissionNameWrong)},
+		{"a\n", because(base.PermissionNameWrong)},
+		{"größe", because(base.PermissionNameWrong)},
+		{"a\xff", because(base.PermissionNameWrong)},
+		{"ａ", because(base.PermissionNameWrong)}, // full width
+		{"a\u200b", because(base.PermissionNameWrong)},
+		{idText, because(base.NameLikeID)},
+		{"assign", because(base.PermissionNameReserved)},
+		{"assignments", because(base.PermissionNameReserved)},
+		{"check", because(base.PermissionNameReserved)},
+		{"principals", because(base.PermissionNameReserved)},
+		{"revoke", because(base.PermissionNameReserved)},
+		{"user", because(base.PermissionNameReserved)},
 	})
 }
 
 // invisibleTexts are refused in all names.
 var invisibleTexts = []textCase{
-	{"a\x00b", because(nameInvisible, "U+0000")},
-	{"a\tb", because(nameInvisible, "U+0009")},
-	{"\n", because(nameInvisible, "U+000A")},
-	{"\x1b[31m", because(nameInvisible, "U+001B")},
-	{"a\x7f", because(nameInvisible, "U+007F")},
-	{"a\u0080", because(nameInvisible, "U+0080")},
-	{"a\u0085b", because(nameInvisible, "U+0085")},
-	{"\u009f", because(nameInvisible, "U+009F")},
-	{"a\u00adb", because(nameInvisible, "U+00AD")}, // soft hyphen
-	{"a\u034fb", because(nameInvisible, "U+034F")}, // combining grapheme joiner
-	{"a\u061cb", because(nameInvisible, "U+061C")}, // Arabic letter mark
-	{"\u115f", because(nameInvisible, "U+115F")},   // Hangul fillers
-	{"\u1160", because(nameInvisible, "U+1160")},
-	{"\u3164", because(nameInvisible, "U+3164")},
-	{"\uffa0", because(nameInvisible, "U+FFA0")},
-	{"a\u180eb", because(nameInvisible, "U+180E")}, // Mongolian vowel separator
-	{"a\u200bb", because(nameInvisible, "U+200B")}, // zero-width space, non-joiner, joiner
-	{"a\u200cb", because(nameInvisible, "U+200C")},
-	{"a\u200db", because(nameInvisible, "U+200D")},
-	{"a\u200eb", because(nameInvisible, "U+200E")}, // direction marks
-	{"a\u200fb", because(nameInvisible, "U+200F")},
-	{"a\u2028b", because(nameInvisible, "U+2028")}, // line and paragraph separator
-	{"a\u2029b", because(nameInvisible, "U+2029")},
-	{"a\u202ab", because(nameInvisible, "U+202A")}, // embeddings and overrides
-	{"a\u202eb", because(nameInvisible, "U+202E")},
-	{"a\u2060b", because(nameInvisible, "U+2060")}, // word joiner
-	{"a\u2066b", because(nameInvisible, "U+2066")}, // isolates
-	{"a\u2069b", because(nameInvisible, "U+2069")},
-	{"\u2800", because(nameInvisible, "U+2800")}, // Braille blank
-	{"a\ufe0f", because(nameInvisible, "U+FE0F")},
-	{"a\ufeffb", because(nameInvisible, "U+FEFF")}, // byte order mark
-	{"a\U000e0001", because(nameInvisible, "U+E0001")},
-	{"a\U000e0100", because(nameInvisible, "U+E0100")},
-	{"a\x80", because(nameNotUTF8)},
-	{"a\xc0\xaf", because(nameNotUTF8)},
-	{"\xed\xa0\x80", because(nameNotUTF8)},
-	{"caf\xe9", because(nameNotUTF8)},
+	{"a\x00b", because(base.NameInvisible, "U+0000")},
+	{"a\tb", because(base.NameInvisible, "U+0009")},
+	{"\n", because(base.NameInvisible, "U+000A")},
+	{"\x1b[31m", because(base.NameInvisible, "U+001B")},
+	{"a\x7f", because(base.NameInvisible, "U+007F")},
+	{"a\u0080", because(base.NameInvisible, "U+0080")},
+	{"a\u0085b", because(base.NameInvisible, "U+0085")},
+	{"\u009f", because(base.NameInvisible, "U+009F")},
+	{"a\u00adb", because(base.NameInvisible, "U+00AD")}, // soft hyphen
+	{"a\u034fb", because(base.NameInvisible, "U+034F")}, // combining grapheme joiner
+	{"a\u061cb", because(base.NameInvisible, "U+061C")}, // Arabic letter mark
+	{"\u115f", because(base.NameInvisible, "U+115F")},   // Hangul fillers
+	{"\u1160", because(base.NameInvisible, "U+1160")},
+	{"\u3164", because(base.NameInvisible, "U+3164")},
+	{"\uffa0", because(base.NameInvisible, "U+FFA0")},
+	{"a\u180eb", because(base.NameInvisible, "U+180E")}, // Mongolian vowel separator
+	{"a\u200bb", because(base.NameInvisible, "U+200B")}, // zero-width space, non-joiner, joiner
+	{"a\u200cb", because(base.NameInvisible, "U+200C")},
+	{"a\u200db", because(base.NameInvisible, "U+200D")},
+	{"a\u200eb", because(base.NameInvisible, "U+200E")}, // direction marks
+	{"a\u200fb", because(base.NameInvisible, "U+200F")},
+	{"a\u2028b", because(base.NameInvisible, "U+2028")}, // line and paragraph separator
+	{"a\u2029b", because(base.NameInvisible, "U+2029")},
+	{"a\u202ab", because(base.NameInvisible, "U+202A")}, // embeddings and overrides
+	{"a\u202eb", because(base.NameInvisible, "U+202E")},
+	{"a\u2060b", because(base.NameInvisible, "U+2060")}, // word joiner
+	{"a\u2066b", because(base.NameInvisible, "U+2066")}, // isolates
+	{"a\u2069b", because(base.NameInvisible, "U+2069")},
+	{"\u2800", because(base.NameInvisible, "U+2800")}, // Braille blank
+	{"a\ufe0f", because(base.NameInvisible, "U+FE0F")},
+	{"a\ufeffb", because(base.NameInvisible, "U+FEFF")}, // byte order mark
+	{"a\U000e0001", because(base.NameInvisible, "U+E0001")},
+	{"a\U000e0100", because(base.NameInvisible, "U+E0100")},
+	{"a\x80", because(base.NameNotUTF8)},
+	{"a\xc0\xaf", because(base.NameNotUTF8)},
+	{"\xed\xa0\x80", because(base.NameNotUTF8)},
+	{"caf\xe9", because(base.NameNotUTF8)},
 }
 
 func TestValidateRoleName(t *testing.T) {
@@ -138,11 +139,11 @@ func TestValidateRoleName(t *testing.T) {
 		strings.Repeat("x", MaxNameBytes),
 		strings.Repeat("ü", MaxNameBytes/2),
 	}, append([]textCase{
-		{"", because(nameEmpty, "role name")},
-		{strings.Repeat("x", MaxNameBytes+1), because(nameTooLong, 257, 256)},
-		{strings.Repeat("ü", MaxNameBytes/2) + "x", because(nameTooLong, 257, 256)},
-		{strings.Repeat("文", 1<<18), because(nameTooLong, 256)},
-		{idText, because(nameLikeID)},
+		{"", because(base.NameEmpty, "role name")},
+		{strings.Repeat("x", MaxNameBytes+1), because(base.NameTooLong, 257, 256)},
+		{strings.Repeat("ü", MaxNameBytes/2) + "x", because(base.NameTooLong, 257, 256)},
+		{strings.Repeat("文", 1<<18), because(base.NameTooLong, 256)},
+		{idText, because(base.NameLikeID)},
 	}, invisibleTexts...))
 }
 
@@ -156,8 +157,8 @@ func TestValidatePrincipal(t *testing.T) {
 		idText,
 		strings.Repeat("x", MaxNameBytes),
 	}, append([]textCase{
-		{"", because(nameEmpty, "principal")},
-		{strings.Repeat("x", MaxNameBytes+1), because(nameTooLong, 257, 256)},
+		{"", because(base.NameEmpty, "principal")},
+		{strings.Repeat("x", MaxNameBytes+1), because(base.NameTooLong, 257, 256)},
 	}, invisibleTexts...))
 }
 
@@ -167,10 +168,10 @@ func TestValidateDescription(t *testing.T) {
 		"May read\nand\twrite \u200d …",
 		strings.Repeat("x", MaxDescriptionBytes),
 	}, []textCase{
-		{strings.Repeat("x", MaxDescriptionBytes+1), because(descriptionTooLong, 1025, 1024)},
-		{"caf\xe9", because(descriptionNotUTF8)},
-		{"a\x01b", because(descriptionControl, "U+0001")},
-		{"a\rb", because(descriptionControl, "U+000D")},
+		{strings.Repeat("x", MaxDescriptionBytes+1), because(base.DescriptionTooLong, 1025, 1024)},
+		{"caf\xe9", because(base.DescriptionNotUTF8)},
+		{"a\x01b", because(base.DescriptionControl, "U+0001")},
+		{"a\rb", because(base.DescriptionControl, "U+000D")},
 	})
 }
 
@@ -234,7 +235,7 @@ func TestIsPlainASCII(t *testing.T) {
 			for c := range 256 {
 				s := []byte(strings.Repeat(other, 11))
 				s[at] = byte(c)
-				if got := isPlainASCII(string(s)); got != (c >= 0x20 && c < 0x7f) {
+				if got := base.IsPlainASCII(string(s)); got != (c >= 0x20 && c < 0x7f) {
 					t.Fatalf("isPlainASCII(%q) = %v", s, got)
 				}
 			}

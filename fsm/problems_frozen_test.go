@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -22,16 +23,16 @@ func TestStoredMessages(t *testing.T) {
 			values = append(values, "<"+v+">")
 		}
 		if p.code != CodeUnavailable {
-			samples[name] = p.with(values...)
+			samples[name] = p.With(values...)
 		}
 	}
 	for _, problem := range []index.URIProblem{
 		index.NotAbsolute, index.TooLong, index.NotUTF8, index.ControlCharacter, index.TooManySegments, index.EmptySegment,
 		index.DotSegment, index.WildcardNotHere, index.WildcardNotAlone,
 	} {
-		samples[uriWrong.name+"/"+string(problem)] = invalidURI(&index.URIError{URI: "<resource>", Problem: problem, Value: "<value>"})
+		samples[base.UriWrong.name+"/"+string(problem)] = base.InvalidURI(&index.URIError{URI: "<resource>", Problem: problem, Value: "<value>"})
 	}
-	samples[uriWrong.name+"/cut"] = invalidURI(&index.URIError{URI: "/" + strings.Repeat("é", 200), Problem: index.TooLong, Value: "<value>"})
+	samples[base.UriWrong.name+"/cut"] = base.InvalidURI(&index.URIError{URI: "/" + strings.Repeat("é", 200), Problem: index.TooLong, Value: "<value>"})
 
 	path := filepath.Join("testdata", "stored_messages.txt")
 	data, err := os.ReadFile(path)
@@ -45,10 +46,10 @@ func TestStoredMessages(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(samples)) {
 		for level := range uint32(MaxLevel + 1) {
-			got := samples[name].stored(level).Message
+			got := base.StoredError(samples[name], level).Message
 			want, known := pinned[name]
 			switch {
-			case level >= levelOfReasons:
+			case level >= base.LevelOfReasons:
 				want = "" // these levels store the problem and its values
 			case !known && *update:
 				want, pinned[name], data = got, got, fmt.Appendf(data, "%s %s\n", name, got)

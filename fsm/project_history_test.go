@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -121,7 +122,7 @@ func rows(p *Project) []string {
 	}
 	if !p.IsBuiltIn() {
 		for r := range p.Roles("") {
-			rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", r.Name, namesOf(p.RolePermissions(r)), namesOf(p.permissions.existing(r.own))))
+			rows = append(rows, fmt.Sprintf("role %s: %v, %v of its own", r.Name, namesOf(p.RolePermissions(r)), namesOf(project.ViewOf(p).PermissionTable().Existing(project.RuleOf(r).Permissions))))
 		}
 	}
 	for g := range p.Groups("") {
@@ -135,7 +136,7 @@ func rows(p *Project) []string {
 	}
 	for role := range p.Roles("") {
 		if len(role.Conditions()) > 0 {
-			rows = append(rows, fmt.Sprintf("role %s if %q", role.Name, role.conditionTexts()))
+			rows = append(rows, fmt.Sprintf("role %s if %q", role.Name, project.ConditionTexts(role)))
 		}
 	}
 	slices.Sort(rows)
@@ -294,7 +295,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a cycle: a group has what its members have": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				who.Groups = append(slices.Clip(who.Groups), slices.Collect(project(s, scope).groupsIn(who.Principal))...)
+				who.Groups = append(slices.Clip(who.Groups), slices.Collect(project.ViewOf(project(s, scope)).NestedGroups(who.Principal))...)
 				return stateCheck(s, scope, who, uri, permission)
 			}
 		},

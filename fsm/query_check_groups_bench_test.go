@@ -5,6 +5,8 @@ import (
 	"math/rand/v2"
 	"sync"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 const (
@@ -64,7 +66,7 @@ func BenchmarkCheckGroups(b *testing.B) {
 		{"ten-groups/allowed", withGroups(), 0, true},
 	} {
 		b.Run(q.name, func(b *testing.B) {
-			project := must(must(q.p.state.Organisation(q.p.scope.Organisation)).Project("production"))
+			project := base.Must(base.Must(q.p.state.Organisation(q.p.scope.Organisation)).Project("production"))
 			r := rand.New(rand.NewPCG(10, 10))
 			questions := make([]question, 1<<16)
 			for i := range questions {

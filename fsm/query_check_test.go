@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -77,17 +78,17 @@ func TestCheckErrors(t *testing.T) {
 		uris, permissions []string
 		want              refusal
 	}{
-		{"usr_1", nil, []string{"doc.read"}, because(checkNotNamed)},
-		{"usr_1", []string{"/a"}, nil, because(checkNotNamed)},
-		{"usr_1", []string{}, []string{}, because(checkNotNamed)},
-		{"", []string{"/a"}, []string{"doc.read"}, because(nameEmpty, "principal")},
-		{"usr\u200b", []string{"/a"}, []string{"doc.read"}, because(nameInvisible, "U+200B")},
-		{"usr_1", []string{"/a", "b"}, []string{"doc.read"}, because(uriWrong, "b", index.NotAbsolute)},
-		{"usr_1", []string{"/a", "/a//b"}, []string{"doc.read"}, because(uriWrong, "/a//b", index.EmptySegment)},
-		{"usr_1", []string{"/project/*"}, []string{"doc.read"}, because(uriWrong, "/project/*", index.WildcardNotHere)},
-		{"usr_1", []string{"/a", "/a/../b"}, []string{"no.such"}, because(uriWrong, "/a/../b", index.DotSegment)},
-		{"usr_1", []string{"/\x00"}, []string{"doc.read"}, because(uriWrong, index.ControlCharacter, "U+0000")},
-		{"usr_1", many, many, because(checkTooLarge, 101)},
+		{"usr_1", nil, []string{"doc.read"}, because(base.CheckNotNamed)},
+		{"usr_1", []string{"/a"}, nil, because(base.CheckNotNamed)},
+		{"usr_1", []string{}, []string{}, because(base.CheckNotNamed)},
+		{"", []string{"/a"}, []string{"doc.read"}, because(base.NameEmpty, "principal")},
+		{"usr\u200b", []string{"/a"}, []string{"doc.read"}, because(base.NameInvisible, "U+200B")},
+		{"usr_1", []string{"/a", "b"}, []string{"doc.read"}, because(base.UriWrong, "b", index.NotAbsolute)},
+		{"usr_1", []string{"/a", "/a//b"}, []string{"doc.read"}, because(base.UriWrong, "/a//b", index.EmptySegment)},
+		{"usr_1", []string{"/project/*"}, []string{"doc.read"}, because(base.UriWrong, "/project/*", index.WildcardNotHere)},
+		{"usr_1", []string{"/a", "/a/../b"}, []string{"no.such"}, because(base.UriWrong, "/a/../b", index.DotSegment)},
+		{"usr_1", []string{"/\x00"}, []string{"doc.read"}, because(base.UriWrong, index.ControlCharacter, "U+0000")},
+		{"usr_1", many, many, because(base.CheckTooLarge, 101)},
 	} {
 		d, err := m.check(c.principal, c.uris, c.permissions)
 		if !c.want.is(err) {
@@ -219,7 +220,7 @@ func TestCheckGivesUp_Long(t *testing.T) {
 			m.wantMissing("usr_4096", []string{on}, []string{"doc.write"}, on+": doc.write") // which looks at exactly as many as it may
 			for _, ask := range [][]string{{"doc.write"}, {"no.such"}, {"doc.read", "doc.share", "doc.write"}} {
 				d, err := m.check("usr_big", []string{"/project/456", on}, ask)
-				if !because(tooManyWildcards, "usr_big").is(err) || !reflect.DeepEqual(d, Decision{}) {
+				if !because(base.TooManyWildcards, "usr_big").is(err) || !reflect.DeepEqual(d, Decision{}) {
 					t.Errorf("%q on %s: %+v, %v", ask, on, d, err)
 					continue
 				}

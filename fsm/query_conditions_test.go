@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // To give a role a permission that it had on the conditions of an included role lifts a restriction.
@@ -33,11 +35,11 @@ func TestBypassingIncludedConditions(t *testing.T) {
 }
 
 func TestComparisonsNeedTheirLevel(t *testing.T) {
-	m := newFixtureAt(t, levelOfComparisons-1)
+	m := newFixtureAt(t, base.LevelOfComparisons-1)
 	for _, text := range []string{"a != b", "a not in b", "a < 1", "a > 1", "a is principal", "a is $b", "a is b", "a != $b"} {
-		m.refuses(byCluster(&SetConditions{m.scope, editorID, []string{text}}), because(conditionWrong, text))
+		m.refuses(byCluster(&SetConditions{m.scope, editorID, []string{text}}), because(base.ConditionWrong, text))
 	}
-	m.refuses(byCluster(&SetConditions{m.scope, editorID, []string{"a <= $b"}}), because(operandNoNumber, "$b"))
+	m.refuses(byCluster(&SetConditions{m.scope, editorID, []string{"a <= $b"}}), because(base.OperandNoNumber, "$b"))
 	for text, advice := range map[string]string{"status is published": "status = published", "a != $b": "a is not $b"} {
 		if _, err := ParseCondition(text); err == nil || !strings.Contains(err.Error(), advice) {
 			t.Errorf("%s: %v", text, err)

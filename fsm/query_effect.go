@@ -1,108 +1,92 @@
 package fsm
 
 import (
-	"cmp"
 	"iter"
 	"slices"
-	"strings"
 
-	"github.com/remit-io/remit/fsm/internal/eval"
-	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/preview"
+	"github.com/remit-io/remit/index"
 )
 
-// A Difference is what a principal gains or loses by a change: a permission on a resource and below it, as far as it did not have
-// it there before, or has it there no more.
-type Difference struct {
-	Principal  string
-	Permission *Permission
-	URI        string // canonical, maybe with wildcards
-	Gained     bool
-	// Conditions are those of the role that gives it, and Otherwise those on which the principal had it there before, if it gains it, or
-	// still has it, if it loses it.
-	Conditions, Otherwise []Condition
-	// Until and PreviousUntil differ if the principal keeps the permission for now, and only its expiry changes. Then Gained says that
-	// it expires later. They are Unix milliseconds, or 0 for no expiry. Only Effect.WithExpiries has such differences.
-	Until, PreviousUntil int64
-	// GainedUntil is the expiry of a permission that the principal gains, or 0. Only Effect.WithExpiries sets it.
-	GainedUntil int64
-	// PreviousURI is the path of the resource before it moved. Only MovedImpacts sets it.
-	PreviousURI string
+// EffectUnchanged is State.Unchanged for changes whose effect was reviewed: it also fails if a later write changed who gets what by
+// them, and it ignores other projects. commands are those of the dry run. It runs before the log only, so its rules can change.
+func (t *Trial) EffectUnchanged(since Since, commands []Body, budget *Budget) error {
+	return t.effectUnchanged(since, commands, NewHistoryQuery, budget)
 }
 
-// An Effect is the difference that changes make to who has what in a project. EffectOf finds whom they may concern, and where. For each of
-// these principals, Impacts compares what it has there before and after.
-type Effect struct {
-	before, after side
-	principals    []string // who may be concerned, in order
-	isPartial     bool     // others may be concerned too
-	concerned     map[number]bool
-	all           bool            // permissions are concerned
-	places        []string        // the patterns on which something may differ, in order; nil if that can be anywhere
-	region        string          // the lowest resource that has all places
-	wildCovers    map[string]bool // whether a pattern with wildcards covers one of them
-	closed        *eval.Closed    // resources that are closed on one side only
-	limits        limits
-	withExpiries  bool
-	// rewrite, if set, turns the differences of a principal into those that are reported.
-	rewrite func([]Difference) []Difference
-	shared  sharing
-}
-
-// A side is the project before the changes or after them, with what is known of its grants.
-type side struct {
-	project view
-	gives   map[string][]limited     // the concerned permissions that the value of a grant gives
-	items   map[packed.Set][]limited // all that one permission or role gives
-	groups  map[string]*grantList    // what groups give their members
-	above   func(member string) iter.Seq[string]
-	// within, if set, is the only resource that counts, with all below it. It is reported under the path as.
-	within, as string
-	// pending, if set, is a resource whose grants have yet to move to within.
-	pending string
-	// places has the closed resources under the paths that are reported.
-	places *Project
-	// inherited caches inherits. relinked has, by pattern, the places on which its grants are compared too: see addInherited.
-	inherited, relinked map[string][]string
-	readable            map[string][]string // by resource, the inherited patterns that are not redacted
-}
-
-// limited is a permission, maybe on conditions.
-type limited struct {
-	permission number
-	limit      limit
-}
-
-// granted is a permission on a pattern.
-type granted struct {
-	limited
-	pattern string
-	until   int64 // noExpiry if it does not expire
-}
-
-func newEffect(before, after *Project) *Effect {
-	return &Effect{
-		before: newSide(before), after: newSide(after), region: "/", concerned: map[number]bool{}, wildCovers: map[string]bool{}, limits: newLimits(),
+func (t *Trial) effectUnchanged(since Since, commands []Body, newQuery func(organisation ID) *HistoryQuery, budget *Budget) error {
+	all := t.dependencies(commands, budget)
+	if len(all) == 0 {
+		return nil
 	}
-}
-
-func newSide(p *Project) side {
-	return side{
-		project: viewOf(p), places: p, above: p.aboveIn(&Subject{}),
-		gives: map[string][]limited{}, items: map[packed.Set][]limited{}, groups: map[string]*grantList{},
-		inherited: map[string][]string{}, relinked: map[string][]string{}, readable: map[string][]string{},
+	own := journal.FootprintOf(t.changes)
+	q := own.AddTo(newQuery(all[0].Scope.Organisation))
+	for _, d := range all {
+		d.AddTo(q)
 	}
+	err := t.Before.noConflictSince(since, all[0].Scope.Organisation, q, budget, func(e *Entry) bool {
+		later := slices.DeleteFunc(slices.Clone(e.Changes), func(c Change) bool {
+			return journal.TypeInfo(c.Type).Identifier != journal.ByID && !slices.ContainsFunc(all, func(d *preview.Dependencies) bool { return d.Scope.Project == c.Project })
+		})
+		return own.Meets(journal.FootprintOf(later)) || slices.ContainsFunc(all, func(d *preview.Dependencies) bool { return d.ConflictWith(e) })
+	})
+	if budget.Err() != nil { // then the dependencies are incomplete
+		return base.ChangesNotKnown.With(since.Revision)
+	}
+	return base.OrNil(err)
 }
 
-// IsPartial reports whether the changes concern more principals than a budget can compare, so that some are left out. The differences of
-// the others are exact.
-func (e *Effect) IsPartial() bool { return e.isPartial }
+// dependencies returns those of each project that the dry run is about.
+func (t *Trial) dependencies(commands []Body, budget *Budget) (all []*preview.Dependencies) {
+	after := t.Next()
+	in := func(scope Scope) *preview.Dependencies {
+		if i := slices.IndexFunc(all, func(d *preview.Dependencies) bool { return d.Scope == scope }); i >= 0 {
+			return all[i]
+		}
+		all = append(all, preview.NewDependencies(scope, t.Before.projectIn(scope), after.projectIn(scope), budget))
+		return all[len(all)-1]
+	}
+	target := func(scope Scope, text string) {
+		if pattern, err := index.ParsePattern(text); err == nil {
+			in(scope).AddTarget(pattern)
+		}
+	}
+	for _, command := range commands {
+		switch c := command.(type) {
+		case *PutGrant:
+			target(c.Scope, c.URI)
+		case *Revoke:
+			target(c.Scope, c.URI)
+		case *LinkResource:
+			target(c.Scope, c.URI)
+			target(c.Scope, c.Parent)
+		case *UnlinkResource:
+			target(c.Scope, c.URI)
+		case *SetDisplayName:
+			target(c.Scope, c.URI)
+		case *CloseResource:
+			target(c.Scope, c.URI)
+		case *MoveResource: // its changes show only the grants that it carries, and there may be none
+			in(c.Scope).AddMove(c.move())
+		}
+	}
+	for i := range t.changes {
+		in(t.changes[i].Scope).Add(&t.changes[i])
+	}
+	return all
+}
 
-// Differences yields who gains and who loses which permission where, in order of principal, starting after the given one.
-func (e *Effect) Differences(after string) iter.Seq[Difference] {
-	return func(yield func(Difference) bool) {
-		for impact := range e.Impacts(after) {
+// MovedDifferences yields who gains and who loses access to resources that moved, each with its path before the moves. EffectOf compares
+// each path with itself, so it misses what a resource inherits from its old and its new parents. This compares the old path before with
+// the new path afterwards. The moves must be valid, and in order. If they are unfinished, the grants that are left count as moved.
+func MovedDifferences(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq2[string, Difference] {
+	return func(yield func(string, Difference) bool) {
+		for impact := range MovedImpacts(before, after, commands, unfinished) {
 			for d := range impact.Differences() {
-				if !yield(d) {
+				previous := d.PreviousURI
+				if d.PreviousURI = ""; !yield(previous, d) {
 					return
 				}
 			}
@@ -110,67 +94,18 @@ func (e *Effect) Differences(after string) iter.Seq[Difference] {
 	}
 }
 
-// compare returns the differences between what a principal had and has.
-func (e *Effect) compare(had, has *grantList) (all []Difference) {
-	if slices.Equal(had.all, has.all) {
-		return nil
+// MovedImpacts is MovedDifferences by principal. A principal can come once for each move.
+func MovedImpacts(before, after *Project, commands []*MoveResource, unfinished bool) iter.Seq[Impact] {
+	all := make(preview.Moves, len(commands))
+	for i, c := range commands {
+		all[i] = c.move()
 	}
-	for _, d := range [...]struct {
-		side, other   *side
-		these, others *grantList
-		gained        bool
-	}{{&e.before, &e.after, had, has, false}, {&e.after, &e.before, has, had, true}} {
-		for _, g := range e.beyond(d.side.places, d.other, d.these, d.others, d.gained) {
-			found := e.difference(d.side, g)
-			found.Gained, found.Otherwise = d.gained, e.otherwise(d.other, g, d.others)
-			if d.gained && g.until != noExpiry {
-				found.GainedUntil = g.until
-			}
-			all = append(all, found)
-		}
-	}
-	if e.withExpiries {
-		all = append(all, e.changedExpiries(had, has)...)
-	}
-	return all
+	return all.Impacts(before, after, unfinished)
 }
 
-func (e *Effect) difference(s *side, g granted) Difference {
-	permission, _ := s.project.permissions.byNumber(g.permission)
-	return Difference{Permission: permission, URI: g.pattern, Conditions: conditionsOf(e.limits.all[g.limit])}
-}
-
-func (g granted) compare(other granted) int {
-	if g.permission != other.permission {
-		return int(g.permission) - int(other.permission)
-	}
-	return cmp.Or(strings.Compare(g.pattern, other.pattern), int(g.limit)-int(other.limit))
-}
-
-// beyond returns what one list, of a project, has beyond the other: its patterns that no pattern of the same permission covers there. It
-// leaves out those that another of them covers, with byExpiry only if that one lasts as long.
-func (e *Effect) beyond(project *Project, other *side, these, others *grantList, byExpiry bool) (all []granted) {
-	var further []granted
-	for _, g := range these.all {
-		_, same := slices.BinarySearchFunc(others.all, g, granted.compare)
-		if !same && !slices.ContainsFunc(other.near(others, g), func(i int) bool { return e.reaches(other, others.all[i], g) }) {
-			further = append(further, g)
-		}
-	}
-	list := &grantList{all: further}
-	for place, g := range further {
-		if !e.isCovered(project, list, place, byExpiry) {
-			all = append(all, g)
-		}
-	}
-	return all
-}
-
-// isCovered reports whether others of a list give all that the one at a place does. Of two that give the same, the first counts.
-func (e *Effect) isCovered(p *Project, list *grantList, place int, byExpiry bool) bool {
-	own := list.all[place]
-	return slices.ContainsFunc(list.near(own, p.budget), func(i int) bool {
-		g := list.all[i]
-		return i != place && (!byExpiry || g.until >= own.until) && e.covers(p, g, own) && (i < place || !e.covers(p, own, g))
-	})
+// move returns the canonical URIs of a command that a dry run has validated.
+func (c *MoveResource) move() (m preview.Move) {
+	m.From, _ = index.ParseURI(c.From)
+	m.To, _ = index.ParseURI(c.To)
+	return m
 }

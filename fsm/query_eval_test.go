@@ -6,19 +6,21 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
 // TestAdminPermissionBits compares the bit sets by which admin permissions are checked with the evaluator.
 func TestAdminPermissionBits(t *testing.T) {
 	p := newBuiltInProject(ID{}, 0)
-	rules := p.evaluator(&Subject{})
-	for item := range number(2 * len(builtIns)) {
+	rules := project.ViewOf(p).Evaluator(&Subject{})
+	for item := range number(2 * len(project.BuiltIns)) {
 		grant := packed.Make([]number{item})
 		for wanted := range p.Permissions("") {
-			if got, want := management.setIn(grant)&management.named[wanted.Name] != 0, rules.Gives(grant, wanted.target()); got != want {
+			if got, want := project.Management.SetIn(grant)&project.Management.Named[wanted.Name] != 0, rules.Gives(grant, wanted.target()); got != want {
 				t.Errorf("number %d gives %s: %t by bits, %t by the evaluator", item, wanted.Name, got, want)
 			}
 		}
@@ -36,7 +38,7 @@ func TestWhyDenied(t *testing.T) {
 			&PutGrant{scope, "stopped", "/a", []ID{writeID}, nil}, &Stop{Scope: scope, Principal: "stopped"},
 		)
 	})
-	write := must(p.Permission("doc.write"))
+	write := base.Must(p.Permission("doc.write"))
 	for _, c := range []struct {
 		principal string
 		wanted    *Permission
@@ -69,7 +71,7 @@ func TestRoleAsTarget(t *testing.T) {
 	p := projectOf(t, func(scope Scope, apply func(...Body)) {
 		apply(&SetConditions{scope, editorID, []string{"amount <= 5"}})
 	})
-	editor := must(p.Role("editor")).AsPermission()
+	editor := base.Must(p.Role("editor")).AsPermission()
 	for amount, want := range map[string]bool{"5": true, "6": false} {
 		if got := p.Allows(Subject{Principal: "usr_1", Values: map[string]string{"amount": amount}}, "/project/456", editor); got != want {
 			t.Errorf("with the amount %s: %t, want %t", amount, got, want)
@@ -88,10 +90,10 @@ func TestEscalationsAgreeWithEvaluator(t *testing.T) {
 			&PutRole{scope, ID{33}, "emptied", "", []ID{shareID}, nil}, &DeletePermission{scope, shareID},
 		)
 	})
-	rules := p.evaluator(&anyCondition)
-	for item := range 2 * p.nextNumber {
+	rules := project.ViewOf(p).Evaluator(&project.AnyCondition)
+	for item := range 2 * project.ViewOf(p).NextNumber() {
 		want := slices.ContainsFunc(slices.Collect(p.Permissions("")), func(x *Permission) bool { return x.Sensitive && rules.ItemGives(item, x.target()) })
-		if got := p.escalates([]number{item}); got != want {
+		if got := project.ViewOf(p).Escalates([]number{item}); got != want {
 			t.Errorf("number %d is an escalation: %t, by the evaluator %t", item, got, want)
 		}
 	}
@@ -121,15 +123,15 @@ func TestInheritanceAgreesWithEvaluator(t *testing.T) {
 		})
 		for uri := range p.ClosedBelow("/", "") {
 			var want []number
-			for g := range p.grants.Grants(index.Grant{}) {
-				if p.closed.Stops(g.Pattern, uri) {
+			for g := range project.ViewOf(p).GrantIndex().Grants(index.Grant{}) {
+				if project.ViewOf(p).ClosedSet().Stops(g.Pattern, uri) {
 					want = append(want, packed.Set(g.Value).Numbers()...)
 				}
 			}
 			slices.Sort(want)
-			found := inheritance{project: &projectDraft{view: viewOf(p), builder: p.grants.Build()}}
+			found := inheritance{project: &project.Draft{View: project.ViewOf(p), Builder: project.ViewOf(p).GrantIndex().Build()}}
 			found.add(uri, p.ClosedAbove(eval.Parent(uri)))
-			if got := found.result().numbers; !slices.Equal(got, want) {
+			if got := found.result().Numbers; !slices.Equal(got, want) {
 				t.Errorf("seed %d: %s inherits %v, by the evaluator %v", seed, uri, got, want)
 			}
 		}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/index"
 )
 
@@ -22,7 +23,7 @@ func projectOf(t testing.TB, bodies func(scope Scope, apply func(...Body))) *Pro
 			}
 		}
 	})
-	return must(must(b.finish(m.store.State().Revision + 1).Organisation(m.scope.Organisation)).Project("production"))
+	return base.Must(base.Must(b.finish(m.store.State().Revision + 1).Organisation(m.scope.Organisation)).Project("production"))
 }
 
 func numbered(kind string, i int) string { return fmt.Sprintf("%s:%04d", kind, i) }
@@ -62,7 +63,7 @@ func TestHoldingsOfManyGroups_Long(t *testing.T) {
 			}
 		})
 		compareChecks(t, p, r, people, groups)
-		for _, wanted := range []*Permission{nil, must(p.Permission("doc.read")), must(p.Permission("doc.write"))} {
+		for _, wanted := range []*Permission{nil, base.Must(p.Permission("doc.read")), base.Must(p.Permission("doc.write"))} {
 			for _, parent := range []string{"/", "/a", "/a/b"} { // these compare
 				holdersOf(p, Subject{WithoutEveryone: true}, parent, true, wanted)
 				for _, person := range people {
@@ -170,7 +171,7 @@ func TestCostOfAccess_Long(t *testing.T) {
 			for i, n := range []int{100, 1000} {
 				const all = 1 << 50
 				p := projectOf(t, build(n))
-				wanted := must(p.Permission("doc.read"))
+				wanted := base.Must(p.Permission("doc.read"))
 				steps[i] = map[string]int{}
 				count := func(what string, ask func(p *Project)) {
 					budget := NewBudget(all, nil)

@@ -4,8 +4,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
-	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A Restriction takes access away. LiftedSince reports those that a restore lifts.
@@ -78,8 +79,8 @@ func (s *State) LiftedSince(before *State) Lifted {
 		if !ok {
 			was = &Organisation{}
 		}
-		for _, provider := range o.providers {
-			l.addOfProvider(was.providers.named(provider.Name), provider)
+		for _, provider := range project.ProvidersOf(o) {
+			l.addOfProvider(project.ProvidersOf(was).Named(provider.Name), provider)
 		}
 		for p := range o.Projects("") {
 			if _, ok := was.ProjectByID(p.ID); !ok {
@@ -87,7 +88,7 @@ func (s *State) LiftedSince(before *State) Lifted {
 			}
 			for k := range p.Keys("") {
 				_, _, worked := before.Key(k.Hash)
-				if !k.Invalidated && !p.isStoppedKey(k) && !worked && !before.IsStoppedKey(k.Hash) {
+				if !k.Invalidated && !project.ViewOf(p).IsStoppedKey(k) && !worked && !before.IsStoppedKey(k.Hash) {
 					l.add(Restriction{RestrictionInvalidatedKey, o.ID, p.Name, k.Name, k.ID.String()})
 				}
 			}
@@ -99,22 +100,22 @@ func (s *State) LiftedSince(before *State) Lifted {
 // addOutboxes adds the outboxes whose cursors differ. That includes those of only one state: an empty cluster cannot know how far the
 // outboxes of a backup have advanced since.
 func (l *Lifted) addOutboxes(before, after *State) {
-	after.eachOutbox(func(o *Organisation, p *Project, cursor cursorRecord) {
+	after.eachOutbox(func(o *Organisation, p *Project, cursor project.CursorRecord) {
 		if before.cursorOf(o.ID, p.Name, cursor.Name) != cursor.Value {
 			l.add(Restriction{RestrictionOutbox, o.ID, p.Name, cursor.Name, outboxAdvice})
 		}
 	})
-	before.eachOutbox(func(o *Organisation, p *Project, cursor cursorRecord) {
+	before.eachOutbox(func(o *Organisation, p *Project, cursor project.CursorRecord) {
 		if after.cursorOf(o.ID, p.Name, cursor.Name) == "" {
 			l.add(Restriction{RestrictionOutbox, o.ID, p.Name, cursor.Name, outboxAdvice})
 		}
 	})
 }
 
-func (s *State) eachOutbox(visit func(*Organisation, *Project, cursorRecord)) {
+func (s *State) eachOutbox(visit func(*Organisation, *Project, project.CursorRecord)) {
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
-			for _, cursor := range p.cursors {
+			for _, cursor := range project.ViewOf(p).Cursors() {
 				if strings.HasPrefix(cursor.Name, outboxPrefix) {
 					visit(o, p, cursor)
 				}
@@ -155,7 +156,7 @@ func (l *Lifted) addOfProvider(old, p *Provider) {
 		if user.Deactivated {
 			continue
 		}
-		if same := old.matchUser(user); len(same) == 0 {
+		if same := project.MatchUser(old, user); len(same) == 0 {
 			l.add(Restriction{RestrictionDeletedUser, p.Organisation, "", p.Principal(user), ""})
 		} else if slices.ContainsFunc(same, func(e *Pushed) bool { return e.Deactivated }) {
 			l.add(Restriction{RestrictionDeactivatedUser, p.Organisation, "", p.Principal(user), ""})
@@ -169,96 +170,15 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 			l.add(Restriction{RestrictionClosedResource, o.ID, p.Name, uri, ""})
 		}
 	}
-	for _, n := range old.rolesOnConditions() {
-		was := must(old.roles.byNumber(n))
-		if role, ok := sameRecord(p.roles, was); ok && (!eval.Implies(role.conditions, was.conditions) || p.bypassesConditions(role, old, was)) {
+	for _, n := range project.ViewOf(old).RolesOnConditions() {
+		was := base.Must(project.ViewOf(old).RoleTable().ByNumber(n))
+		if role, ok := project.SameRecord(project.ViewOf(p).RoleTable(), was); ok && (!eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(was).Conditions) || project.ViewOf(p).BypassesConditions(role, old, was)) {
 			l.add(Restriction{RestrictionRoleConditions, o.ID, p.Name, role.Name, ""})
 		}
 	}
-	for e := range old.Endings("", maxExpiry) {
-		if until, ok := p.expiryOfSame(e); ok && isLater(until, e.Time) {
-			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, InWords(e.Principal), e.what()})
+	for e := range old.Endings("", project.MaxExpiry) {
+		if until, ok := project.ViewOf(p).ExpiryOfSame(e); ok && project.IsLater(until, e.Time) {
+			l.add(Restriction{RestrictionExpiry, o.ID, p.Name, InWords(e.Principal), project.DescribeEnding(e)})
 		}
 	}
-}
-
-// rolesOnConditions returns the roles with conditions, and then those that include one at any depth.
-func (p *Project) rolesOnConditions() []number {
-	all, seen := slices.Collect(p.conditional.all()), map[number]bool{}
-	for i := 0; i < len(all); i++ {
-		for n := range p.includersOf(all[i]) {
-			if !seen[n] && !p.conditional.has(n) {
-				all, seen[n] = append(all, n), true
-			}
-		}
-	}
-	return all
-}
-
-// bypassesConditions reports whether a role has a new way to a permission that its version in another state has only on the conditions of
-// included roles.
-func (p *Project) bypassesConditions(role *Role, old *Project, was *Role) bool {
-	added := &Role{own: role.own}
-	for _, included := range p.IncludedRoles(role) {
-		if same, ok := sameRecord(old.roles, included); !ok || !slices.Contains(was.includes, same.number) {
-			added.includes = append(added.includes, included.number)
-		}
-	}
-	given, _ := p.flatten(added)
-	had, _ := old.flatten(was)
-	return slices.ContainsFunc(old.permissions.existing(packed.Without(had, old.flattenUnconditional(was))), func(x *Permission) bool {
-		same, ok := sameRecord(p.permissions, x)
-		return ok && p.isAmong(same, given)
-	})
-}
-
-// sameRecord finds a permission or role of another state by its id, or else by its name.
-func sameRecord[T catalogueRecord](c catalogue[T], other T) (T, bool) {
-	id, name, _ := other.identity()
-	if same, ok := c.byID(id); ok {
-		return same, true
-	}
-	return c.byName(name)
-}
-
-// expiryOfSame returns when something expires here that expires in another state, or 0 if it does not, and whether the project has it.
-func (p *Project) expiryOfSame(e Ending) (until int64, ok bool) {
-	var n number
-	switch {
-	case e.Key != nil:
-		key, ok := p.keys.get(e.Key.place())
-		if !ok || key.Invalidated {
-			return 0, false
-		}
-		return key.Until, true
-	case e.Group != "":
-		return p.MembershipEnd(e.Principal, e.Group), p.IsMember(e.Principal, e.Group)
-	case e.Role != nil:
-		role, ok := sameRecord(p.roles, e.Role)
-		if !ok {
-			return 0, false
-		}
-		n = role.number
-	default:
-		permission, ok := sameRecord(p.permissions, e.Permission)
-		if !ok {
-			return 0, false
-		}
-		n = permission.number
-	}
-	value, _ := p.grantsOf(e.Principal).Get(e.Principal, e.URI)
-	return p.expiries.of(grantExpiry(e.Principal, e.URI, n)), slices.Contains(packed.Set(value).Numbers(), n)
-}
-
-// what describes what expires, without the principal.
-func (e Ending) what() string {
-	switch {
-	case e.Key != nil:
-		return "key " + e.Key.Name
-	case e.Group != "":
-		return "membership of " + e.Group
-	case e.Role != nil:
-		return "role " + e.Role.Name + " on " + e.URI
-	}
-	return "permission " + e.Permission.Name + " on " + e.URI
 }

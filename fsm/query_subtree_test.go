@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
 )
 
 // A subtree has what it needs, from any place on. One that is too large for a survey has more, but nothing that is scoped beside it.
@@ -46,7 +48,7 @@ func TestSubtreeRecords(t *testing.T) {
 		}
 	}
 	var giving []string
-	for r := range p.RolesGiving("/ws/1/b", must(p.Permission("write"))) {
+	for r := range p.RolesGiving("/ws/1/b", base.Must(p.Permission("write"))) {
 		giving = append(giving, r.Name)
 	}
 	if !slices.Equal(giving, []string{"regional@/ws", "own@/ws/1"}) {
@@ -63,7 +65,7 @@ func TestSubtreeRecords(t *testing.T) {
 func inPagesOfOne[T any](p *Project, list func(*Project, string) iter.Seq[T], name func(T) string) string {
 	var all []string
 	for after := ""; len(all) < 100; {
-		page, _ := take(list(p, after), 1)
+		page, _ := base.Take(list(p, after), 1)
 		if len(page) == 0 {
 			break
 		}

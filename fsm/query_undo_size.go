@@ -4,6 +4,10 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/journal"
+	"github.com/remit-io/remit/fsm/internal/preview"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -16,15 +20,15 @@ const HistoryCallBytes, HistoryChunkBytes = 1 << 10, 64 << 10
 func (t *Trial) UndoSize(commands []Body, budget *Budget) (bytes int64, lostGroups []string) {
 	b, kept := newBatch(t.Next()), 0
 	for _, c := range t.Changes() {
-		if c.Type == TypeGroup && c.Action == Deleted && t.Before.Level >= levelOfOperations {
-			if !c.KeepsGroup() || kept+keptBytes(&c) > maxKeptBytes { // the parts of a transaction share the limit
-				lostGroups, c = append(lostGroups, c.Name), groupDeletion(c.Scope, c.Content, nil)
+		if c.Type == TypeGroup && c.Action == Deleted && t.Before.Level >= base.LevelOfOperations {
+			if !c.KeepsGroup() || kept+journal.KeptBytes(&c) > maxKeptBytes { // the parts of a transaction share the limit
+				lostGroups, c = append(lostGroups, c.Name), journal.GroupDeletion(c.Scope, c.Content, nil)
 			}
-			kept += keptBytes(&c)
+			kept += journal.KeptBytes(&c)
 		}
 		b.changed(c)
 	}
-	b.hidden.changes = slices.Clone(t.hidden)
+	b.hidden.Changes = slices.Clone(t.hidden)
 	bytes = HistoryChunkBytes + b.endCall()
 	for _, body := range commands {
 		switch c := body.(type) {
@@ -45,9 +49,9 @@ func (t *Trial) UndoSize(commands []Body, budget *Budget) (bytes int64, lostGrou
 func (b *batch) endCall() int64 {
 	const placeBytes = 3
 	b.nameProjects(b.changes)
-	b.nameProjects(b.hidden.changes)
-	bytes := HistoryCallBytes + HistoryBytesOf(b.changes) + HistoryBytesOf(b.hidden.changes) + placeBytes*len(b.hidden.changes)
-	b.changes, b.hidden = b.changes[:0], hidden{}
+	b.nameProjects(b.hidden.Changes)
+	bytes := HistoryCallBytes + HistoryBytesOf(b.changes) + HistoryBytesOf(b.hidden.Changes) + placeBytes*len(b.hidden.Changes)
+	b.changes, b.hidden = b.changes[:0], journal.Hidden{}
 	return int64(bytes)
 }
 
@@ -56,7 +60,7 @@ func (b *batch) endCall() int64 {
 func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budget) (bytes int64) {
 	const steps, changeBytes = 8, 150
 	_, p, _ := b.project(scope)
-	p.limitReads(budget)
+	p.LimitReads(budget)
 	uri, _ = index.ParseURI(uri)
 	to, _ = index.ParseURI(to)
 	used := 0
@@ -67,50 +71,50 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	}
 	add := func(c Change, numbers ...number) {
 		names, each := len(numbers), changeBytes+len(c.Grant.Principal)+len(c.Grant.URI)
-		if used += each + names*(MaxNameBytes+idBytes); p.expiries.first() != 0 {
+		if used += each + names*(MaxNameBytes+base.IDBytes); p.Expiries().First() != 0 {
 			used += names * each
 		}
 		if c.Scope, c.Action = scope, Revoked; to != "" { // all actions take as many bytes
 			changed(c, numbers)
-			c.Action, c.Grant.URI = Granted, rebase(c.Grant.URI, uri, to)
+			c.Action, c.Grant.URI = Granted, preview.Rebase(c.Grant.URI, uri, to)
 		}
-		if changed(c, numbers); max(len(b.changes), len(b.hidden.changes)) >= maxRemovedAtOnce || used >= maxEntryBytes/4 {
+		if changed(c, numbers); max(len(b.changes), len(b.hidden.Changes)) >= base.MaxRemovedAtOnce || used >= base.MaxEntryBytes/4 {
 			bytes, used = bytes+b.endCall(), 0
 		}
-		p.budget.Spend(steps + names + len(c.Removed))
+		p.Budget().Spend(steps + names + len(c.Removed))
 	}
-	grants := p.within(uri)
+	grants := p.GrantsIn(uri)
 	if principal != "" {
-		grants = p.heldWithin(principal, uri)
+		grants = p.HeldWithin(principal, uri)
 	}
-	for g := range metered(p.Project, steps/2, grants) {
-		for until, numbers := range p.groupByExpiry(g.Principal, g.Pattern, numbersIn(g)) {
-			what := Grant{g.Principal, g.Pattern, p.permissions.existing(numbers), p.roles.existing(numbers)}
+	for g := range project.Metered(p.Project, steps/2, grants) {
+		for until, numbers := range p.GroupByExpiry(g.Principal, g.Pattern, project.NumbersIn(g)) {
+			what := Grant{Principal: g.Principal, URI: g.Pattern, Permissions: p.PermissionTable().Existing(numbers), Roles: p.RoleTable().Existing(numbers)}
 			add(Change{Type: TypeGrant, Grant: what, Content: Content{Until: until}}, numbers...)
 		}
 	}
 	if principal != "" {
-		for _, group := range p.groupsWithin(principal, uri) {
+		for _, group := range p.GroupsWithin(principal, uri) {
 			add(Change{Type: TypeMembership, Grant: Grant{Principal: principal}, Content: Content{Name: group}})
 		}
 		return bytes + b.endCall()
 	}
-	fromOutside := where(metered(p.Project, 1, p.links.To(uri, Link{})), func(l Link) bool { return !index.Covers(uri, l.Child) })
-	for link := range metered(p.Project, 1, chained(p.links.From(uri, Link{}), fromOutside)) {
+	fromOutside := base.Where(project.Metered(p.Project, 1, p.LinkIndex().To(uri, Link{})), func(l Link) bool { return !index.Covers(uri, l.Child) })
+	for link := range project.Metered(p.Project, 1, base.Chained(p.LinkIndex().From(uri, Link{}), fromOutside)) {
 		add(Change{Type: TypeLink, Grant: Grant{URI: link.Child}, Content: Content{Parent: link.Parent}})
 	}
 	for r := range p.NamedResources(uri, "") {
 		add(Change{Type: TypeDisplayName, Grant: Grant{URI: r.URI}, Content: Content{Name: r.Name}})
 	}
-	for group := range metered(p.Project, 1, p.GroupsIn(uri, "")) {
-		for c := range where(metered(p.Project, 1, b.had(p, group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
+	for group := range project.Metered(p.Project, 1, p.GroupsIn(uri, "")) {
+		for c := range base.Where(project.Metered(p.Project, 1, b.had(p, group.Name)), func(c *Change) bool { return c.Type == TypeMembership }) {
 			c.Grant.Principal, c.Name = cmp.Or(c.Grant.Principal, group.Name), cmp.Or(c.Name, group.Name)
 			add(*c)
 		}
-		add(emptyGroupDeletion(scope, group.content()))
+		add(journal.EmptyGroupDeletion(scope, project.ContentOf(group)))
 	}
-	for role := range metered(p.Project, 1, p.RolesIn(uri, "")) {
-		add(Change{Type: TypeRole, ID: role.ID, Content: role.content(), Removed: p.permissions.existing(role.own)})
+	for role := range project.Metered(p.Project, 1, p.RolesIn(uri, "")) {
+		add(Change{Type: TypeRole, ID: role.ID, Content: project.ContentOf(role), Removed: p.PermissionTable().Existing(project.RuleOf(role).Permissions)})
 	}
 	if to != "" { // the last call of a move opens the old paths
 		for closed := range p.ClosedBelow(uri, "") {

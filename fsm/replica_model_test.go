@@ -9,27 +9,30 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
 // checkedRows returns what checks can read in a project, without what only waits for a sweep.
 func checkedRows(p *Project) (all []string) {
 	add := func(fields ...any) { all = append(all, fmt.Sprintln(fields...)) }
-	existing := func(numbers []number) []number { return slices.DeleteFunc(slices.Clone(numbers), p.isDeleted) }
+	existing := func(numbers []number) []number {
+		return slices.DeleteFunc(slices.Clone(numbers), project.ViewOf(p).IsDeleted)
+	}
 	for x := range p.Permissions("") {
-		add("permission", x.ID, x.Name, x.number)
+		add("permission", x.ID, x.Name, project.NumberOf(x))
 	}
-	for r := range p.roles.ids.from("") {
-		add("role", r.ID, r.number, existing(r.own), existing(r.includes), existing(p.roleNumbers(r)), r.conditionTexts())
+	for r := range project.ViewOf(p).RoleTable().ids.From("") {
+		add("role", r.ID, project.NumberOf(r), existing(project.RuleOf(r).Permissions), existing(project.RuleOf(r).Includes), existing(p.roleNumbers(r)), project.ConditionTexts(r))
 	}
-	for g := range p.grants.Grants(index.Grant{}) {
-		if numbers := existing(packed.Set(g.Value).Numbers()); len(numbers) > 0 && !p.isDeletedGroup(g.Principal) {
+	for g := range project.ViewOf(p).GrantIndex().Grants(index.Grant{}) {
+		if numbers := existing(packed.Set(g.Value).Numbers()); len(numbers) > 0 && !project.ViewOf(p).IsDeletedGroup(g.Principal) {
 			add("grant", g.Principal, g.Pattern, numbers)
 		}
 	}
 	if p.groups != nil {
 		for m := range p.groups.memberships.Grants(index.Grant{}) {
-			if !p.isDeletedGroup(m.Principal) && !p.isDeletedGroup(m.Pattern) {
+			if !project.ViewOf(p).IsDeletedGroup(m.Principal) && !project.ViewOf(p).IsDeletedGroup(m.Pattern) {
 				add("member", m.Principal, m.Pattern)
 			}
 		}
@@ -38,9 +41,9 @@ func checkedRows(p *Project) (all []string) {
 	add("closed", slices.Collect(p.ClosedBelow("/", "")))
 	add("stopped", slices.Collect(p.Stopped("")))
 	for _, provider := range p.providers.all() {
-		add("provider", provider.Name, slices.Collect(provider.memberships.Grants(index.Grant{})), provider.deactivated.len())
+		add("provider", provider.Name, slices.Collect(provider.memberships.Grants(index.Grant{})), provider.deactivated.Len())
 		for _, name := range provisionedNames {
-			add("deactivated", name, p.providers.hasDeactivated(provider.Person(name)))
+			add("deactivated", name, p.providers.HasDeactivated(provider.Person(name)))
 		}
 	}
 	return all
@@ -161,7 +164,7 @@ func (c *replicaComparer) update(f *followingReplica, s *State, o *Organisation,
 }
 
 func (c *replicaComparer) compareDecisions(replica *Replica, p *Project) error {
-	h, grants := projectHistory{r: c.r, acting: true}, slices.Collect(p.grants.Grants(index.Grant{}))
+	h, grants := projectHistory{r: c.r, acting: true}, slices.Collect(project.ViewOf(p).GrantIndex().Grants(index.Grant{}))
 	for range min(len(grants), 4) {
 		g := pick(c.r, grants)
 		who := Subject{Principal: pick(c.r, []string{g.Principal, pick(c.r, modelPrincipals), "corp/" + pick(c.r, provisionedNames)})}

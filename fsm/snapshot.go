@@ -5,14 +5,14 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
-	"hash"
 	"hash/crc32"
 	"io"
-	"slices"
 
 	"github.com/vmihailenco/msgpack/v5"
 
-	"github.com/remit-io/remit/index"
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A snapshot starts with magic, format, level, epoch and revision. Then come the records, in order
@@ -22,36 +22,6 @@ const (
 	snapshotMagic  = "remit-snapshot\n"
 	snapshotFormat = 1
 	maxRecordBytes = 4 << 20
-)
-
-type recordKind byte
-
-const (
-	recordCluster recordKind = iota + 1
-	recordKey
-	recordOrganisation
-	recordProject    // of the organisation before it
-	recordPermission // of the project before it, like the next two
-	recordRole
-	recordGrant
-	recordRequests // from level 2 on, like the next two
-	recordUpload
-	recordChunk
-	recordHistory // from level 5 on, like the next one
-	recordEntries
-	recordGroup // from level 7 on, like the next one; of the project before it
-	recordMembership
-	recordClosed      // from level 14 on; of the project before it
-	recordStopped     // from level 15 on; of the project before it
-	recordProvider    // from level 16 on, like the next two; of the organisation before it
-	recordProvisioned // of the provider before it, like the next one
-	recordProvisionedMembership
-	recordDeletions // from level 18 on, like the next one; of the project before it
-	recordDeletedGroup
-	recordLinks // from level 19 on, like the next one; of the project before it
-	recordDisplayName
-	recordCursor             // from level 21 on; of the project before it
-	recordTrailer recordKind = 0xff
 )
 
 type clusterRecord struct {
@@ -79,220 +49,43 @@ type keyRecord struct {
 	Actor      string      `msgpack:"actor,omitempty"` // from level 15 on
 }
 
-type organisationRecord struct {
-	ID              ID       `msgpack:"id"`
-	Name            string   `msgpack:"name"`
-	Created         int64    `msgpack:"created"`
-	Updated         int64    `msgpack:"updated"`
-	DeletedProjects []string `msgpack:"ending"`
-	Quotas          *Quotas  `msgpack:"quotas,omitempty"` // from level 3 on, if some were set
-
-	RateLimits *RateLimits `msgpack:"rate_limits,omitempty"`
-}
-
-// projectRecord is followed by its permissions and roles. Those of the built-in project are not
-// written, since every version has them.
-type projectRecord struct {
-	ID         ID               `msgpack:"id"`
-	Name       string           `msgpack:"name"`
-	Created    int64            `msgpack:"created"`
-	NextNumber number           `msgpack:"numbers"`
-	Sweep      sweep            `msgpack:"sweep"`
-	Deletions  *deletionsRecord `msgpack:"deletions,omitempty"` // from level 5 to 17
-	// DeletedGroups still have members or grants. From level 7 to 17.
-	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
-	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
-}
-
-type permissionRecord struct {
-	ID          ID     `msgpack:"id"`
-	Name        string `msgpack:"name"`
-	Description string `msgpack:"description"`
-	Number      number `msgpack:"number"`
-	Sensitive   bool   `msgpack:"sensitive,omitempty"` // from level 5 on
-}
-
-type roleRecord struct {
-	ID          ID       `msgpack:"id"`
-	Name        string   `msgpack:"name"`
-	Description string   `msgpack:"description"`
-	Number      number   `msgpack:"number"`
-	Permissions []number `msgpack:"permissions"`          // without those of included roles
-	Includes    []number `msgpack:"includes,omitempty"`   // roles; from level 7 on
-	Conditions  []string `msgpack:"conditions,omitempty"` // from level 15 on
-}
-
-type grantRecord struct {
-	Principal string `msgpack:"principal"`
-	URI       string `msgpack:"uri"`
-	Rights    []byte `msgpack:"rights"`
-	// Ends has those that end by themselves. From level 11 on.
-	Ends []expiryRecord `msgpack:"ends,omitempty"`
-}
-
-// expiryRecord says when a permission or role of a grant expires.
-type expiryRecord struct {
-	Number number `msgpack:"number"`
-	Until  int64  `msgpack:"until"`
-}
-
-type groupRecord struct {
-	Name        string `msgpack:"name"`
-	Description string `msgpack:"description"`
-}
-
-type membershipRecord struct {
-	Member string `msgpack:"member"`
-	Group  string `msgpack:"group"`
-	Until  int64  `msgpack:"until,omitempty"` // from level 11 on
-}
-
-type closedRecord struct {
-	URI string `msgpack:"uri"`
-}
-
-type stoppedRecord struct {
-	Principal string `msgpack:"principal"`
-}
-
 type trailerRecord struct {
 	Records  uint64 `msgpack:"records"`
 	Checksum uint32 `msgpack:"checksum"`
 }
 
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-// A snapshotWriter writes records. After an error it writes nothing more.
-type snapshotWriter struct {
-	w       *bufio.Writer
-	sum     hash.Hash32
-	records uint64
-	buffer  bytes.Buffer
-	encoder *msgpack.Encoder
-	err     error
-}
-
 // WriteSnapshot writes the state. Later commands may be applied at the same time.
 func (s *State) WriteSnapshot(w io.Writer) error {
-	out := &snapshotWriter{sum: crc32.New(castagnoli)}
+	out := &codec.RecordWriter{Sum: crc32.New(base.Castagnoli)}
 	buffered := bufio.NewWriterSize(w, 64<<10)
-	out.w = bufio.NewWriterSize(io.MultiWriter(buffered, out.sum), 4<<10)
-	out.encoder = msgpack.NewEncoder(&out.buffer)
-	out.header(s)
-	out.record(recordCluster, &clusterRecord{s.Cluster, s.Secret, s.operators, s.keySweep, s.sum, s.rateLimits.record()})
-	for k := range s.keys.ids.from("") {
-		out.record(recordKey, &keyRecord{k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, k.RateLimits.record(), k.Until, k.Actor})
+	out.Out = bufio.NewWriterSize(io.MultiWriter(buffered, out.Sum), 4<<10)
+	out.Encoder = msgpack.NewEncoder(&out.Buffer)
+	writeHeader(out, s)
+	out.Record(codec.RecordCluster, &clusterRecord{s.Cluster, s.Secret, s.operators, s.keySweep, s.sum, project.RateLimitsRecord(s.rateLimits)})
+	for k := range s.keys.ids.From("") {
+		out.Record(codec.RecordKey, &keyRecord{k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, project.RateLimitsRecord(k.RateLimits), k.Until, k.Actor})
 	}
-	for o := range s.organisations.from("") {
-		out.organisation(o, s.Level)
+	for o := range s.organisations.From("") {
+		project.WriteOrganisation(out, o, s.Level)
 	}
-	out.requests(&s.requests)
-	out.upload(s.upload)
-	out.history(s)
-	out.flush()
-	out.record(recordTrailer, &trailerRecord{out.records, out.sum.Sum32()})
-	out.flush()
-	if out.err == nil {
-		out.err = buffered.Flush()
+	writeRequests(out, &s.requests)
+	writeUpload(out, s.upload)
+	writeHistory(out, s)
+	out.Flush()
+	out.Record(codec.RecordTrailer, &trailerRecord{out.Records, out.Sum.Sum32()})
+	out.Flush()
+	if out.Err == nil {
+		out.Err = buffered.Flush()
 	}
-	return out.err
+	return out.Err
 }
 
-func (w *snapshotWriter) header(s *State) {
+func writeHeader(w *codec.RecordWriter, s *State) {
 	b := append([]byte(snapshotMagic), snapshotFormat)
 	b = binary.BigEndian.AppendUint32(b, s.Level)
 	b = append(b, s.Epoch[:]...)
 	b = binary.BigEndian.AppendUint64(b, s.Revision)
-	_, w.err = w.w.Write(b)
-}
-
-func (w *snapshotWriter) project(p *Project, level uint32) {
-	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
-	if level < levelOfScopes {
-		r.Deletions, r.DeletedGroups = p.deletions.record(), slices.Collect(p.deletedGroups())
-	}
-	if p.IsBuiltIn() {
-		r.NextNumber = storedBuiltIns
-	}
-	w.record(recordProject, &r)
-	if level >= levelOfScopes {
-		w.deletions(p)
-	}
-	if !p.IsBuiltIn() {
-		w.catalogue(p)
-		w.resources(p)
-	}
-	for _, cursor := range p.cursors {
-		w.record(recordCursor, &cursor)
-	}
-	for principal := range p.Stopped("") {
-		w.record(recordStopped, &stoppedRecord{principal})
-	}
-	for principal := range p.grants.Principals("") {
-		for uri, value := range p.grants.Held(principal, "") {
-			w.buffer.Reset()
-			w.encoded(recordGrant, appendGrantRecord(w.buffer.AvailableBuffer(), principal, uri, value, w.expiries(p, principal, uri)))
-			if w.err != nil {
-				return
-			}
-		}
-	}
-	if p.groups != nil {
-		for m := range p.groups.memberships.Grants(index.Grant{}) {
-			r := membershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
-			w.buffer.Reset()
-			w.encoded(recordMembership, appendMembershipRecord(w.buffer.AvailableBuffer(), r))
-		}
-	}
-}
-
-func (w *snapshotWriter) expiries(p *Project, principal, uri string) (all []expiryRecord) {
-	for n, until := range p.expiries.ofGrant(principal, uri) {
-		all = append(all, expiryRecord{n, until})
-	}
-	return all
-}
-
-func (w *snapshotWriter) catalogue(p *Project) {
-	for x := range p.Permissions("") {
-		w.record(recordPermission, &permissionRecord{x.ID, x.Name, x.Description, x.number, x.Sensitive})
-	}
-	for r := range p.Roles("") {
-		w.record(recordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, r.conditionTexts()})
-	}
-	for g := range p.Groups("") {
-		w.buffer.Reset()
-		w.encoded(recordGroup, appendGroupRecord(w.buffer.AvailableBuffer(), groupRecord{g.Name, g.Description}))
-	}
-	for uri := range p.ClosedBelow("/", "") {
-		w.record(recordClosed, &closedRecord{uri})
-	}
-}
-
-func (w *snapshotWriter) record(kind recordKind, v any) {
-	if w.err != nil {
-		return
-	}
-	w.buffer.Reset()
-	w.err = w.encoder.Encode(v)
-	w.encoded(kind, w.buffer.Bytes())
-}
-
-func (w *snapshotWriter) encoded(kind recordKind, data []byte) {
-	if w.err != nil {
-		return
-	}
-	head := binary.AppendUvarint(append(w.w.AvailableBuffer(), byte(kind)), uint64(len(data)))
-	if _, w.err = w.w.Write(head); w.err == nil {
-		_, w.err = w.w.Write(data)
-	}
-	w.records++
-}
-
-func (w *snapshotWriter) flush() {
-	if w.err == nil {
-		w.err = w.w.Flush()
-	}
+	_, w.Err = w.Out.Write(b)
 }
 
 // ReadSnapshot reads the state that WriteSnapshot wrote. It never returns a part of it. It fails
@@ -305,7 +98,7 @@ func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
 	if err := in.header(&b.state); err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	b.organisations = newLoader(b.state.Level, guard.hasRoom != nil)
+	b.organisations = project.NewLoader(b.state.Level, guard.hasRoom != nil)
 	for {
 		kind, data, err := in.record()
 		if err == nil {
@@ -314,7 +107,7 @@ func readSnapshot(r io.Reader, guard roomGuard) (*State, error) {
 		if err != nil {
 			return nil, fmt.Errorf("read snapshot: record %d: %w", in.records, err)
 		}
-		if kind == recordTrailer {
+		if kind == codec.RecordTrailer {
 			// The trailer is compared as bytes, because the checksum does not cover it.
 			sum := in.sum.Sum32()
 			trailer, err := msgpack.Marshal(&trailerRecord{in.records - 1, sum})
@@ -339,13 +132,13 @@ func CheckSnapshot(r io.ReaderAt, size int64) error {
 	if err != nil {
 		return err
 	}
-	head := binary.AppendUvarint([]byte{byte(recordTrailer)}, uint64(len(frame)))
+	head := binary.AppendUvarint([]byte{byte(codec.RecordTrailer)}, uint64(len(frame)))
 	end := make([]byte, len(head)+len(frame))
 	before := size - int64(len(end))
 	if before < 0 {
 		return fmt.Errorf("check snapshot: the file is truncated at %d bytes", size)
 	}
-	sum := crc32.New(castagnoli)
+	sum := crc32.New(base.Castagnoli)
 	if _, err := io.Copy(sum, io.NewSectionReader(r, 0, before)); err != nil {
 		return fmt.Errorf("check snapshot: %w", err)
 	}
@@ -369,19 +162,4 @@ func snapshotLevel(r io.Reader) uint32 {
 	in := newSnapshotReader(r)
 	in.header(&s) // reading the snapshot reports the error
 	return s.Level
-}
-
-// organisation writes an organisation, its providers and its projects.
-func (w *snapshotWriter) organisation(o *Organisation, level uint32) {
-	r := organisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, o.rateLimits.record()}
-	if o.quotas != (Quotas{}) {
-		r.Quotas = &o.quotas
-	}
-	w.record(recordOrganisation, &r)
-	for _, p := range o.providers {
-		w.provider(p)
-	}
-	for p := range o.Projects("") {
-		w.project(p, level)
-	}
 }

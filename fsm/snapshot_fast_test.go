@@ -9,12 +9,13 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func TestFastRecords_Long(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 2))
 	text := func() string { return strings.Repeat("x", []int{1, 1, 31, 32, 255, 256, 65_535, 65_536}[r.IntN(8)]) }
-	until := func() int64 { return []int64{0, 1, -1, 300, maxExpiry}[r.IntN(5)] }
+	until := func() int64 { return []int64{0, 1, -1, 300, project.MaxExpiry}[r.IntN(5)] }
 	for range 100 {
 		grant := grantRecord{text(), text(), []byte(text()), nil}
 		for range []int{0, 1, 2, 15, 16}[r.IntN(5)] {

@@ -2,11 +2,15 @@ package fsm
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"hash"
 	"hash/crc32"
 	"io"
 	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
 // A snapshotReader splits a snapshot into records. It reads and checksums whole blocks, since most records are too small to repay a call.
@@ -18,10 +22,8 @@ type snapshotReader struct {
 	next    int // the offset in the buffer of what was not returned yet
 }
 
-const snapshotBlock = 64 << 10
-
 func newSnapshotReader(r io.Reader) *snapshotReader {
-	return &snapshotReader{r: r, sum: crc32.New(castagnoli), buffer: make([]byte, 0, snapshotBlock)}
+	return &snapshotReader{r: r, sum: crc32.New(base.Castagnoli), buffer: make([]byte, 0, codec.BlockBytes)}
 }
 
 // fill makes sure that the buffer has so many bytes behind next.
@@ -67,12 +69,12 @@ func (r *snapshotReader) header(s *State) error {
 }
 
 // record returns the next record. Its data is valid until the next call.
-func (r *snapshotReader) record() (recordKind, []byte, error) {
+func (r *snapshotReader) record() (codec.RecordKind, []byte, error) {
 	r.records++
 	if err := r.fill(1 + binary.MaxVarintLen64); err != nil { // even the trailer is longer
 		return 0, nil, err
 	}
-	kind := recordKind(r.buffer[r.next])
+	kind := codec.RecordKind(r.buffer[r.next])
 	n, size := binary.Uvarint(r.buffer[r.next+1:])
 	if size <= 0 || size > 1 && r.buffer[r.next+size] == 0 {
 		return 0, nil, fmt.Errorf("invalid length")
@@ -80,7 +82,7 @@ func (r *snapshotReader) record() (recordKind, []byte, error) {
 	if n > maxRecordBytes {
 		return 0, nil, fmt.Errorf("%d bytes exceeds the limit of %d", n, maxRecordBytes)
 	}
-	if kind == recordTrailer {
+	if kind == codec.RecordTrailer {
 		r.discard()
 	}
 	if err := r.fill(1 + size + int(n)); err != nil {
@@ -101,4 +103,51 @@ func (r *snapshotReader) end() error {
 		}
 	}
 	return fmt.Errorf("unexpected data after the trailer")
+}
+
+// ErrNoRoom is why ReadSnapshotWithin has stopped.
+var ErrNoRoom = errors.New("there is not enough memory")
+
+// A RoomFunc reports whether the process has memory to go on loading a snapshot. The loader will need pending bytes more for what it has
+// read already, and cannot be stopped while it allocates them.
+type RoomFunc func(pending uint64) bool
+
+// ReadSnapshotWithin is ReadSnapshot, but fails with ErrNoRoom once hasRoom returns false. A nil hasRoom always has room.
+func ReadSnapshotWithin(r io.Reader, hasRoom RoomFunc) (*State, error) {
+	return readSnapshot(r, roomGuard{hasRoom: hasRoom})
+}
+
+const (
+	// unguardedBytes is how much of a snapshot every node has room for.
+	unguardedBytes = 1 << 20
+	// guardStep is how many bytes are read between two questions.
+	guardStep = 64 << 10
+)
+
+// A roomGuard asks for room as records are read.
+type roomGuard struct {
+	hasRoom     RoomFunc
+	read, asked uint64
+	last        codec.RecordKind
+	unindexed   uint64 // the bytes of the latest grants or memberships, whose index is built after the last of them
+}
+
+func (g *roomGuard) admit(kind codec.RecordKind, size int) error {
+	if g.hasRoom == nil {
+		return nil
+	}
+	if kind != g.last {
+		g.last, g.unindexed = kind, 0
+	}
+	if kind == codec.RecordGrant || kind == codec.RecordMembership {
+		g.unindexed += uint64(size)
+	}
+	if g.read += uint64(size); g.read < unguardedBytes || g.read-g.asked < guardStep {
+		return nil
+	}
+	// With the memory for sorting, an index takes about one and a half times as much as its records.
+	if g.asked = g.read; !g.hasRoom(g.unindexed * 3 / 2) {
+		return ErrNoRoom
+	}
+	return nil
 }

@@ -14,6 +14,8 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
@@ -49,7 +51,7 @@ func TestDamagedSnapshots_Long(t *testing.T) {
 		refused(fmt.Sprintf("byte %d inverted", i), data)
 	}
 	// The trailer is not in the checksum that it holds. A short snapshot has the same.
-	short := craft(t, raw(t, recordCluster, &clusterRecord{Cluster: ID{1}}))
+	short := craft(t, raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}))
 	if _, err := ReadSnapshot(bytes.NewReader(short)); err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +69,7 @@ func TestDamagedSnapshots_Long(t *testing.T) {
 
 // A rawRecord is a record with any content.
 type rawRecord struct {
-	kind recordKind
+	kind codec.RecordKind
 	data []byte
 }
 
@@ -80,22 +82,22 @@ func craft(t testing.TB, records ...rawRecord) []byte {
 func craftAt(t testing.TB, level uint32, records ...rawRecord) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	sum := crc32.New(castagnoli)
-	w := &snapshotWriter{w: bufio.NewWriter(io.MultiWriter(&b, sum)), sum: sum}
-	w.encoder = msgpack.NewEncoder(&w.buffer)
-	w.header(&State{Level: level, Revision: 7})
+	sum := crc32.New(base.Castagnoli)
+	w := &codec.RecordWriter{Out: bufio.NewWriter(io.MultiWriter(&b, sum)), Sum: sum}
+	w.Encoder = msgpack.NewEncoder(&w.Buffer)
+	writeHeader(w, &State{Level: level, Revision: 7})
 	for _, r := range records {
 		head := append([]byte{byte(r.kind)}, uvarintBytes(len(r.data))...)
-		if _, err := w.w.Write(append(head, r.data...)); err != nil {
+		if _, err := w.Out.Write(append(head, r.data...)); err != nil {
 			t.Fatal(err)
 		}
-		w.records++
+		w.Records++
 	}
-	w.flush()
-	w.record(recordTrailer, &trailerRecord{w.records, sum.Sum32()})
-	w.flush()
-	if w.err != nil {
-		t.Fatal(w.err)
+	w.Flush()
+	w.Record(codec.RecordTrailer, &trailerRecord{w.Records, sum.Sum32()})
+	w.Flush()
+	if w.Err != nil {
+		t.Fatal(w.Err)
 	}
 	return b.Bytes()
 }
@@ -107,7 +109,7 @@ func uvarintBytes(n int) (b []byte) {
 	return append(b, byte(n))
 }
 
-func raw(t testing.TB, kind recordKind, v any) rawRecord {
+func raw(t testing.TB, kind codec.RecordKind, v any) rawRecord {
 	t.Helper()
 	data, err := msgpack.Marshal(v)
 	if err != nil {
@@ -119,21 +121,21 @@ func raw(t testing.TB, kind recordKind, v any) rawRecord {
 // TestCraftedSnapshots: a snapshot with impossible content is refused, even if its checksum is
 // right.
 func TestCraftedSnapshots(t *testing.T) {
-	cluster := raw(t, recordCluster, &clusterRecord{Cluster: ID{1}})
-	organisation := raw(t, recordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"})
-	builtIn := raw(t, recordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject})
-	project := raw(t, recordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8})
+	cluster := raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}})
+	organisation := raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"})
+	builtIn := raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject})
+	project := raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8})
 	key := func(id byte, name string, hash byte, invalidated bool) rawRecord {
-		return raw(t, recordKey, &keyRecord{ID{id}, name, [32]byte{hash}, ID{2}, "p", ID{3}, 0, invalidated, nil, 0, ""})
+		return raw(t, codec.RecordKey, &keyRecord{ID{id}, name, [32]byte{hash}, ID{2}, "p", ID{3}, 0, invalidated, nil, 0, ""})
 	}
 	permission := func(id byte, name string, n number) rawRecord {
-		return raw(t, recordPermission, &permissionRecord{ID{id}, name, "", n, false})
+		return raw(t, codec.RecordPermission, &permissionRecord{ID{id}, name, "", n, false})
 	}
 	role := func(id byte, name string, n number, permissions ...number) rawRecord {
-		return raw(t, recordRole, &roleRecord{ID{id}, name, "", n, permissions, nil, nil})
+		return raw(t, codec.RecordRole, &roleRecord{ID{id}, name, "", n, permissions, nil, nil})
 	}
 	grant := func(principal, uri, rights string) rawRecord {
-		return raw(t, recordGrant, &grantRecord{principal, uri, []byte(rights), nil})
+		return raw(t, codec.RecordGrant, &grantRecord{principal, uri, []byte(rights), nil})
 	}
 	base := []rawRecord{cluster, organisation, builtIn, project, permission(4, "a", 0), role(5, "r", 3, 0, 4), grant("u", "/a", "\x00\x03")}
 	keys := func(keys ...rawRecord) []rawRecord { return append(append([]rawRecord{cluster}, keys...), base[1:]...) }
@@ -152,19 +154,19 @@ func TestCraftedSnapshots(t *testing.T) {
 		"a key again":                   {keys(key(7, "k", 1, false), key(7, "l", 2, false)), "duplicate"},
 		"a bad key name":                {keys(key(7, "", 1, false)), "empty"},
 		"a key's secret again":          {keys(key(7, "k", 1, false), key(8, "l", 1, false)), "same secret as another"},
-		"a bad organisation name":       {[]rawRecord{cluster, raw(t, recordOrganisation, &organisationRecord{ID: ID{2}, Name: "\u200b"})}, "U+200B"},
+		"a bad organisation name":       {[]rawRecord{cluster, raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "\u200b"})}, "U+200B"},
 		"no built-in project":           {append([]rawRecord{cluster, organisation}, base[3:]...), "lacks the built-in project"},
-		"none of two":                   {[]rawRecord{cluster, organisation, raw(t, recordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"})}, "lacks the built-in project"},
+		"none of two":                   {[]rawRecord{cluster, organisation, raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"})}, "lacks the built-in project"},
 		"a built-in permission":         {inBuiltIn(permission(9, "organisation.get", 0)), "cannot have the permission"},
 		"a built-in role":               {inBuiltIn(role(9, "owner", 51)), "cannot have the role"},
-		"a built-in right":              {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{management.owner.number})))), ""},
-		"a built-in right to come":      {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{2 * management.nextNumber})))), "has the invalid number"},
-		"a bad project name":            {with(raw(t, recordProject, &projectRecord{ID: ID{9}, Name: "P"})), `"P"`},
-		"a project's id again":          {with(raw(t, recordProject, &projectRecord{ID: ID{3}, Name: "q"})), "same ID as another"},
+		"a built-in right":              {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{project.NumberOf(project.Management.Owner)})))), ""},
+		"a built-in right to come":      {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{2 * project.Management.nextNumber})))), "has the invalid number"},
+		"a bad project name":            {with(raw(t, codec.RecordProject, &projectRecord{ID: ID{9}, Name: "P"})), `"P"`},
+		"a project's id again":          {with(raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "q"})), "same ID as another"},
 		"two clusters":                  {with(cluster), "duplicate"},
 		"a project first":               {[]rawRecord{cluster, project}, "precedes the first organisation"},
 		"a permission first":            {[]rawRecord{cluster, organisation, permission(4, "a", 0)}, "precedes the first project"},
-		"a permission of no project":    {with(raw(t, recordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"}), permission(9, "b", 2)), "precedes the first project"},
+		"a permission of no project":    {with(raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"}), permission(9, "b", 2)), "precedes the first project"},
 		"a role first":                  {[]rawRecord{cluster, organisation, role(5, "r", 3)}, "precedes the first project"},
 		"an assignment first":           {[]rawRecord{cluster, grant("u", "/a", "\x00")}, "precedes the first project"},
 		"two organisations":             {with(organisation), "duplicate"},
@@ -193,11 +195,11 @@ func TestCraftedSnapshots(t *testing.T) {
 		"an assignment out of order":    {with(grant("t", "/b", "\x00")), "out of order"},
 		"a principal's next":            {with(grant("u", "/b", "\x00"), grant("v", "/a", "\x0f")), ""},
 		"a right to come":               {with(grant("v", "/a", "\x10")), "number 16"},
-		"a trailer in the middle":       {with(rawRecord{recordTrailer, nil}, cluster), "trailer"},
-		"a trailer too many":            {with(raw(t, recordTrailer, &trailerRecord{7, 0})), "trailer"},
+		"a trailer in the middle":       {with(rawRecord{codec.RecordTrailer, nil}, cluster), "trailer"},
+		"a trailer too many":            {with(raw(t, codec.RecordTrailer, &trailerRecord{7, 0})), "trailer"},
 		"an unknown kind":               {with(rawRecord{99, []byte{0x80}}), ErrUpgrade.Error()},
-		"an unknown field":              {with(raw(t, recordPermission, map[string]int{"colour": 1})), ErrUpgrade.Error()},
-		"a record too large":            {with(rawRecord{recordPermission, make([]byte, maxRecordBytes+1)}), "exceeds the limit"},
+		"an unknown field":              {with(raw(t, codec.RecordPermission, map[string]int{"colour": 1})), ErrUpgrade.Error()},
+		"a record too large":            {with(rawRecord{codec.RecordPermission, make([]byte, maxRecordBytes+1)}), "exceeds the limit"},
 	} {
 		state, err := ReadSnapshot(bytes.NewReader(craft(t, c.records...)))
 		switch {
@@ -214,23 +216,23 @@ func TestCraftedSnapshots(t *testing.T) {
 // TestCraftedGroups: groups and included roles that no command can have led to are refused.
 func TestCraftedGroups(t *testing.T) {
 	base := []rawRecord{
-		raw(t, recordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, recordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}),
-		raw(t, recordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
-		raw(t, recordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8, DeletedGroups: []string{"group:old"}}),
+		raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}),
+		raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
+		raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8, DeletedGroups: []string{"group:old"}}),
 	}
 	role := func(id byte, n number, includes ...number) rawRecord {
-		return raw(t, recordRole, &roleRecord{ID{id}, fmt.Sprint("r", id), "", n, nil, includes, nil})
+		return raw(t, codec.RecordRole, &roleRecord{ID{id}, fmt.Sprint("r", id), "", n, nil, includes, nil})
 	}
-	group := func(name string) rawRecord { return raw(t, recordGroup, &groupRecord{name, ""}) }
+	group := func(name string) rawRecord { return raw(t, codec.RecordGroup, &groupRecord{name, ""}) }
 	member := func(member, group string) rawRecord {
-		return raw(t, recordMembership, &membershipRecord{member, group, 0})
+		return raw(t, codec.RecordMembership, &membershipRecord{member, group, 0})
 	}
-	grant := raw(t, recordGrant, &grantRecord{"u", "/", []byte(packed.Make([]number{0})), nil})
+	grant := raw(t, codec.RecordGrant, &grantRecord{"u", "/", []byte(packed.Make([]number{0})), nil})
 	var many []rawRecord // most of them go through the backlog
 	for i := range 3*backlogBatch + 1 {
 		many = append(many, group(fmt.Sprint("group:", i)))
 	}
-	last, next := fmt.Sprint("group:", len(many)-1), raw(t, recordProject, &projectRecord{ID: ID{4}, Name: "q"})
+	last, next := fmt.Sprint("group:", len(many)-1), raw(t, codec.RecordProject, &projectRecord{ID: ID{4}, Name: "q"})
 	for name, c := range map[string]struct {
 		records []rawRecord
 		wrong   string
@@ -256,14 +258,14 @@ func TestCraftedGroups(t *testing.T) {
 			t.Errorf("%s: %v, want %q", name, err, c.wrong)
 		}
 	}
-	if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, levelOfGroups-1, append(base[:3:3], raw(t, recordProject, &projectRecord{ID: ID{3}, Name: "p"}), group("group:a"))...))); err == nil {
+	if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, base.LevelOfGroups-1, append(base[:3:3], raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p"}), group("group:a"))...))); err == nil {
 		t.Error("a group is read below its level")
 	}
 }
 
 func TestHostileSnapshots(t *testing.T) {
 	for name, data := range hostile() {
-		for kind := recordCluster; kind <= recordGrant; kind++ {
+		for kind := codec.RecordCluster; kind <= codec.RecordGrant; kind++ {
 			snapshot := craft(t, rawRecord{kind, []byte(data)})
 			var err error
 			if n := allocated(func() { _, err = ReadSnapshot(bytes.NewReader(snapshot)) }); n > 32<<20 {

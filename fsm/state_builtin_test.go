@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestBuiltIns: logs and snapshots refer to permissions and roles by their place, so the list may
@@ -18,23 +21,23 @@ func TestBuiltIns(t *testing.T) {
 		organisation.get organisation.update project.create project.get project.delete
 		apiKeys.create apiKeys.list apiKeys.invalidate usage.get audit.get owner editor viewer auditor group.update`)
 	for place, name := range want {
-		if builtIns[place].name != name {
-			t.Errorf("at %d there is %q, was %q", place, builtIns[place].name, name)
+		if project.BuiltIns[place].name != name {
+			t.Errorf("at %d there is %q, was %q", place, project.BuiltIns[place].name, name)
 		}
 	}
-	if len(builtIns) > 64 {
-		t.Errorf("%d built-ins do not fit into a set", len(builtIns))
+	if len(project.BuiltIns) > 64 {
+		t.Errorf("%d built-ins do not fit into a set", len(project.BuiltIns))
 	}
-	p := must(newFixtureWithKeys(t).organisation().Project(BuiltInProject))
+	p := base.Must(newFixtureWithKeys(t).organisation().Project(BuiltInProject))
 	var listed []string
 	for name, description := range ManagementPermissions() {
 		listed = append(listed, name)
 		permission, ok := p.Permission(name)
-		if !ok || permission.Description != description || description == "" || int(permission.number) != 2*slices.Index(want, name) {
+		if !ok || permission.Description != description || description == "" || int(project.NumberOf(permission)) != 2*slices.Index(want, name) {
 			t.Errorf("%s is %+v", name, permission)
 			continue
 		}
-		if err := firstOf(ValidatePermissionName(name), ValidateDescription(description)); err != nil {
+		if err := base.FirstOf(ValidatePermissionName(name), ValidateDescription(description)); err != nil {
 			t.Error(err)
 		}
 		if byID, ok := p.Permission(permission.ID.String()); !ok || byID != permission {
@@ -64,7 +67,7 @@ func TestBuiltIns(t *testing.T) {
 func TestBuiltInRoles(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	o := m.organisation()
-	p := must(o.Project(BuiltInProject))
+	p := base.Must(o.Project(BuiltInProject))
 	var all []string
 	for name := range ManagementPermissions() {
 		all = append(all, name)
@@ -135,16 +138,16 @@ func TestBuiltInIsReadOnly(t *testing.T) {
 		&DeleteRole{builtInScope, roleOwner},
 		&DeleteRole{builtInScope, newID},
 	} {
-		m.refuses(by(rootID, body), because(rightsBuiltIn, "remit"))
-		m.refuses(byCluster(body), because(rightsBuiltIn))
+		m.refuses(by(rootID, body), because(base.RightsBuiltIn, "remit"))
+		m.refuses(byCluster(body), because(base.RightsBuiltIn))
 	}
 	// Their ids do not work in other projects, and those of other projects do not work here.
-	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", []ID{permissionID("role.get")}, nil}), because(permissionNotFound, permissionID("role.get")))
-	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", nil, []ID{roleViewer}}), because(roleNotFound, roleViewer))
-	m.refuses(byCluster(&PutRole{m.scope, newID, "mine", "", []ID{permissionID("role.get")}, nil}), because(permissionNotFound, permissionID("role.get")))
-	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), []ID{readID}, nil}), because(permissionNotFound, readID))
-	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, []ID{editorID}}), because(roleNotFound, editorID))
-	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, nil}), because(rightsNotNamed))
+	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", []ID{permissionID("role.get")}, nil}), because(base.PermissionNotFound, permissionID("role.get")))
+	m.refuses(byCluster(&PutGrant{m.scope, "u", "/a", nil, []ID{roleViewer}}), because(base.RoleNotFound, roleViewer))
+	m.refuses(byCluster(&PutRole{m.scope, newID, "mine", "", []ID{permissionID("role.get")}, nil}), because(base.PermissionNotFound, permissionID("role.get")))
+	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), []ID{readID}, nil}), because(base.PermissionNotFound, readID))
+	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, []ID{editorID}}), because(base.RoleNotFound, editorID))
+	m.refuses(byCluster(&PutGrant{builtInScope, "u", own(), nil, nil}), because(base.RightsNotNamed))
 
 	before := content(t, m.store.State())
 	m.must(&Sweep{builtInScope, 1000, false})
@@ -158,23 +161,23 @@ func TestBuiltInsAreShared(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	acme, _ := m.store.State().Organisation(acmeScope.Organisation)
 	for _, o := range []*Organisation{m.organisation(), acme} {
-		p := must(o.Project(BuiltInProject))
-		if !p.IsBuiltIn() || p.permissions != management.permissions || p.roles != management.roles {
+		p := base.Must(o.Project(BuiltInProject))
+		if !p.IsBuiltIn() || project.ViewOf(p).PermissionTable() != project.Management.Permissions || project.ViewOf(p).RoleTable() != project.Management.Roles {
 			t.Errorf("organisation %s has its own catalogue", o.Name)
 		}
 	}
 	if m.project().IsBuiltIn() {
 		t.Error("another project is built in")
 	}
-	names := slices.Collect(must(acme.Project(BuiltInProject)).Principals(""))
+	names := slices.Collect(base.Must(acme.Project(BuiltInProject)).Principals(""))
 	if !slices.Equal(names, []string{KeyPrincipal(acmeKey)}) {
 		t.Errorf("acme's principals are %v", names)
 	}
 	m.restart()
-	if p := must(m.organisation().Project(BuiltInProject)); p.permissions != management.permissions {
+	if p := base.Must(m.organisation().Project(BuiltInProject)); project.ViewOf(p).PermissionTable() != project.Management.Permissions {
 		t.Error("a restored organisation has its own catalogue")
 	}
-	if got := fmt.Sprint(slices.Collect(must(m.organisation().Project(BuiltInProject)).Principals(""))); strings.Contains(got, KeyPrincipal(acmeKey)) {
+	if got := fmt.Sprint(slices.Collect(base.Must(m.organisation().Project(BuiltInProject)).Principals(""))); strings.Contains(got, KeyPrincipal(acmeKey)) {
 		t.Errorf("the principals are %v", got)
 	}
 }

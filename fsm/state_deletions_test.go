@@ -4,12 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // deletionAt returns the number of what was deleted at a revision.
 func (m *machine) deletionAt(revision uint64) number {
 	m.t.Helper()
-	for _, d := range m.project().deletions.all() {
+	for _, d := range project.ViewOf(m.project()).KeptDeletions().all() {
 		if d.Revision == revision {
 			return d.Number
 		}
@@ -56,12 +59,12 @@ func TestDeletionsAreKept(t *testing.T) {
 	if m.allows("usr_9", "/kept", "doc.read") || m.allows("usr_9", "/kept", "doc.write") || slices.Contains(slices.Collect(m.project().Principals("")), "usr_9") {
 		t.Error("usr_9 still has what was deleted")
 	}
-	if m.deletionAt(roleDeleted) != role.number || m.deletionAt(permissionDeleted) != permission.number {
+	if m.deletionAt(roleDeleted) != project.NumberOf(role) || m.deletionAt(permissionDeleted) != project.NumberOf(permission) {
 		t.Error("the deletions have other numbers")
 	}
 
 	project := *m.project()
-	project.permissions, project.roles = project.permissions.copy(), project.roles.copy()
+	project.permissions, project.roles = project.ViewOf(&project).PermissionTable().copy(), project.ViewOf(&project).RoleTable().copy()
 	project.putPermission(permission)
 	project.roles.put(role)
 	if a := project.Grant("usr_9", "/kept"); permissionNames(a.Permissions) != "doc.read" || roleNames(a.Roles) != "editor" {
@@ -79,7 +82,7 @@ func TestDeletionsAreKept(t *testing.T) {
 	for m.store.State().IsSweeping(m.scope) {
 		m.must(&Sweep{m.scope, 10, false})
 	}
-	if n := m.deletedNumbers(); n > 0 || m.project().deletions != nil {
+	if n := m.deletedNumbers(); n > 0 || project.ViewOf(m.project()).KeptDeletions() != nil {
 		t.Errorf("%d deleted numbers are left", n)
 	}
 }
@@ -87,8 +90,8 @@ func TestDeletionsAreKept(t *testing.T) {
 // TestKeptDeletionsAreBounded_Long: below level 18, a project keeps its newest deletions. So nobody can fill grants with
 // deleted permissions.
 func TestKeptDeletionsAreBounded_Long(t *testing.T) {
-	m := newMachineAt(t, levelOfScopes-1)
-	for i := range maxDeletions + 10 {
+	m := newMachineAt(t, base.LevelOfScopes-1)
+	for i := range base.MaxDeletions + 10 {
 		id := ID{7, byte(i >> 8), byte(i)}
 		m.must(&PutPermission{m.scope, id, fmt.Sprint("p", i), "", nil})
 		m.must(&PutGrant{m.scope, "u", "/a", []ID{id}, nil})
@@ -98,7 +101,7 @@ func TestKeptDeletionsAreBounded_Long(t *testing.T) {
 		t.Error("the oldest deletions are not swept")
 	}
 	m.must(&PutGrant{m.scope, "u", "/a", m.putPermissions(1), nil})
-	if n := m.deletedNumbers(); n != maxDeletions {
-		t.Errorf("%d deleted numbers are kept, want %d", n, maxDeletions)
+	if n := m.deletedNumbers(); n != base.MaxDeletions {
+		t.Errorf("%d deleted numbers are kept, want %d", n, base.MaxDeletions)
 	}
 }

@@ -11,18 +11,20 @@ import (
 
 	"github.com/vmihailenco/msgpack/v5"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // snapshotRecords has the type of each kind of record in a snapshot.
-var snapshotRecords = map[recordKind]any{
-	recordCluster: clusterRecord{}, recordKey: keyRecord{}, recordOrganisation: organisationRecord{}, recordProject: projectRecord{},
-	recordPermission: permissionRecord{}, recordRole: roleRecord{}, recordGrant: grantRecord{}, recordRequests: requestsRecord{},
-	recordUpload: uploadRecord{}, recordChunk: chunkRecord{}, recordHistory: historyRecord{}, recordEntries: entriesRecord{},
-	recordGroup: groupRecord{}, recordMembership: membershipRecord{}, recordClosed: closedRecord{}, recordStopped: stoppedRecord{},
-	recordProvider: ProviderSettings{}, recordProvisioned: Pushed{}, recordProvisionedMembership: membershipRecord{},
-	recordDeletions: deletionsRecord{}, recordDeletedGroup: deletedGroupRecord{}, recordLinks: linksRecord{}, recordDisplayName: displayNameRecord{},
-	recordCursor: cursorRecord{},
+var snapshotRecords = map[codec.RecordKind]any{
+	codec.RecordCluster: clusterRecord{}, codec.RecordKey: keyRecord{}, codec.RecordOrganisation: organisationRecord{}, codec.RecordProject: projectRecord{},
+	codec.RecordPermission: permissionRecord{}, codec.RecordRole: roleRecord{}, codec.RecordGrant: grantRecord{}, codec.RecordRequests: requestsRecord{},
+	codec.RecordUpload: uploadRecord{}, codec.RecordChunk: chunkRecord{}, codec.RecordHistory: historyRecord{}, codec.RecordEntries: entriesRecord{},
+	codec.RecordGroup: groupRecord{}, codec.RecordMembership: membershipRecord{}, codec.RecordClosed: closedRecord{}, codec.RecordStopped: stoppedRecord{},
+	codec.RecordProvider: ProviderSettings{}, codec.RecordProvisioned: Pushed{}, codec.RecordProvisionedMembership: membershipRecord{},
+	codec.RecordDeletions: deletionsRecord{}, codec.RecordDeletedGroup: deletedGroupRecord{}, codec.RecordLinks: linksRecord{}, codec.RecordDisplayName: displayNameRecord{},
+	codec.RecordCursor: project.CursorRecord{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
@@ -43,7 +45,7 @@ var notInDigest = map[string]string{
 }
 
 type storedRecord struct {
-	kind recordKind
+	kind codec.RecordKind
 	data []byte
 }
 
@@ -57,7 +59,7 @@ func recordsOf(t *testing.T, s *State) (all []storedRecord) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if kind == recordTrailer {
+		if kind == codec.RecordTrailer {
 			return all
 		}
 		all = append(all, storedRecord{kind, bytes.Clone(data)})
@@ -66,7 +68,7 @@ func recordsOf(t *testing.T, s *State) (all []storedRecord) {
 
 // loadRecords returns the state of records, or nil if the loader rejects them.
 func loadRecords(header *State, records []storedRecord) *State {
-	loader := &snapshotLoader{state: State{Level: header.Level, Epoch: header.Epoch, Revision: header.Revision}, organisations: newLoader(header.Level, false)}
+	loader := &snapshotLoader{state: State{Level: header.Level, Epoch: header.Epoch, Revision: header.Revision}, organisations: project.NewLoader(header.Level, false)}
 	for _, r := range records {
 		if loader.add(r.kind, r.data) != nil {
 			return nil
@@ -173,11 +175,11 @@ func TestDigestHasWhatRolesInclude(t *testing.T) {
 		state := newFixture(t).store.State()
 		b := newBatch(state)
 		_, p, _ := b.project(Scope{ID{1}, ID{2}})
-		viewer, changed := must(p.roles.byID(viewerID)), *must(p.roles.byID(editorID))
+		viewer, changed := base.Must(p.RoleTable().ByID(viewerID)), *base.Must(p.RoleTable().ByID(editorID))
 		if c.includes {
-			changed.includes, changed.own = []number{viewer.number}, changed.own[c.inherited:]
+			changed.includes, changed.own = []number{project.NumberOf(viewer)}, project.RuleOf(&changed).Permissions[c.inherited:]
 		}
-		p.storeRole(&changed)
+		p.StoreRole(&changed)
 		digests[b.finish(state.Revision).Digest()] = true
 	}
 	if len(digests) != 3 {

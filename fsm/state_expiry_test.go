@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // expiring returns a command of the cluster with an expiry.
@@ -26,7 +29,7 @@ func expiriesIn(s *State) string {
 	var all []string
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
-			for e := range p.Endings("", maxExpiry) {
+			for e := range p.Endings("", project.MaxExpiry) {
 				switch {
 				case e.Key != nil:
 					all = append(all, fmt.Sprint(e.Key.Name, " ", e.Time))
@@ -70,7 +73,7 @@ func sameAfterSnapshot(s *State) error {
 		return fmt.Errorf("a snapshot has another digest, or %d bytes, want %d", again.Bytes(), s.Bytes())
 	}
 	for o := range s.Organisations(ID{}) {
-		if other := must(again.Organisation(o.ID)); other.owners != o.owners || other.Usage() != o.Usage() {
+		if other := base.Must(again.Organisation(o.ID)); other.owners != o.owners || other.Usage() != o.Usage() {
 			return fmt.Errorf("a snapshot has %d owners and %+v, want %d and %+v", other.owners, other.Usage(), o.owners, o.Usage())
 		}
 	}
@@ -80,13 +83,13 @@ func sameAfterSnapshot(s *State) error {
 // projectsWithExpiries lists the projects in which something expires, as the state and as each project knows it.
 func projectsWithExpiries(s *State) string {
 	var listed, found []string
-	s.expiring.copy().tree.Scan(func(place string, scope Scope) bool {
+	s.expiring.Copy().Tree.Scan(func(place string, scope Scope) bool {
 		listed = append(listed, fmt.Sprintf("%x %v", place[:8], scope))
 		return true
 	})
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
-			if first := p.expiries.first(); first != 0 {
+			if first := project.ViewOf(p).Expiries().First(); first != 0 {
 				found = append(found, fmt.Sprintf("%016x %v", first, Scope{o.ID, p.ID}))
 			}
 		}
@@ -241,8 +244,8 @@ func TestExpiriesOfOneGrant(t *testing.T) {
 		t.Errorf("they end %q", got)
 	}
 	p := m.project()
-	if p.PermissionEnd("u", "/a", must(p.Permission("doc.write"))) != 20 || p.RoleEnd("u", "/a", must(p.Role("viewer"))) != 30 ||
-		p.RoleEnd("u", "/a", must(p.Role("editor"))) != 0 || p.RoleEnd("u", "/b", must(p.Role("viewer"))) != 0 {
+	if p.PermissionEnd("u", "/a", base.Must(p.Permission("doc.write"))) != 20 || p.RoleEnd("u", "/a", base.Must(p.Role("viewer"))) != 30 ||
+		p.RoleEnd("u", "/a", base.Must(p.Role("editor"))) != 0 || p.RoleEnd("u", "/b", base.Must(p.Role("viewer"))) != 0 {
 		t.Error("single ends are wrong")
 	}
 	for _, c := range []struct {
@@ -268,28 +271,28 @@ func TestInvalidExpiries(t *testing.T) {
 		body        Body
 		want        refusal
 	}{
-		{1_700_000_000_000, 1_700_000_000_000, grant, because(endPassed, "2023-11-14T22:13:20Z", "2023-11-14T22:13:20Z")},
-		{1_700_000_000_000, 1, grant, because(endPassed, "1970-01-01T00:00:00Z")},
-		{1, -1, grant, because(endPassed, "1970-01-01T00:00:00Z")},
-		{-10, -1, grant, because(endPassed)},
-		{-1 << 63, -1 << 63, grant, because(endPassed)},
-		{1, maxExpiry + 1, grant, because(endPassed, "9999-12-31T23:59:59Z")},
-		{1, 1<<63 - 1, grant, because(endPassed)},
-		{2, 2, &Revoke{m.scope, "usr_1", "/project/456", []ID{shareID}, nil}, because(endPassed)},
-		{2, 2, newKey(m.scope, newID, ID{}), because(endPassed)},
-		{1, 5, &PutGroup{m.scope, "group:a", ""}, because(endUnsupported)},
-		{1, 5, &CreateOrganisation{ID{80}, "new", ID{81}, ID{82}, "default", ID{83}, "k", hashOf(ID{83})}, because(endUnsupported)},
-		{1, 5, &EndAccess{m.scope, 1}, because(endUnsupported)},
+		{1_700_000_000_000, 1_700_000_000_000, grant, because(base.EndPassed, "2023-11-14T22:13:20Z", "2023-11-14T22:13:20Z")},
+		{1_700_000_000_000, 1, grant, because(base.EndPassed, "1970-01-01T00:00:00Z")},
+		{1, -1, grant, because(base.EndPassed, "1970-01-01T00:00:00Z")},
+		{-10, -1, grant, because(base.EndPassed)},
+		{-1 << 63, -1 << 63, grant, because(base.EndPassed)},
+		{1, project.MaxExpiry + 1, grant, because(base.EndPassed, "9999-12-31T23:59:59Z")},
+		{1, 1<<63 - 1, grant, because(base.EndPassed)},
+		{2, 2, &Revoke{m.scope, "usr_1", "/project/456", []ID{shareID}, nil}, because(base.EndPassed)},
+		{2, 2, newKey(m.scope, newID, ID{}), because(base.EndPassed)},
+		{1, 5, &PutGroup{m.scope, "group:a", ""}, because(base.EndUnsupported)},
+		{1, 5, &CreateOrganisation{ID{80}, "new", ID{81}, ID{82}, "default", ID{83}, "k", hashOf(ID{83})}, because(base.EndUnsupported)},
+		{1, 5, &EndAccess{m.scope, 1}, because(base.EndUnsupported)},
 	} {
 		command := expiring(c.expiry, c.body)
 		command.Envelope.Time = c.now
 		m.refuses(command, c.want)
 	}
-	m.refuses(by(editorKey, &EndAccess{m.scope, 1}), because(operatorRequired))
-	m.refuses(byCluster(&EndAccess{Scope{ID{1}, ID{77}}, 1}), because(projectNotFound, ID{77}))
-	m.mustBy(expiring(maxExpiry, grant))
+	m.refuses(by(editorKey, &EndAccess{m.scope, 1}), because(base.OperatorRequired))
+	m.refuses(byCluster(&EndAccess{Scope{ID{1}, ID{77}}, 1}), because(base.ProjectNotFound, ID{77}))
+	m.mustBy(expiring(project.MaxExpiry, grant))
 	m.checkExpiries()
-	m.must(&EndAccess{m.scope, maxExpiry - 1})
+	m.must(&EndAccess{m.scope, project.MaxExpiry - 1})
 	if !m.allows("u", "/a", "doc.read") {
 		t.Error("the latest end came too early")
 	}
@@ -298,10 +301,10 @@ func TestInvalidExpiries(t *testing.T) {
 		t.Error("the latest end did not come")
 	}
 
-	early := newMachineAt(t, levelOfExpiry-1)
+	early := newMachineAt(t, base.LevelOfExpiry-1)
 	for _, c := range []*Command{expiring(5, newKey(early.scope, newID, ID{})), byCluster(&EndAccess{early.scope, 1})} {
 		if r := early.play(c)[0]; r.Err == nil || r.Err.Reason() != "LEVEL_TOO_LOW" {
-			t.Errorf("level %d: %T comes to %v", levelOfExpiry-1, c.Body, r.Err)
+			t.Errorf("level %d: %T comes to %v", base.LevelOfExpiry-1, c.Body, r.Err)
 		}
 	}
 }

@@ -7,6 +7,9 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // A naiveRoles is a second implementation of roles in roles, which flattens by recursion. Deleted records stay in it, marked as such.
@@ -117,7 +120,7 @@ func (h *roleHistory) compare() (inherited int) {
 	p := h.project()
 	for _, id := range h.roles {
 		want := h.model.flatten(id)
-		if role, ok := p.roles.byID(id); ok {
+		if role, ok := project.ViewOf(p).RoleTable().ByID(id); ok {
 			got := map[ID]bool{}
 			for _, permission := range p.RolePermissions(role) {
 				got[permission.ID] = true
@@ -145,7 +148,7 @@ func TestRolesAgreeWithNaiveFlattening(t *testing.T) {
 	inherited := map[string]int{}
 	for seed := range sized[uint64](12, 2000) {
 		h := &roleHistory{
-			machine: newMachineAt(t, levelOfScopes-1), r: rand.New(rand.NewPCG(seed, 7)),
+			machine: newMachineAt(t, base.LevelOfScopes-1), r: rand.New(rand.NewPCG(seed, 7)),
 			model: naiveRoles{map[ID][]ID{}, map[ID][]ID{}, map[ID]bool{}, map[ID]bool{}},
 		}
 		for range 7 {
@@ -155,10 +158,10 @@ func TestRolesAgreeWithNaiveFlattening(t *testing.T) {
 		for step := range 120 {
 			switch step {
 			case 50:
-				h.must(&RaiseLevel{levelOfScopes})
+				h.must(&RaiseLevel{base.LevelOfScopes})
 			case 70:
 				h.must(&PutRole{h.scope, viewerID, "viewer", "", nil, nil})
-				h.putCustomRoles(MaxComposedRoles-h.project().composed.len(), viewerID)
+				h.putCustomRoles(MaxComposedRoles-h.project().composed.Len(), viewerID)
 			}
 			h.step()
 			inherited[fmt.Sprintf("level %d, flattened: %t", h.store.State().Level, h.project().hasFewComposed())] += h.compare()

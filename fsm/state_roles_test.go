@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func including(roles ...ID) *IncludedRoles { return &IncludedRoles{roles} }
@@ -114,14 +117,14 @@ func TestRoleOutgrowsItsLimit(t *testing.T) {
 	own, more := many[:MaxRolePermissions-1], many[MaxRolePermissions:]
 	m.must(&PutRole{m.scope, newID, "custom", "", own, including(viewerID)})
 	m.must(&PutGrant{m.scope, "zoe", "/", nil, []ID{newID}})
-	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", own, including(editorID)}), because(roleTooLarge, "custom", MaxRolePermissions+1))
+	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", own, including(editorID)}), because(base.RoleTooLarge, "custom", MaxRolePermissions+1))
 
 	m.must(&UpdateRole{m.scope, viewerID, "", "", more, nil})
 	if !m.allows("zoe", "/", more[0].String()) || m.allows("zoe", "/", "doc.read") {
 		t.Error("the custom role does not follow the viewer")
 	}
 	m.must(&UpdateRole{m.scope, newID, "", "Described", own, nil})
-	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", append(slices.Clone(own), shareID), nil}), because(roleTooLarge, 2*MaxRolePermissions))
+	m.refuses(byCluster(&UpdateRole{m.scope, newID, "", "", append(slices.Clone(own), shareID), nil}), because(base.RoleTooLarge, 2*MaxRolePermissions))
 	m.must(&DeleteRole{m.scope, newID})
 	if r := m.must(&UndeleteRole{m.scope, newID, "custom", ""}); len(r.Granted) != 2*MaxRolePermissions-1 {
 		t.Errorf("the role comes back with %d permissions", len(r.Granted))
@@ -134,7 +137,7 @@ func TestRoleOutgrowsItsLimit(t *testing.T) {
 	m.must(&UpdateRole{m.scope, newID, "", "", own[3:], including(ID{30})})
 	m.must(&UpdateRole{m.scope, editorID, "", "", append(slices.Clone(many[:3]), readID, writeID, shareID), nil})
 	m.must(&UndeleteRole{m.scope, viewerID, "viewer", ""})
-	if p := m.project(); p.flattened[must(p.roles.byID(newID)).number] != nil || !m.allows("zoe", "/", "doc.share") || !m.allows("zoe", "/", more[0].String()) {
+	if p := m.project(); p.flattened[project.NumberOf(base.Must(project.ViewOf(p).RoleTable().ByID(newID)))] != nil || !m.allows("zoe", "/", "doc.share") || !m.allows("zoe", "/", more[0].String()) {
 		t.Error("a role that is too large to flatten is flattened, or lacks a permission")
 	}
 }
@@ -170,7 +173,7 @@ func TestDeeplyNestedRoles(t *testing.T) {
 		&PutRole{m.scope, newID, "above", "", nil, including(top)},
 		&UpdateRole{m.scope, viewerID, "", "", nil, including(top)}, // a cycle that is too long to see
 	} {
-		m.refuses(byCluster(body), because(tooManyNestedRoles, MaxComposedRoles))
+		m.refuses(byCluster(body), because(base.TooManyNestedRoles, MaxComposedRoles))
 	}
 	m.must(&UpdateRole{m.scope, viewerID, "", "", []ID{writeID}, nil})
 	m.must(&UpdateRole{m.scope, top, "", "", nil, including(editorID)})
@@ -237,7 +240,7 @@ func TestEscalationsOfManyDeepRoles(t *testing.T) {
 	}
 	results := m.apply(bulk, &PutGrant{m.scope, "zoe", "/a", nil, []ID{nthID('k', roles-1)}})
 	exact := slices.IndexFunc(results[0].Changes, func(c Change) bool { return c.Escalation })
-	if want := maxVisitedRoles/(depth+2) + 1; exact != want {
+	if want := base.MaxVisitedRoles/(depth+2) + 1; exact != want {
 		t.Errorf("%d grants are marked exactly, want %d", exact, want)
 	}
 	if results[1].Changes[0].Escalation {

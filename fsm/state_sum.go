@@ -4,10 +4,9 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"sync"
-)
 
-// levelOfSums is the level from which on the state has a running sum.
-const levelOfSums = 4
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // Sum returns the running sum of all commands and their results. If two nodes applied different
 // commands, or got different results, their sums differ at every later revision. It detects damage,
@@ -20,7 +19,7 @@ func (s *State) Sum() uint64 { return s.sum }
 // addToSum adds the last command and its result. Level 4 fixes what goes into the sum, so never
 // change it.
 func (b *batch) addToSum(data []byte, c *Command, r *Result) {
-	if b.state.Level < levelOfSums {
+	if b.state.Level < base.LevelOfSums {
 		return
 	}
 	// The command ends with its CRC-32C, which DecodeCommand has checked.
@@ -89,7 +88,7 @@ type pastSum struct {
 // a snapshot.
 func (s *Store) SumAt(revision uint64) (sum uint64, ok bool) {
 	state := s.State()
-	if state.Level < levelOfSums || revision > state.Revision {
+	if state.Level < base.LevelOfSums || revision > state.Revision {
 		return 0, false
 	}
 	if revision == state.Revision {
@@ -105,7 +104,7 @@ func (s *Store) SumAt(revision uint64) (sum uint64, ok bool) {
 // between the last command and the entry.
 func (p *pastSums) add(b *batch, index uint64) {
 	revision := (index - 1) / SumInterval * SumInterval
-	if b.state.Level < levelOfSums || revision < max(b.revision, b.state.Revision) {
+	if b.state.Level < base.LevelOfSums || revision < max(b.revision, b.state.Revision) {
 		return
 	}
 	p.mu.Lock()

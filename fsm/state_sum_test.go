@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
@@ -119,14 +120,14 @@ func TestSumTellsDamage(t *testing.T) {
 func withGrant(s *State, scope Scope) *State {
 	b := newBatch(s)
 	_, p, _ := b.project(scope)
-	p.builder.Put("mallory", "/", string(packed.Make([]number{0})))
+	p.Builder.Put("mallory", "/", string(packed.Make([]number{0})))
 	return b.finish(s.Revision)
 }
 
 func withoutPermission(s *State, scope Scope) *State {
 	b := newBatch(s)
 	_, p, _ := b.project(scope)
-	permission, _ := p.permissions.byID(readID)
+	permission, _ := p.PermissionTable().ByID(readID)
 	p.permissions.remove(permission)
 	return b.finish(s.Revision)
 }
@@ -136,7 +137,7 @@ func withoutPermission(s *State, scope Scope) *State {
 func TestSumBegins(t *testing.T) {
 	var sums []uint64
 	for range 2 {
-		m := newMachineAt(t, levelOfSums-1)
+		m := newMachineAt(t, base.LevelOfSums-1)
 		m.must(&PutPermission{m.scope, readID, fmt.Sprint("doc.", len(sums)), "", nil}) // a difference from before
 		if _, ok := m.store.SumAt(m.index); ok || m.store.State().Sum() != 0 {
 			t.Error("there is a sum before its level")
@@ -146,7 +147,7 @@ func TestSumBegins(t *testing.T) {
 		if _, err := ReadSnapshot(bytes.NewReader(snapshotOf(t, &early))); err == nil || !strings.Contains(err.Error(), "level 3 does not support a running checksum") {
 			t.Errorf("a snapshot with a sum before its level: %v", err)
 		}
-		m.must(&RaiseLevel{levelOfSums})
+		m.must(&RaiseLevel{base.LevelOfSums})
 		if sum, ok := m.store.SumAt(m.index); !ok || sum == 0 {
 			t.Errorf("raised, the sum is %x, %v", sum, ok)
 		}

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
 
@@ -33,7 +35,7 @@ func withExpiries(seed uint64, draw func() *Command) func() *Command {
 		c := draw()
 		switch body := c.Body.(type) {
 		case *PutGrant, *Revoke, *AddMembers, *RemoveMembers, *CreateKey, *InvalidateKey:
-			if scopes = append(scopes, must(scopeOf(body))); r.IntN(3) == 0 {
+			if scopes = append(scopes, base.Must(scopeOf(body))); r.IntN(3) == 0 {
 				c.Envelope.Until = 500 + int64(r.IntN(1500))
 			}
 		}
@@ -152,7 +154,7 @@ func TestSweepKeepsDigest(t *testing.T) {
 		t.Error("the digest does not show a delete")
 	}
 	steps := 0
-	for ; m.store.State().IsSweeping(m.scope) || m.project().deletions != nil; steps++ {
+	for ; m.store.State().IsSweeping(m.scope) || project.ViewOf(m.project()).KeptDeletions() != nil; steps++ {
 		if m.store.State().Digest() != deleted {
 			t.Fatalf("sweep step %d changed the digest", steps)
 		}
@@ -161,7 +163,7 @@ func TestSweepKeepsDigest(t *testing.T) {
 	if steps < 5 {
 		t.Errorf("the sweep took %d steps: they are not bounded", steps)
 	}
-	if n := m.project().grants.Len(); n != 50 {
+	if n := project.ViewOf(m.project()).GrantIndex().Len(); n != 50 {
 		t.Errorf("%d grants are left, want 50", n)
 	}
 	if m.store.State().Digest() != deleted {

@@ -8,10 +8,9 @@ import (
 	"runtime"
 	"sync"
 	"sync/atomic"
-)
 
-// An Epoch identifies one history of a cluster. It changes when a backup replaces the data.
-type Epoch = ID
+	"github.com/remit-io/remit/fsm/internal/base"
+)
 
 // maxWaiters limits how many reads wait for a revision at a time.
 const maxWaiters = 10_000
@@ -137,7 +136,7 @@ func (s *Store) Checkpoint(ctx context.Context, revision uint64) (*State, error)
 			return kept, nil
 		}
 		if state.Revision >= revision {
-			return nil, checkpointNotKept.with(state.Revision, revision)
+			return nil, base.CheckpointNotKept.With(state.Revision, revision)
 		}
 		if err := s.await(ctx, state, revision); err != nil {
 			return nil, err
@@ -157,7 +156,7 @@ func (s *Store) await(ctx context.Context, seen *State, revision uint64) error {
 		return nil
 	case <-ctx.Done():
 		s.removeWaiter(w)
-		return revisionNotReached.with(s.Revision(), revision)
+		return base.RevisionNotReached.With(s.Revision(), revision)
 	}
 }
 
@@ -167,7 +166,7 @@ func (s *Store) addWaiter(seen *State, revision uint64) (*waiter, *Error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.waiters) >= maxWaiters {
-		return nil, tooManyWaiting.with(maxWaiters)
+		return nil, base.TooManyWaiting.With(maxWaiters)
 	}
 	w := &waiter{revision: revision, reached: make(chan struct{})}
 	if s.State() == seen {
@@ -210,8 +209,10 @@ type waiter struct {
 // A waiterHeap is a heap.Interface. The lowest revision comes first.
 type waiterHeap []*waiter
 
-func (h waiterHeap) Len() int           { return len(h) }
+func (h waiterHeap) Len() int { return len(h) }
+
 func (h waiterHeap) Less(i, j int) bool { return h[i].revision < h[j].revision }
+
 func (h waiterHeap) Swap(i, j int) {
 	h[i], h[j] = h[j], h[i]
 	h[i].place, h[j].place = i, j

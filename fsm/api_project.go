@@ -1,0 +1,230 @@
+package fsm
+
+import (
+	"iter"
+
+	"github.com/remit-io/remit/fsm/internal/project"
+)
+
+// This file exports the public part of internal/project, which has the full documentation.
+
+type (
+	// A Source is a grant that gives a subject something.
+	Source = project.Source
+	// A Grantee is a principal with a grant that may be that of a group.
+	Grantee = project.Grantee
+	// BothHolding finds where a subject and who acts for it both hold a permission, as a page of a list has it: wherever a place of the one
+	// meets a place of the other.
+	BothHolding = project.BothHolding
+	// A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
+	Pair = project.Pair
+	// A Decision is the result of a check.
+	Decision = project.Decision
+	// Missing lists the permissions that are not held on one resource.
+	Missing = project.Missing
+	// A Checker decides many checks.
+	Checker = project.Checker
+	// A Way is how a role gives a permission.
+	Way = project.Way
+	// NamedUsers are the principals in those values of a request that a role compares with the principal, in order.
+	NamedUsers = project.NamedUsers
+	// A Review says what somebody decided about all who can reach a resource.
+	Review = project.Review
+	// HistoryLimits say how much of the history the cluster keeps.
+	HistoryLimits = project.HistoryLimits
+	// Content is what a record says.
+	Content = project.Content
+	// Totals say how much the cluster has, in all organisations together.
+	Totals = project.Totals
+	// A DenialReason says why a check was denied.
+	DenialReason = project.DenialReason
+	// A Denial says why a subject does not have a permission on a resource, and which grants come closest.
+	Denial = project.Denial
+	// A ClosedParent is a closed resource on or above a linked ancestor, with a grant that it blocks.
+	ClosedParent = project.ClosedParent
+	// An UnmetCondition is one for which a role that was granted on a pattern does not give a permission.
+	UnmetCondition = project.UnmetCondition
+	// IncludedRoles are the roles that a role includes.
+	IncludedRoles = project.IncludedRoles
+	// A Condition compares a value of a request with what it has to be, as in "amount <= 500".
+	Condition = project.Condition
+	// An Operator says how a condition compares.
+	Operator = project.Operator
+	// A Budget limits the work of one read, in steps of about 50 ns.
+	Budget = project.Budget
+	// An Ending is something that expires: a permission or role of a grant, a membership, or a key.
+	Ending = project.Ending
+	// A Group is a principal whose grants its members have too.
+	Group = project.Group
+	// A Membership is a member of a group, directly.
+	Membership = project.Membership
+	// A Holding is a place where a principal holds a permission: a resource and all below it.
+	Holding = project.Holding
+	// Holdings serves one query after the other about who holds a permission on a resource and below it, as a page of a
+	// list has them.
+	Holdings = project.Holdings
+	// A Key is an API key.
+	Key = project.Key
+	// A Link makes a resource, its Child, and everything below that inherit from a Parent.
+	Link = project.Link
+	// RequestLinks are links that apply to one request, in addition to the stored ones.
+	RequestLinks = project.RequestLinks
+	// A Redaction hides from one read what resources inherit from linked resources that the caller may not read.
+	Redaction = project.Redaction
+	// An Inheritance selects the grants that a resource inherits through links.
+	Inheritance = project.Inheritance
+	// Descendants finds the linked resources on which a subject may inherit a permission.
+	Descendants = project.Descendants
+	// A Person is what a token says about somebody who has signed in.
+	Person = project.Person
+	// An Organisation has projects, API keys and quotas.
+	Organisation = project.Organisation
+	// A Project has permissions, roles and grants.
+	Project = project.Project
+	// A Permission allows one kind of action, such as document.read.
+	Permission = project.Permission
+	// A Role is a named set of permissions.
+	Role = project.Role
+	// A Grant is what one principal was granted on one resource.
+	Grant = project.Grant
+	// A Provider is an identity provider of an organisation.
+	Provider = project.Provider
+	// Pushed is a user or a group that a provider has provisioned.
+	Pushed = project.Pushed
+	// PushedFields are what a provider says of a user or a group.
+	PushedFields = project.PushedFields
+	// ProviderSettings say how people sign in at an identity provider, and how its tokens are read.
+	ProviderSettings = project.ProviderSettings
+	// Usage is what an organisation uses, or the difference that a command makes.
+	Usage = project.Usage
+	// Quotas limit the usage of an organisation.
+	Quotas = project.Quotas
+	// RateLimits say how many calls an API key may make in a minute, by the class of the call.
+	RateLimits = project.RateLimits
+	// A Classifier puts a grant into a class, given the lists of conditions on any of which it gives a permission.
+	Classifier = project.Classifier
+	// A Replica is an immutable copy of what checks read in one project.
+	Replica = project.Replica
+	// A ReplicaUpdate applies the chunks of one Delta to a copy of a replica.
+	ReplicaUpdate = project.ReplicaUpdate
+	// A NamedResource is a canonical URI with its display name.
+	NamedResource = project.NamedResource
+	// A Subject is who a request is about.
+	Subject = project.Subject
+	// A Subtree is a resource with all below it, as an export reads it: its principals by name, and the records that it needs.
+	Subtree = project.Subtree
+)
+
+const (
+	RoleOwner  = project.RoleOwner
+	RoleEditor = project.RoleEditor
+	RoleViewer = project.RoleViewer
+	// RoleAuditor exists from level 5 on.
+	RoleAuditor   = project.RoleAuditor
+	MaxConditions = project.MaxConditions
+	// MaxValues and MaxValueBytes limit the values that a request can have.
+	MaxValues     = project.MaxValues
+	MaxValueBytes = project.MaxValueBytes
+	// MaxValueNameBytes limits their names.
+	MaxValueNameBytes      = project.MaxValueNameBytes
+	DeniedNoSuchPermission = project.DeniedNoSuchPermission
+	DeniedStopped          = project.DeniedStopped
+	DeniedConditionNotMet  = project.DeniedConditionNotMet
+	DeniedHoldsNothing     = project.DeniedHoldsNothing
+	DeniedHeldElsewhere    = project.DeniedHeldElsewhere
+	DeniedNotHeld          = project.DeniedNotHeld
+	Equal                  = project.Equal
+	In                     = project.In
+	AtMost                 = project.AtMost
+	AtLeast                = project.AtLeast
+	NotEqual               = project.NotEqual
+	NotIn                  = project.NotIn
+	Less                   = project.Less
+	Greater                = project.Greater
+	// MaxAdministeringGroups limits the groups of a person that count for admin permissions, of those that have any.
+	MaxAdministeringGroups = project.MaxAdministeringGroups
+	MaxPushedUsers         = project.MaxPushedUsers
+	MaxPushedMembers       = project.MaxPushedMembers
+	MaxAttributesBytes     = project.MaxAttributesBytes
+	MaxProviders           = project.MaxProviders
+	// Unmetered is a quota that nobody can reach.
+	Unmetered = project.Unmetered
+	// Unlimited stands for no limit, whatever the cluster or the organisation has.
+	Unlimited = project.Unlimited
+	// MaxSubjectGroups limits the groups that a call can name beside a principal.
+	MaxSubjectGroups = project.MaxSubjectGroups
+)
+
+// ErrReload means that a replica cannot be brought up to date with changes, and has to load the project again.
+var ErrReload = project.ErrReload
+
+// KeyPrincipal returns the principal that a key acts as.
+func KeyPrincipal(id ID) string { return project.KeyPrincipal(id) }
+
+// IsKeyPrincipal reports whether a principal has the form of a key's.
+func IsKeyPrincipal(principal string) bool { return project.IsKeyPrincipal(principal) }
+
+// ManagementURI returns the URI of an organisation, or of something in it that the segments name.
+func ManagementURI(organisation ID, segments ...string) string {
+	return project.ManagementURI(organisation, segments...)
+}
+
+// EscapeSegment turns any text into one segment of a management URI.
+func EscapeSegment(s string) string { return project.EscapeSegment(s) }
+
+// Denied returns the error of a caller who lacks a management permission on a resource.
+func Denied(permission, resource string) *Error { return project.Denied(permission, resource) }
+
+// ManagementPermissions yields the names and descriptions of the built-in permissions, in the order
+// of the documentation.
+func ManagementPermissions() iter.Seq2[string, string] { return project.ManagementPermissions() }
+
+// BuiltInRole returns the permissions of a built-in role, sorted by name.
+func BuiltInRole(name string) (permissions []*Permission, ok bool) { return project.BuiltInRole(name) }
+
+// ValidateCheckSize fails if a check has too many resources and permissions, or none.
+func ValidateCheckSize(uris, permissions int) *Error {
+	return project.ValidateCheckSize(uris, permissions)
+}
+
+// IsValueName reports whether a value can have this name.
+func IsValueName(name string) bool { return project.IsValueName(name) }
+
+// ParseCondition reads a condition as people write it: amount <= 500, region in eu, us, or author is principal.
+func ParseCondition(text string) (Condition, error) { return project.ParseCondition(text) }
+
+// IsNumber reports whether a text is a number such as -12.50.
+func IsNumber(text string) bool { return project.IsNumber(text) }
+
+// NewBudget returns a budget of some steps.
+func NewBudget(steps int, more func() (steps int, err error)) *Budget {
+	return project.NewBudget(steps, more)
+}
+
+// IsGroup reports whether a principal has the form of a group.
+func IsGroup(principal string) bool { return project.IsGroup(principal) }
+
+// ValidateGroup fails if a text cannot be the name of a group.
+func ValidateGroup(name string, level uint32) *Error { return project.ValidateGroup(name, level) }
+
+// KeyPlace returns a text by which Project.Keys is sorted: by name, then by id.
+func KeyPlace(name string, id ID) string { return project.KeyPlace(name, id) }
+
+// ParseLink validates a link, and returns it with canonical URIs.
+func ParseLink(child, parent string) (Link, error) { return project.ParseLink(child, parent) }
+
+// ParseRequestLinks validates the links of a request.
+func ParseRequestLinks(links []Link, resources ...string) (*RequestLinks, error) {
+	return project.ParseRequestLinks(links, resources...)
+}
+
+// NewRedaction returns a redaction.
+func NewRedaction(mayRead func(uri string) bool) *Redaction { return project.NewRedaction(mayRead) }
+
+// NewProvider returns one that has provisioned nothing.
+func NewProvider(organisation ID, settings ProviderSettings) *Provider {
+	return project.NewProvider(organisation, settings)
+}
+
+// ParseScope validates the scope of a role or group, and returns its canonical URI.
+func ParseScope(text string) (string, error) { return project.ParseScope(text) }

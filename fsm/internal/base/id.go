@@ -1,0 +1,79 @@
+package base
+
+import (
+	"bytes"
+	"encoding/hex"
+
+	"github.com/remit-io/remit/fsm/internal/codec"
+)
+
+// An ID identifies a cluster, an epoch or a record. It is a UUID, which the sender of a command
+// draws at random.
+type ID [16]byte
+
+// ParseID reads the text of an ID. It accepts only the form that String writes.
+func ParseID(s string) (id ID, ok bool) {
+	if len(s) != IDBytes || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
+		return ID{}, false
+	}
+	digits := make([]byte, 0, 32)
+	for i := range len(s) {
+		switch c := s[i]; {
+		case i == 8 || i == 13 || i == 18 || i == 23:
+		case '0' <= c && c <= '9' || 'a' <= c && c <= 'f':
+			digits = append(digits, c)
+		default:
+			return ID{}, false
+		}
+	}
+	if _, err := hex.Decode(id[:], digits); err != nil {
+		return ID{}, false
+	}
+	return id, true
+}
+
+// IDBytes is the length of the text of an ID.
+const IDBytes = 36
+
+func (id ID) String() string {
+	var space [IDBytes]byte
+	return string(AppendID(id, space[:0]))
+}
+
+func AppendID(id ID, b []byte) []byte {
+	b = append(hex.AppendEncode(b, id[:4]), '-')
+	b = append(hex.AppendEncode(b, id[4:6]), '-')
+	b = append(hex.AppendEncode(b, id[6:8]), '-')
+	b = append(hex.AppendEncode(b, id[8:10]), '-')
+	return hex.AppendEncode(b, id[10:])
+}
+
+// MapKey returns the ID as a key for maps.
+func MapKey(id ID) string { return string(id[:]) }
+
+// A Scope names the project that a command changes.
+type Scope struct {
+	Organisation ID `msgpack:"organisation"`
+	Project      ID `msgpack:"project"`
+}
+
+func (s Scope) scope() Scope { return s }
+
+// ErrUpgrade marks a command or snapshot that a later version wrote. A node must not skip it, or
+// its state would differ from that of the others.
+var ErrUpgrade = codec.ErrUpgrade
+
+// EmbeddedScope returns the Scope that a struct embeds.
+func EmbeddedScope(v any) (Scope, bool) {
+	if s, ok := v.(interface{ scope() Scope }); ok {
+		return s.scope(), true
+	}
+	return Scope{}, false
+}
+
+// An Epoch identifies one history of a cluster. It changes when a backup replaces the data.
+type Epoch = ID
+
+func CompareIDs(id ID, other ID) int { return bytes.Compare(id[:], other[:]) }
+
+func ScopeMapKey(s Scope) string { return MapKey(s.Organisation) + MapKey(s.Project) }

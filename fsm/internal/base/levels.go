@@ -1,0 +1,51 @@
+package base
+
+// MaxLevel is the highest level that this version supports. The level is the cluster's feature version: it selects formats and semantics.
+const MaxLevel = 24
+
+// These are the levels that introduce each feature. Level 1 is a single node.
+const (
+	LevelOfClusters     = 2  // several nodes; idempotency keys; Checkpoint, BeginRestore, RestoreChunk, CommitRestore
+	LevelOfQuotas       = 3  // SetQuotas; quotas are enforced
+	LevelOfSums         = 4  // the running checksum (State.Sum)
+	LevelOfReasons      = 4  // errors are stored as reasons and values, and no longer as messages
+	LevelOfHistory      = 5  // the history; SetHistoryLimits; Envelope.Reason and OnBehalfOf; sensitive permissions; the role auditor
+	LevelOfRateLimits   = 6  // SetRateLimits
+	LevelOfGroups       = 7  // PutGroup, DeleteGroup, AddMembers, RemoveMembers; included roles
+	LevelOfReviews      = 8  // SignReview
+	LevelOfJoiners      = 9  // names with the invisible characters that a script or an emoji needs; reasons with several lines
+	LevelOfTransactions = 10 // Transaction, RemovePrincipal, RemoveResource, MoveResource, UndeletePermission, UndeleteRole
+	LevelOfExpiry       = 11 // expiring grants, memberships and keys; Envelope.Until; EndAccess
+	LevelOfOperations   = 12 // Envelope.Operation; Require; the history keeps what deleted groups had
+	LevelOfManyGrants   = 13 // ChangeGrants; the history encodes bulk changes as a table
+	LevelOfEveryone     = 14 // grants to everyone; CloseResource
+	LevelOfActors       = 15 // SetConditions; Stop; CreateKey.Actor
+	LevelOfPeople       = 16 // identity providers: PutProvider, DeleteProvider, Push, DeletePushed; Envelope.Person
+
+	LevelOfCauses            = 17 // the history records moves, renames, removals and undos as such; Envelope.Undo
+	LevelOfLifting           = 17 // apply authorizes lifting a restriction like a grant, and errors hide what the caller may not read
+	LevelOfKeptRestrictions  = 17 // a restore keeps deactivations, and follows stops to renamed users and recreated projects
+	LevelOfMergedMemberships = 17 // the later expiry counts if both names of a renamed user are in a group
+	LevelOfWideDigest        = 17 // the digest covers rate limits, included roles and history retention
+
+	// LevelOfScopes adds PutScopedRole, PutScopedGroup, RemovePrincipalFrom, EndAccessInProjects and a lower memory estimate. Only the
+	// memory quota then limits groups, roles that include others, closed resources, stops and kept deletions.
+	LevelOfScopes        = 18
+	LevelOfLinks         = 19 // LinkResource, UnlinkResource, SetDisplayName
+	LevelOfComparisons   = 20 // conditions with !=, not in, <, >, the principal or another value; included roles with conditions
+	LevelOfCursors       = 21 // SetCursor
+	LevelOfDroppedGrants = 22 // a move out of a group's scope drops its grants of deleted roles and permissions, instead of failing
+	LevelOfLongNames     = 23 // display names of up to MaxDisplayNameBytes, with the invisible characters of any script
+
+	// LevelOfExactUndo adds ChangeDeletedGrant and Envelope.Redundant. The history also records what only undo needs, which events omit:
+	// no-ops, removals that found nothing, and changes to the grants of deleted roles and permissions.
+	LevelOfExactUndo = 24
+)
+
+// RequireLevel fails if the current level is below the required one.
+func RequireLevel(current, required uint32) *Error {
+	if current >= required {
+		return nil
+	}
+	return LevelTooLow.With(required, current)
+}

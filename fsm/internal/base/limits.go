@@ -1,0 +1,61 @@
+package base
+
+// These limits are part of the replicated state: nodes that judge a command by different ones come to different states. So
+// none of them ever changes. A new limit holds from a new level on, beside the old one. TestLimitsNeverChange pins them, with
+// those of quotas, histories and resources.
+const (
+	MaxNameBytes        = 256
+	MaxDescriptionBytes = 1024
+	MaxProjectNameBytes = 63
+	MaxDisplayNameBytes = 4096 // from level 23 on: 16 for each of 255 characters with their combining marks
+
+	MaxRolePermissions      = 1000
+	MaxGrantRights          = 10_000 // permissions and roles of one grant
+	MaxBuiltInGrants        = 1000   // of one principal: every node goes through them whenever that writes
+	MaxSensitivePermissions = 256    // of a project: it is decided for each role whether a grant gives one of them
+	MaxProjectKeys          = 10_000 // of one project, invalid ones included
+
+	// MaxComposedRoles limits the roles that include others: those in a project below level 18, and from then on those that a role includes
+	// at any depth when it is written.
+	MaxComposedRoles = 256
+	MaxIncludedRoles = 20 // in one role, directly
+
+	MaxGroups      = 10_000 // in a project below level 18, and of a provider
+	MaxGroupDepth  = 10     // a group in a group in a group …
+	MaxMemberships = 1000   // groups that a principal is in directly
+	MaxCallMembers = 1000   // added or removed by one call
+
+	MaxParents = 16 // of one resource
+	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
+	MaxAncestorLinks = 10_000
+
+	MaxRateLimit = 1_000_000_000
+
+	// MaxSearched limits how many memberships one command looks at, to find out what its new members lead to.
+	MaxSearched = 50_000
+	// MaxInspected limits how many grants, permissions and roles one command inspects. If a group has more, the caller needs the
+	// rights to all.
+	MaxInspected = 5000
+	// MaxVisitedRoles limits how many included roles one command visits to mark escalations. From level 18 on.
+	MaxVisitedRoles = 200_000
+	// MaxRemovedAtOnce limits how many grants one command removes. Sweep commands remove the rest, so that a large deletion
+	// does not delay other writes.
+	MaxRemovedAtOnce = 1000
+	// MaxExpiredAtOnce limits how many permissions and roles of grants, memberships and keys one command removes as expired.
+	MaxExpiredAtOnce = 500
+	// MaxEntryBytes limits what several changes together say in the history: a snapshot has no larger records than 4 MiB.
+	MaxEntryBytes = 3 << 20
+	// MaxDeletions limits the deletions that a project keeps below level 18, that one command releases, and that stay in a role or grant
+	// when it grows.
+	MaxDeletions = 1000
+	// GenerationSize is how many of the newest requests the state remembers at least. It remembers twice as many at most.
+	GenerationSize = 131_072
+)
+
+// These limits are judged before a command is in the log, so they may change.
+const (
+	MaxCallRights   = 1000    // permissions in one call, and roles
+	MaxCheckPairs   = 10_000  // resources times permissions
+	MaxRequestLinks = 20_000  // parents in one check or list
+	MaxCommandBytes = 1 << 20 // of an encoded command
+)

@@ -1,0 +1,56 @@
+package base
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/tidwall/btree"
+)
+
+// An OrderedMap is a copy-on-write B-tree with text keys. Change only a copy: a published map never
+// changes.
+type OrderedMap[V any] struct{ Tree *btree.Map[string, V] }
+
+func (t OrderedMap[V]) Copy() OrderedMap[V] { return OrderedMap[V]{CopyTree(t.Tree)} }
+
+// CopyTree returns a copy that can be changed. Others may read or copy the same tree at the same
+// time. The library's Copy writes to the tree that it copies, so it gets a struct of its own.
+func CopyTree[K cmp.Ordered, V any](t *btree.Map[K, V]) *btree.Map[K, V] {
+	if t == nil {
+		return new(btree.Map[K, V])
+	}
+	own := *t
+	return own.Copy()
+}
+
+func (t OrderedMap[V]) Get(key string) (v V, ok bool) {
+	if t.Tree == nil {
+		return v, false
+	}
+	return t.Tree.Get(key)
+}
+
+func (t OrderedMap[V]) Len() int {
+	if t.Tree == nil {
+		return 0
+	}
+	return t.Tree.Len()
+}
+
+// From yields the values in order of their keys, beginning at the given one.
+func (t OrderedMap[V]) From(key string) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		if t.Tree != nil {
+			t.Tree.Ascend(key, func(_ string, v V) bool { return yield(v) })
+		}
+	}
+}
+
+// After is from without the value of the given key.
+func (t OrderedMap[V]) After(key string) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		if t.Tree != nil {
+			t.Tree.Ascend(key, func(k string, v V) bool { return k == key || yield(v) })
+		}
+	}
+}

@@ -1,0 +1,79 @@
+package journal
+
+import "slices"
+
+// A Cause is a request that changes many grants at once. Its changes alone would not tell what was asked for, which undo has to know:
+// a revoke and a grant may or may not be a move, and a principal can be removed who has nothing left.
+type Cause struct {
+	Kind CauseKind
+	// Project is zero for a cause that holds in all projects of the organisation.
+	Project ID
+	// From is the resource or principal, and To its new path or name. Entries from below level 17 may lack them.
+	From, To string
+	// More says that a later command continues it.
+	More bool
+	// First and Count select its changes among those of the entry.
+	First, Count int
+}
+
+// A CauseKind says what was requested. The history stores kinds, so only append to them.
+type CauseKind byte
+
+// These are the kinds of causes.
+const (
+	ResourceMoved CauseKind = iota + 1
+	ResourceRemoved
+	PrincipalRenamed
+	PrincipalRemoved
+	PrincipalRemovedFrom // the resource in To
+)
+
+// CauseOf returns the cause of the change at an index, or nil.
+func (e *Entry) CauseOf(change int) *Cause {
+	i, _ := slices.BinarySearchFunc(e.Causes, change+1, func(c Cause, end int) int { return c.First + c.Count - end })
+	if i < len(e.Causes) && e.Causes[i].First <= change {
+		return &e.Causes[i]
+	}
+	return nil
+}
+
+// inferCause gives an entry from below level 17 the cause that its call implies.
+func (e *Entry) inferCause() {
+	if len(e.Causes) > 0 || len(e.Changes) == 0 {
+		return
+	}
+	first := &e.Changes[0]
+	c := Cause{Kind: inferredKind(e.Call, first.Type), Project: first.Project, Count: len(e.Changes)}
+	switch c.Kind {
+	case 0:
+		return
+	case PrincipalRemoved:
+		c.From = first.Grant.Principal
+	case PrincipalRenamed:
+		c.Project = ID{}
+	}
+	e.Causes = []Cause{c}
+}
+
+// inferredKind returns the cause that a call implies, given the type of its first change, or 0.
+func inferredKind(call Kind, first RecordType) CauseKind {
+	switch {
+	case call == callMoveResource:
+		return ResourceMoved
+	case call == callRemoveResource:
+		return ResourceRemoved
+	case call == callRemovePrincipal:
+		return PrincipalRemoved
+	case call == callPush && !first.IsOfProvider():
+		return PrincipalRenamed
+	}
+	return 0
+}
+
+// These are the kinds of commands whose causes are inferred for old entries. Package fsm has the whole list.
+const (
+	callRemovePrincipal Kind = 34
+	callRemoveResource  Kind = 35
+	callMoveResource    Kind = 36
+	callPush            Kind = 46
+)

@@ -1,0 +1,94 @@
+package journal
+
+import "github.com/remit-io/remit/fsm/internal/project"
+
+// A footprint says what changes are about: what they change, and what they only name. A grant changes what a principal has, and
+// names permissions and roles. So other changes matter to it that change one of these, or what the principal has.
+type footprint struct{ changed, named map[any]bool }
+
+// A closedURI is what closings and links change: where a resource inherits from. A principal can have the same name.
+type closedURI string
+
+// A namedURI is what a display name changes.
+type namedURI string
+
+func FootprintOf(changes []Change) footprint {
+	f := footprint{map[any]bool{}, map[any]bool{}}
+	for i := range changes {
+		c := &changes[i]
+		switch TypeInfo(c.Type).Identifier {
+		case ByPrincipal:
+			f.changed[c.Grant.Principal] = true
+		case ByMember:
+			f.changed[c.Grant.Principal], f.named[c.Name] = true, true
+		case ByName:
+			f.changed[c.Name] = true
+		case ByURI:
+			if c.Type == TypeDisplayName {
+				f.changed[namedURI(c.Grant.URI)] = true
+			} else {
+				f.changed[closedURI(c.Grant.URI)] = true
+			}
+		case ByID:
+			f.changed[c.ID] = true
+		}
+		for _, permissions := range [...][]*Permission{c.Grant.Permissions, c.Added, c.Removed} {
+			for _, p := range permissions {
+				f.named[p.ID] = true
+			}
+		}
+		for _, roles := range [...][]*Role{c.Grant.Roles, c.Included, c.Excluded} {
+			for _, r := range roles {
+				f.named[r.ID] = true
+			}
+		}
+	}
+	return f
+}
+
+// Meets reports whether one of them changes what the other changes or names.
+func (f footprint) Meets(other footprint) bool {
+	for what := range other.changed {
+		if f.changed[what] || f.named[what] {
+			return true
+		}
+	}
+	for what := range other.named {
+		if f.changed[what] {
+			return true
+		}
+	}
+	return false
+}
+
+// These queries find every entry that a test for conflicts can object to, so that the test does not have to read the others.
+
+// AddTo adds the changes whose footprint can meet this one.
+func (f footprint) AddTo(q *HistoryQuery) *HistoryQuery {
+	changes := func(what any) {
+		switch what := what.(type) {
+		case string:
+			if q.Principal(what); project.IsGroup(what) {
+				q.Group(what)
+			}
+		case closedURI:
+			q.On(string(what))
+		case namedURI:
+			q.On(string(what))
+		case ID:
+			q.Record(what)
+		}
+	}
+	for what := range f.named {
+		changes(what)
+	}
+	for what := range f.changed {
+		changes(what)
+		if id, isID := what.(ID); isID {
+			q.Uses(id)
+		} else if name, isName := what.(string); isName && project.IsGroup(name) {
+			q.Members(name)
+		}
+	}
+	return q
+}

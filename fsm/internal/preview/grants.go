@@ -1,0 +1,254 @@
+package preview
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
+	"github.com/remit-io/remit/index"
+)
+
+// grantedTo returns the concerned permissions that were granted to a principal itself, as far as they bear on the places of the effect.
+func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
+	var space [1]string // enough for most grants, without an allocation
+	for pattern, value := range e.grantsToCompare(s, principal) {
+		places := space[:0]
+		if there, ok := s.report(pattern); ok {
+			places = e.appendPlaces(places, s, there)
+		}
+		var redacted []string
+		for _, there := range s.relinked[pattern] {
+			if s.isRedacted(pattern, there) {
+				redacted = e.appendPlaces(redacted, s, there)
+			} else {
+				places = e.appendPlaces(places, s, there)
+			}
+		}
+		readable := len(places)
+		if places = append(places, redacted...); len(places) == 0 {
+			continue
+		}
+		add := func(value string, until int64) {
+			given := e.given(s, value)
+			if !s.project.Budget().Spend(len(places) * len(given)) {
+				return
+			}
+			for i, place := range places {
+				for _, g := range given {
+					if one := (granted{g, place, until}); i < readable || !one.isRestricted() {
+						all = append(all, one)
+					}
+				}
+			}
+		}
+		if e.withExpiries && s.project.HasEnds() && s.project.Budget().Spend(project.HoldingSteps-project.LookSteps) {
+			value = s.project.SplitExpiring(principal, pattern, value, add)
+		}
+		add(value, noExpiry)
+	}
+	return all
+}
+
+// grantsToCompare yields at least those grants of a principal that cover one of the places, or that reach the resource of a move. Some may
+// come twice. Its cost does not grow with the principal's other grants, which can be in every tenant.
+func (e *Effect) grantsToCompare(s *side, principal string) iter.Seq2[string, string] {
+	return func(yield func(pattern, value string) bool) {
+		grants, budget := s.project.GrantIndexOf(principal), s.project.Budget()
+		if s.within != "" {
+			for pattern := range s.relinked {
+				if value, ok := grants.Get(principal, pattern); !budget.Spend(project.HoldingSteps) || ok && !yield(pattern, value) {
+					return
+				}
+			}
+			for _, uri := range [...]string{s.within, s.pending} {
+				if uri == "" {
+					return
+				}
+				for pattern, value := range grants.HeldBelow(principal, uri, nil, "") {
+					if !budget.Spend(project.HoldingSteps) || !yield(pattern, value) {
+						return
+					}
+				}
+			}
+			return
+		}
+		// A walk to each place costs as much as reading a few grants.
+		last, isDone := e.readGrants(s, principal, "", 4+4*len(e.places), yield)
+		if isDone {
+			return
+		}
+		for _, place := range e.places {
+			for pattern, value := range grants.Walk(principal, place, budget.Spend) {
+				if pattern == "" { // too many wildcards for a walk
+					e.readGrants(s, principal, last, -1, yield)
+					return
+				}
+				if pattern > last && !yield(pattern, value) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// readGrants yields the principal's grants after a pattern that cover one of the places. If there are places, it reads only so many, unless
+// that number is negative. It returns the last that it has read, and whether the caller has nothing more to do.
+func (e *Effect) readGrants(s *side, principal, after string, most int, yield func(pattern, value string) bool) (last string, isDone bool) {
+	for pattern, value := range s.project.GrantIndexOf(principal).HeldBelow(principal, e.region, nil, after) {
+		if most == 0 && e.places != nil {
+			return last, false
+		}
+		if !s.project.Budget().Spend(project.LookSteps) || e.coversPlace(pattern) && !yield(pattern, value) {
+			break
+		}
+		last, most = pattern, most-1
+	}
+	return last, true
+}
+
+// coversPlace reports whether a grant on a pattern covers one of the places.
+func (e *Effect) coversPlace(pattern string) bool {
+	if _, ok := slices.BinarySearch(e.places, pattern); ok || e.places == nil {
+		return true
+	}
+	plain := eval.Plain(pattern)
+	covers, known := e.wildCovers[pattern]
+	if known {
+		return covers
+	}
+	prefix := strings.TrimSuffix(plain, "/") + "/"
+	from, _ := slices.BinarySearch(e.places, prefix)
+	for _, place := range e.places[from:] {
+		if covers = index.Covers(pattern, place); covers || !strings.HasPrefix(place, prefix) || !e.before.project.Budget().Spend(1) {
+			break
+		}
+	}
+	if plain != pattern { // others are decided by the first place
+		e.wildCovers[pattern] = covers
+	}
+	return covers
+}
+
+// appendPlaces appends where a grant on a pattern is compared: there, and on the resources that are closed on one side only, if it counts.
+func (e *Effect) appendPlaces(places []string, s *side, pattern string) []string {
+	if places = append(places, pattern); e.closed == nil {
+		return places
+	}
+	for uri := range e.closedNear(pattern) {
+		if there, ok := s.places.Narrow(pattern, uri); ok && there != pattern {
+			places = append(places, there)
+		}
+	}
+	return places
+}
+
+func (e *Effect) isConcerned(permission number) bool { return e.all || e.concerned[permission] }
+
+// given returns the concerned permissions that the value of a grant gives.
+func (e *Effect) given(s *side, value string) []limited {
+	all, known := s.gives[value]
+	if !known {
+		all = e.gives(s, packed.Set(value), e.isConcerned)
+		s.gives[value] = all
+	}
+	return all
+}
+
+// itemGives returns all that one permission or role gives.
+func (e *Effect) itemGives(s *side, item number) []limited {
+	value := packed.Make([]number{item})
+	all, known := s.items[value]
+	if !known {
+		all = e.gives(s, value, func(number) bool { return true })
+		s.items[value] = all
+	}
+	return all
+}
+
+// gives returns those of the wanted permissions that the value of a grant gives, in order.
+func (e *Effect) gives(s *side, value packed.Set, isWanted func(number) bool) (all []limited) {
+	for item := range s.project.Evaluator(&project.AnyCondition).Expand(value) {
+		if !s.project.Budget().Spend(project.ResolveSteps + len(item.Permissions)/4) {
+			return nil
+		}
+		limit := e.limits.of(item.Conditions)
+		for _, n := range item.Permissions {
+			if isWanted(n) && !s.project.IsDeleted(n) {
+				all = append(all, limited{n, limit})
+			}
+		}
+	}
+	slices.SortFunc(all, limited.order)
+	return slices.Compact(all)
+}
+
+func (l limited) order(other limited) int {
+	return cmp.Or(cmp.Compare(l.permission, other.permission), cmp.Compare(l.limit, other.limit))
+}
+
+// A grantList is what somebody has: sorted, each once.
+type grantList struct {
+	all []granted
+	// id and times are set in a list that principals share. times are its expiries, ascending.
+	id    int
+	times []int64
+	wild  map[number][]int // by permission, the places of patterns with wildcards; nil until it is needed
+}
+
+// newGrantList sorts what was granted. Of duplicates it keeps the one that expires last.
+func newGrantList(all []granted) *grantList {
+	slices.SortFunc(all, func(a, b granted) int {
+		if order := a.compare(b); order != 0 {
+			return order
+		}
+		return cmp.Compare(b.until, a.until)
+	})
+	return &grantList{all: slices.CompactFunc(all, func(a, b granted) bool { return a.compare(b) == 0 })}
+}
+
+// near returns the places of at least those in the list that have the same permission and cover the pattern, ascending.
+func (l *grantList) near(g granted, budget *eval.Budget) (places []int) {
+	const few = 8
+	if from, to := l.find(g.permission, ""), l.find(g.permission+1, ""); to-from <= few {
+		for i := from; i < to && budget.Spend(1); i++ {
+			places = append(places, i)
+		}
+		return places
+	}
+	if l.wild == nil {
+		l.wild = map[number][]int{}
+		for i, other := range l.all {
+			if strings.Contains(other.pattern, index.Wildcard) {
+				l.wild[other.permission] = append(l.wild[other.permission], i)
+			}
+		}
+	}
+	if !budget.Spend(len(l.wild[g.permission])) {
+		return nil
+	}
+	places = slices.Clone(l.wild[g.permission])
+	for uri := eval.Plain(g.pattern); budget.Spend(project.ResourceSteps); uri = eval.Parent(uri) {
+		if places = l.appendOn(places, g.permission, uri); uri == "/" {
+			break
+		}
+	}
+	slices.Sort(places)
+	return places
+}
+
+func (l *grantList) find(permission number, pattern string) int {
+	i, _ := slices.BinarySearchFunc(l.all, granted{limited: limited{permission, 0}, pattern: pattern}, granted.compare)
+	return i
+}
+
+// appendOn appends the places of a permission on exactly one pattern.
+func (l *grantList) appendOn(places []int, permission number, pattern string) []int {
+	for i := l.find(permission, pattern); i < len(l.all) && l.all[i].permission == permission && l.all[i].pattern == pattern; i++ {
+		places = append(places, i)
+	}
+	return places
+}

@@ -1,0 +1,276 @@
+package project
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// A Decision is the result of a check.
+type Decision struct {
+	Passed  bool
+	Missing []Missing // in the order of the request; nil if passed
+}
+
+// Missing lists the permissions that are not held on one resource.
+type Missing struct {
+	URI         string // as requested
+	Permissions []string
+}
+
+// ValidateCheckSize fails if a check has too many resources and permissions, or none.
+func ValidateCheckSize(uris, permissions int) *Error {
+	if uris == 0 || permissions == 0 {
+		return base.CheckNotNamed.With()
+	}
+	if uris*permissions > base.MaxCheckPairs {
+		return base.CheckTooLarge.With(uris, permissions, base.MaxCheckPairs)
+	}
+	return nil
+}
+
+// Check is State.Check within the project.
+func (p *Project) Check(principal string, uris, permissions []string) (Decision, error) {
+	return p.CheckUsing(Subject{Principal: principal}, uris, permissions, nil)
+}
+
+// CheckUsing is Check, and tells each grant that the subject holds a permission by: whose it is, and its resource. A
+// grant that gives nothing more than those before it is not told. used may be nil.
+func (p *Project) CheckUsing(who Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
+	if who.Actor == "" {
+		c := Checker{project: p}
+		return c.check(&who, uris, permissions, used)
+	}
+	c, actor := Checker{project: p}, Checker{project: p}
+	return checkWithActor(&c, &actor, &who, uris, permissions, used)
+}
+
+// budgeted are copies of projects for CheckWithin. To allocate one takes half as long as a check.
+var budgeted = sync.Pool{New: func() any { return new(Project) }}
+
+// CheckWithin is CheckUsing on the project with a budget.
+func (p *Project) CheckWithin(b *Budget, who Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
+	read := budgeted.Get().(*Project)
+	*read = *p
+	read.budget = (*eval.Budget)(b)
+	decision, err := read.CheckUsing(who, uris, permissions, used)
+	*read = Project{} // or it would keep an old state
+	budgeted.Put(read)
+	return decision, err
+}
+
+// checkWithActor decides for a subject and for who acts for it. What one of them does not have is missing.
+func checkWithActor(c, actor *Checker, who *Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
+	acting := who.acting()
+	decision, err := c.check(who, uris, permissions, used)
+	if err == nil && len(decision.Missing) == len(uris) && !slices.ContainsFunc(decision.Missing, func(m Missing) bool { return len(m.Permissions) < len(permissions) }) {
+		return decision, nil // no more can be missing
+	}
+	if err != nil {
+		return decision, err
+	}
+	other, err := actor.check(&acting, uris, permissions, used)
+	if err != nil || other.Passed {
+		return decision, err
+	}
+	return Decision{Missing: mergeMissing(decision.Missing, other.Missing, uris, permissions)}, nil
+}
+
+// mergeMissing joins what two decisions about the same miss, in its order.
+func mergeMissing(a, b []Missing, uris, permissions []string) (all []Missing) {
+	for _, uri := range uris {
+		merged := Missing{URI: uri}
+		var parts [2]Missing
+		for i, list := range [...]*[]Missing{&a, &b} {
+			if len(*list) > 0 && (*list)[0].URI == uri {
+				parts[i], *list = (*list)[0], (*list)[1:]
+			}
+		}
+		for _, permission := range permissions {
+			if slices.Contains(parts[0].Permissions, permission) || slices.Contains(parts[1].Permissions, permission) {
+				merged.Permissions = append(merged.Permissions, permission)
+			}
+		}
+		if len(merged.Permissions) > 0 {
+			all = append(all, merged)
+		}
+	}
+	return all
+}
+
+// A Checker decides many checks. What it works out about the groups of a subject serves the next check, too.
+type Checker struct {
+	project *Project
+	who     Subject
+	isValid bool     // whether who is
+	groups  *holders // of who, if they were needed
+
+	// given is what the groups were granted on a pattern, and found where a permission is in it. Both are kept up to
+	// maxKept entries.
+	given map[string]*given
+	found map[permissionOn]int
+	kept  int
+
+	actor *Checker // for who acts for the subject
+}
+
+// Checker returns one that has decided nothing yet.
+func (p *Project) Checker() *Checker { return &Checker{project: p} }
+
+// Check is Project.CheckUsing.
+func (c *Checker) Check(who Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
+	if who.Actor == "" {
+		return c.check(&who, uris, permissions, used)
+	}
+	if c.actor == nil {
+		c.actor = c.project.Checker()
+	}
+	return checkWithActor(c, c.actor, &who, uris, permissions, used)
+}
+
+// check decides for the subject alone, whoever acts for it.
+func (c *Checker) check(who *Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
+	if err := ValidateCheckSize(len(uris), len(permissions)); err != nil {
+		return Decision{}, err
+	}
+	if !c.isValid || !who.equal(&c.who) {
+		if err := who.validate(); err != nil {
+			return Decision{}, err
+		}
+		*c = Checker{project: c.project, who: *who, isValid: true, actor: c.actor}
+	}
+
+	p := c.project
+	var space [16]eval.Wanted // enough for most checks, without an allocation
+	want := space[:0]
+	for i, name := range permissions {
+		if permission, ok := p.Permission(name); ok {
+			want = append(want, eval.Wanted{Number: permission.number, Place: i})
+		}
+	}
+	if len(want) > 1 {
+		slices.SortFunc(want, eval.Wanted.Compare)
+	}
+
+	decision, isStopped := Decision{Passed: true}, p.isStopped(who)
+	var heldSpace [16]bool
+	held := heldSpace[:0]
+	for _, uri := range uris {
+		canonical, err := index.ParseURI(uri)
+		if err != nil {
+			return Decision{}, base.InvalidURI(err)
+		}
+		held = append(held[:0], make([]bool, len(permissions))...)
+		count, ok := 0, true
+		switch {
+		case isStopped:
+		case p.followsLinks(who.Parents):
+			count, ok = c.markWithLinks(who, canonical, want, held, used)
+		default:
+			count, ok = p.markHeld(who, who.Principal, canonical, want, held, len(held), used)
+			if !ok || count == len(held) || !p.isInGroups(who) {
+				break
+			}
+			var more int
+			if c.groups == nil {
+				c.groups = p.holders(*who)
+				more, ok = c.groups.markHeld(canonical, want, held, len(held)-count, used)
+			} else {
+				more, ok = c.markHeldAgain(canonical, want, held, len(held)-count, used)
+			}
+			count += more
+		}
+		if err := p.budget.Err(); err != nil {
+			return Decision{}, err
+		}
+		if !ok {
+			return Decision{}, base.TooManyWildcards.With(who.Principal, base.Excerpt(uri), index.MaxCovering)
+		}
+		if count == len(permissions) {
+			continue
+		}
+		decision.Passed = false
+		missing := Missing{URI: uri}
+		if decision.Missing == nil { // one allocation is enough for most denials
+			first := new(struct {
+				missing     [1]Missing
+				permissions [1]string
+			})
+			decision.Missing, missing.Permissions = first.missing[:0], first.permissions[:0]
+		}
+		for i, ok := range held {
+			if !ok {
+				missing.Permissions = append(missing.Permissions, permissions[i])
+			}
+		}
+		decision.Missing = append(decision.Missing, missing)
+	}
+	return decision, nil
+}
+
+// markHeld marks in held, by place, which of the wanted permissions a principal was granted on the URI or above, which is that of a
+// subject or one of its groups, and returns how many of the missing ones it found. It is not ok if there were too many grants to look at,
+// or the budget is used up.
+func (p *Project) markHeld(
+	who *Subject, principal, uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string),
+) (count int, ok bool) {
+	rules, ok := p.evaluator(who), true
+	p.closed.Walk(p.grantsOf(principal), principal, uri, p.budget, func(pattern, value string) bool {
+		more := rules.Mark(packed.Set(value), want, held)
+		if ok = pattern != "" && p.budget.Err() == nil; !ok {
+			return false
+		}
+		if used != nil && more > 0 {
+			used(principal, pattern)
+		}
+		count += more
+		return count < missing
+	})
+	return count, ok
+}
+
+// markWithLinks is what check does for one resource if there are links: it marks what the subject and its groups were granted on any
+// ancestor.
+func (c *Checker) markWithLinks(who *Subject, uri string, want []eval.Wanted, held []bool, used func(holder, uri string)) (count int, ok bool) {
+	var space [12]eval.Ancestor // enough for most checks, without an allocation
+	p := c.project
+	ancestry, rules, ok := p.ancestry(space[:0], uri, who.Parents), p.evaluator(who), true
+	mark := func(holder string) {
+		ancestry.Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
+			more := rules.Mark(packed.Set(value), want, held)
+			if ok = pattern != "" && p.budget.Err() == nil; ok && used != nil && more > 0 {
+				used(holder, pattern)
+			}
+			count += more
+			return ok && count < len(held)
+		})
+	}
+	if mark(who.Principal); !ok || count == len(held) || !p.isInGroups(who) {
+		return count, ok
+	}
+	if c.groups == nil {
+		c.groups = p.holders(*who)
+	} else if _, many := c.groups.at(fewHolders); many {
+		for i := 0; ok && count < len(held) && i < len(ancestry); i++ {
+			var more int
+			more, ok = c.markHeldAgain(ancestry[i].URI, want, held, len(held)-count, used)
+			count += more
+		}
+		return count, ok
+	}
+	if _, isIn := c.groups.at(1); isIn {
+		p.grants.Preload(len(c.groups.all)-1, func(i int) string { return c.groups.all[1+i].name })
+	}
+	for i := 1; ok && count < len(held); i++ {
+		group, isIn := c.groups.at(i)
+		if !isIn {
+			break
+		}
+		mark(group)
+	}
+	return count, ok
+}

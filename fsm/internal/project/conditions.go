@@ -1,0 +1,185 @@
+package project
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+)
+
+// These limits are a part of level 15, so they never change.
+const (
+	MaxConditions     = 10
+	maxConditionBytes = 4096
+	maxOperands       = 100
+)
+
+const (
+	// MaxValues and MaxValueBytes limit the values that a request can have.
+	MaxValues     = 50
+	MaxValueBytes = 1024
+	// MaxValueNameBytes limits their names.
+	MaxValueNameBytes = 64
+)
+
+// IsValueName reports whether a value can have this name.
+func IsValueName(name string) bool {
+	return name != "" && len(name) <= MaxValueNameBytes && strings.IndexFunc(name, func(r rune) bool { return !isValueNameRune(r) }) < 0 &&
+		!strings.ContainsRune("0123456789.-", rune(name[0]))
+}
+
+func isValueNameRune(r rune) bool {
+	return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '_' || r == '.' || r == '-'
+}
+
+// validateValues fails if a request cannot have these values.
+func validateValues(values map[string]string) *Error {
+	if len(values) == 0 { // to iterate over an empty map takes 2% of a check
+		return nil
+	}
+	if len(values) > MaxValues {
+		return base.TooManyValues.With(len(values), MaxValues)
+	}
+	for name, value := range values {
+		if !IsValueName(name) {
+			return base.ValueNameWrong.With(base.Excerpt(name))
+		}
+		if len(value) > MaxValueBytes {
+			return base.ValueTooLong.With(name, len(value), MaxValueBytes)
+		}
+	}
+	return nil
+}
+
+// parseConditions reads the conditions of one role.
+func parseConditions(texts []string, level uint32) (all []eval.Condition, err *Error) {
+	if len(texts) > MaxConditions {
+		return nil, base.TooManyConditions.With(len(texts), MaxConditions)
+	}
+	for _, text := range texts {
+		c, err := parseCondition(text, level)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, *c.rule())
+	}
+	return all, nil
+}
+
+// Conditions returns what a request has to meet for the role to give its permissions.
+func (r *Role) Conditions() []Condition { return ConditionsOf(r.conditions) }
+
+// ConditionTexts returns the conditions as they are stored.
+func ConditionTexts(r *Role) (all []string) {
+	for _, c := range r.conditions {
+		all = append(all, c.String())
+	}
+	return all
+}
+
+// Meets reports whether the subject's values meet all conditions, given as text. They do not meet one that is invalid.
+func (s *Subject) Meets(conditions []string) bool {
+	all, err := parseConditions(conditions, base.MaxLevel)
+	return err == nil && eval.AllMet(all, s.Values, s.user())
+}
+
+// DropsCondition reports whether a role lacks one of the conditions that it had, as Content has them. Unlike eval.Implies, it compares
+// their text: the history marks escalations by that, and it must not change.
+func DropsCondition(before, now string) bool {
+	kept := strings.Split(now, "\n")
+	return slices.ContainsFunc(strings.Split(before, "\n"), func(old string) bool { return old != "" && !slices.Contains(kept, old) })
+}
+
+// WithConditions returns a copy of a role with other conditions.
+func WithConditions(old *Role, texts []string, level uint32) (role *Role, err *Error) {
+	role = new(*old)
+	role.conditions, err = parseConditions(texts, level)
+	return role, err
+}
+
+// A Way is how a role gives a permission.
+type Way struct {
+	Included   []*Role     // the role includes the first, and each the next
+	Conditions []Condition // of the role and of all these
+}
+
+// maxWays is how many ways of one role an explanation has.
+const maxWays = 10
+
+// Ways returns how a role gives the subject a permission, or any, those through the fewest conditional roles first. It returns nil if the
+// role includes none with conditions: then its own are all that count.
+func (p *Project) Ways(who Subject, r *Role, wanted *Permission) (all []Way) {
+	if !p.IncludesConditional(r) {
+		return nil
+	}
+	rules := p.evaluator(&who)
+	rules.Lookup = func(n number) (eval.Role, bool) { // a flattened list would hide the end of a chain
+		if role, ok := p.roles.ByNumber(n); ok {
+			return role.rule(), true
+		}
+		return eval.Role{}, false
+	}
+	var found []*eval.Way
+	for way := range rules.Ways(r.number, maxWays) {
+		if !p.isAmong(wanted, way.Permissions) || rules.IsRedundant(way, found) {
+			continue
+		}
+		var included []*Role
+		for at := way; at.From != nil; at = at.From {
+			included = append(included, base.Must(p.roles.ByNumber(at.Role)))
+		}
+		slices.Reverse(included)
+		found, all = append(found, way), append(all, Way{included, ConditionsOf(way.Conditions)})
+		if len(all) == maxWays || len(way.Conditions) == len(r.conditions) {
+			break
+		}
+	}
+	return all
+}
+
+// isAmong reports whether an ascending list has a permission or, for nil, any that exists.
+func (p *Project) isAmong(wanted *Permission, all []number) bool {
+	if wanted == nil {
+		return slices.ContainsFunc(all, func(n number) bool { return !p.isDeleted(n) })
+	}
+	return eval.Role{Permissions: all}.Has(wanted.number)
+}
+
+// waysOf returns the value of Source.Ways.
+func (p *Project) waysOf(who *Subject, roles []*Role, wanted *Permission) (all map[*Role][]Way) {
+	for _, role := range roles {
+		if ways := p.Ways(*who, role, wanted); ways != nil {
+			if all == nil {
+				all = map[*Role][]Way{}
+			}
+			all[role] = ways
+		}
+	}
+	return all
+}
+
+// NamedUsers are the principals in those values of a request that a role compares with the principal, in order.
+type NamedUsers []string
+
+// NamedUsers returns them for some values.
+func (p *Project) NamedUsers(values map[string]string) (all NamedUsers) {
+	for name, value := range values {
+		for key := range p.userValues.From(name + " ") {
+			if strings.HasPrefix(key, name+" ") {
+				all = append(all, value)
+			}
+			break
+		}
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}
+
+// Class returns the same for principals that meet the same conditions.
+func (all NamedUsers) Class(principal string) string {
+	if len(all) > 0 && (principal == base.Everyone || slices.Contains(all, principal)) {
+		return principal
+	}
+	return ""
+}

@@ -1,0 +1,75 @@
+package project
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
+
+// The limits of cursors are a part of level 21.
+const (
+	maxCursors    = 1000
+	maxCursorText = 128
+	// cursorBytes does not depend on the value, so that no quota stops a consumer from delivering revocations.
+	cursorBytes = 32 + 2*maxCursorText
+)
+
+type CursorRecord struct {
+	Name  string `msgpack:"name"`
+	Value string `msgpack:"value"`
+}
+
+// Cursor returns the value of a cursor, which is empty if there is none.
+func (p *Project) Cursor(name string) string {
+	if i, ok := p.findCursor(name); ok {
+		return p.cursors[i].Value
+	}
+	return ""
+}
+
+func (p *Project) findCursor(name string) (int, bool) {
+	return slices.BinarySearchFunc(p.cursors, name, func(r CursorRecord, name string) int { return cmp.Compare(r.Name, name) })
+}
+
+func (r CursorRecord) Validate() *Error {
+	for i, text := range [...]string{r.Name, r.Value} {
+		if i == 0 && text == "" || len(text) > maxCursorText || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {
+			return base.CursorInvalid.With(base.Excerpt(text), maxCursorText)
+		}
+	}
+	return nil
+}
+
+func (b *Loader) addCursor(r *CursorRecord) error {
+	p := b.project
+	if i, _ := p.findCursor(r.Name); b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || i < len(p.cursors) || i >= maxCursors {
+		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
+	}
+	p.cursors, p.resourceBytes = append(p.cursors, *r), p.resourceBytes+cursorBytes
+	return nil
+}
+
+// SetCursor sets a cursor, or removes it if the value is empty. A new one fails if admit rejects the growth.
+func (d *Draft) SetCursor(c CursorRecord, admit func(growth Usage) *Error) *Error {
+	cursors := slices.Clone(d.cursors)
+	switch i, exists := d.findCursor(c.Name); {
+	case exists && c.Value == "":
+		cursors = slices.Delete(cursors, i, i+1)
+	case exists:
+		cursors[i] = c
+	case c.Value == "":
+	case len(cursors) >= maxCursors:
+		return base.TooManyCursors.With(maxCursors)
+	default:
+		if err := admit(Usage{Bytes: cursorBytes}); err != nil {
+			return err
+		}
+		cursors = slices.Insert(cursors, i, c)
+	}
+	d.resourceBytes += cursorBytes * int64(len(cursors)-len(d.cursors))
+	d.cursors = cursors
+	return nil
+}

@@ -1,0 +1,261 @@
+package project
+
+import (
+	"cmp"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/tidwall/btree"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
+
+// deletions are the permissions and roles of a project that were deleted, and that everybody still has
+// who had them. Reads ignore their numbers. So whoever undoes a deletion only has to bring back the
+// record. A sweep removes the numbers once the history has dropped the deletion.
+type deletions struct {
+	epoch ID
+	// These two are by place. They are separate because a scoped role is much cheaper to sweep.
+	unscoped, scoped *btree.Map[uint64, *Deletion]
+	numbers          *btree.Map[number, *Deletion]
+	ids              base.OrderedMap[*Deletion] // by idKey
+	places           uint64                     // how many were given out
+	size             int64
+}
+
+type Deletion struct {
+	Revision uint64 `msgpack:"revision"` // that of its entry in the history
+	Number   number `msgpack:"number"`
+	ID       ID     `msgpack:"id"`
+	// Role is what a role had. From level 10 on.
+	Role *DeletedRole `msgpack:"role,omitempty"`
+	// place orders the deletions of a project. Nodes agree on the order, but not on the values.
+	place uint64
+}
+
+// DeletedRole has the numbers of what a deleted role had, itself and by including others. Some of it can be deleted, too.
+type DeletedRole struct {
+	Own      []number `msgpack:"own"`
+	Includes []number `msgpack:"includes"`
+	// Conditions are the role's. From level 15 on.
+	Conditions []string `msgpack:"conditions,omitempty"`
+	// Scope is the role's. From level 18 on.
+	Scope string `msgpack:"scope,omitempty"`
+}
+
+func (d *Deletion) Scope() string {
+	if d.Role == nil {
+		return ""
+	}
+	return d.Role.Scope
+}
+
+// idKey has the place, because a request that is repeated very late can give an id out again.
+func (d *Deletion) idKey() string {
+	return string(binary.BigEndian.AppendUint64(append(make([]byte, 0, len(d.ID)+8), d.ID[:]...), d.place))
+}
+
+func (d *Deletion) bytes() int64 {
+	if d.Role == nil {
+		return 32
+	}
+	bytes := 32 + 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + TextBytes(d.Role.Scope)
+	for _, condition := range d.Role.Conditions {
+		bytes += 16 + TextBytes(condition)
+	}
+	return bytes
+}
+
+// copy returns deletions that can be changed. Without any so far, they are of this epoch.
+func (d *deletions) copy(epoch ID) *deletions {
+	next := deletions{epoch: epoch}
+	if d != nil {
+		next = *d
+	}
+	next.unscoped, next.scoped, next.numbers, next.ids = base.CopyTree(next.unscoped), base.CopyTree(next.scoped), base.CopyTree(next.numbers), next.ids.Copy()
+	return &next
+}
+
+func (d *deletions) queueOf(one *Deletion) *btree.Map[uint64, *Deletion] {
+	if one.Scope() != "" {
+		return d.scoped
+	}
+	return d.unscoped
+}
+
+// add adds the newest deletion.
+func (d *deletions) add(one *Deletion) {
+	one.place, d.places = d.places, d.places+1
+	d.queueOf(one).Set(one.place, one)
+	d.numbers.Set(one.Number, one)
+	d.ids.Tree.Set(one.idKey(), one)
+	d.size += one.bytes()
+}
+
+func (d *deletions) remove(one *Deletion) {
+	d.queueOf(one).Delete(one.place)
+	d.numbers.Delete(one.Number)
+	d.ids.Tree.Delete(one.idKey())
+	d.size -= one.bytes()
+}
+
+// deletionIndexBytes is what a deletion takes in the trees.
+const deletionIndexBytes = 250
+
+// bytes returns the memory that the deletions take.
+func (d *deletions) bytes() int64 {
+	if d == nil {
+		return 0
+	}
+	// The sizes of the first MaxDeletions are frozen, and were set before deletions had their trees.
+	return d.size + deletionIndexBytes*int64(max(0, d.Len()-base.MaxDeletions))
+}
+
+func (d *deletions) Len() int {
+	if d == nil {
+		return 0
+	}
+	return d.numbers.Len()
+}
+
+// Of returns the deletion of a permission or role, or nil.
+func (d *deletions) Of(n number) (one *Deletion) {
+	if d != nil {
+		one, _ = d.numbers.Get(n)
+	}
+	return one
+}
+
+// withID returns the deletions of an id, the oldest first.
+func (d *deletions) withID(id ID) (all []*Deletion) {
+	if d == nil {
+		return nil
+	}
+	for one := range d.ids.From(string(id[:])) {
+		if one.ID != id {
+			break
+		}
+		all = append(all, one)
+	}
+	return all
+}
+
+// all returns the deletions, the oldest first.
+func (d *deletions) all() []*Deletion {
+	if d == nil {
+		return nil
+	}
+	all := d.numbers.Values()
+	slices.SortFunc(all, byPlace)
+	return all
+}
+
+func byPlace(a, b *Deletion) int { return cmp.Compare(a.place, b.place) }
+
+// editDeletions returns the draft's own copy of the deletions.
+func (d *Draft) editDeletions(epoch ID) *deletions {
+	if !d.ownsDeletions || d.deletions == nil {
+		d.deletions, d.ownsDeletions = d.deletions.copy(epoch), true
+	}
+	return d.deletions
+}
+
+// forgetDeletion stops keeping a deletion.
+func (d *Draft) forgetDeletion(one *Deletion) {
+	if d.deletions.Len() == 1 {
+		d.deletions = nil
+		return
+	}
+	d.editDeletions(d.deletions.epoch).remove(one)
+}
+
+// IsDeletedForGood returns a function that reports whether a permission or role was deleted and is not kept.
+func (p View) IsDeletedForGood() func(number) bool {
+	return func(n number) bool { return p.isDeleted(n) && p.deletions.Of(n) == nil }
+}
+
+// IsDeletedOutside reports whether a role was deleted, and could not be granted on a pattern if it came back.
+func (p View) IsDeletedOutside(n number, pattern string) bool {
+	one := p.deletions.Of(n)
+	return one != nil && !IsWithinScope(one.Scope(), pattern)
+}
+
+// withNewestDeleted removes all but the newest MaxDeletions kept deletions from the numbers of a role or grant that is being added to.
+// Otherwise, adding and deleting in turn would grow it without bound.
+func (p *Project) withNewestDeleted(numbers []number) []number {
+	if len(numbers) <= base.MaxDeletions || p.deletions.Len() <= base.MaxDeletions {
+		return numbers
+	}
+	var kept []*Deletion
+	for _, n := range numbers {
+		if one := p.deletions.Of(n); one != nil {
+			kept = append(kept, one)
+		}
+	}
+	if len(kept) <= base.MaxDeletions {
+		return numbers
+	}
+	slices.SortFunc(kept, byPlace)
+	first := kept[len(kept)-base.MaxDeletions].place
+	return slices.DeleteFunc(numbers, func(n number) bool {
+		one := p.deletions.Of(n)
+		return one != nil && one.place < first
+	})
+}
+
+// HeldBy returns the ids of the permissions and roles that a principal has anywhere in the project, and of
+// deleted ones that it had.
+func (p *Project) HeldBy(principal string) map[ID]bool {
+	numbers, ids := map[number]bool{}, map[ID]bool{}
+	for _, value := range p.grantsOf(principal).Held(principal, "") {
+		n := number(0)
+		for r := packed.Set(value); r != ""; {
+			if !p.budget.Spend(1) {
+				return nil
+			}
+			n, r = r.Next(n)
+			numbers[n] = true
+		}
+	}
+	for _, id := range p.idsOf(slices.Collect(maps.Keys(numbers))) {
+		ids[id] = true
+	}
+	return ids
+}
+
+// OwnOf returns the ids of what a role has itself, with what was deleted and is kept. The role can be deleted, too.
+func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
+	if role, ok := p.roles.ByID(id); ok {
+		return p.idsOf(role.own), p.idsOf(role.includes)
+	}
+	for _, d := range slices.Backward(p.deletions.withID(id)) {
+		if d.Role != nil {
+			return p.idsOf(d.Role.Own), p.idsOf(d.Role.Includes)
+		}
+	}
+	return nil, nil
+}
+
+// ScopeOfDeleted returns the scope of a deleted role, or "" for an unscoped role or a permission, if the project keeps the deletion.
+func (p *Project) ScopeOfDeleted(id ID) (scope string, kept bool) {
+	if all := p.deletions.withID(id); len(all) > 0 {
+		return all[0].Scope(), true
+	}
+	return "", false
+}
+
+// idsOf returns the ids of permissions and roles. Of deleted ones, it has those that the project keeps.
+func (p *Project) idsOf(numbers []number) (ids []ID) {
+	for _, n := range numbers {
+		if permission, ok := p.permissions.ByNumber(n); ok {
+			ids = append(ids, permission.ID)
+		} else if role, ok := p.roles.ByNumber(n); ok {
+			ids = append(ids, role.ID)
+		} else if one := p.deletions.Of(n); one != nil {
+			ids = append(ids, one.ID)
+		}
+	}
+	return ids
+}

@@ -1,0 +1,112 @@
+package project
+
+import (
+	"encoding/binary"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
+
+func digestProject(d base.Digest, p *Project, level uint32) {
+	d.Add("project", p.ID[:], []byte(p.Name), base.Number64(p.Created))
+	if p.UsesScopes() {
+		d.Add("scopes")
+	}
+	for k := range p.Keys("") {
+		invalidated := int64(0)
+		if k.Invalidated {
+			invalidated = 1
+		}
+		d.Add("key", k.ID[:], k.Hash[:], []byte(k.Name), base.Number64(k.Created), base.Number64(invalidated))
+		if k.Actor != "" {
+			d.Add("actor", []byte(k.Actor))
+		}
+	}
+	// Older nodes do not know all that is built in.
+	isKnown := func(n number) bool { return !p.IsBuiltIn() || BuiltInSince(n) <= level }
+	for x := range p.Permissions("") {
+		if !isKnown(x.number) {
+			continue
+		}
+		d.Add("permission", x.ID[:], []byte(x.Name), p.digestedDescription(x.Name, x.Description))
+		if x.Sensitive {
+			d.Add("sensitive")
+		}
+	}
+	for r := range p.Roles("") {
+		if !isKnown(r.number) {
+			continue
+		}
+		parts := [][]byte{r.ID[:], []byte(r.Name), p.digestedDescription(r.Name, r.Description)}
+		numbers := r.own // flattening each role of a long chain would take quadratic time
+		if level < base.LevelOfScopes {
+			numbers = p.roleNumbers(r)
+		}
+		known := slices.DeleteFunc(p.permissions.Existing(numbers), func(x *Permission) bool { return !isKnown(x.number) })
+		d.Add("role", append(parts, SortedIDs(known)...)...)
+	}
+	for principal := range p.Principals("") {
+		for a := range p.Grants(principal, "") {
+			parts := [][]byte{[]byte(a.Principal), []byte(a.URI)}
+			d.Add("assignment", append(append(parts, SortedIDs(a.Permissions)...), SortedIDs(a.Roles)...)...)
+		}
+	}
+	if p.expiries != nil {
+		p.expiries.times.Tree.Scan(func(e string, time int64) bool {
+			if _, exists := p.resolveExpiry(ExpiryName(e)); exists {
+				d.Add("end", []byte(e), base.Number64(time))
+			}
+			return true
+		})
+	}
+	for n := range p.conditional.All() {
+		role := base.Must(p.roles.ByNumber(n))
+		d.Add("conditions", role.ID[:], []byte(role.content().Conditions))
+	}
+	for principal := range p.Stopped("") {
+		d.Add("stopped", []byte(principal))
+	}
+	for uri := range p.ClosedBelow("/", "") {
+		d.Add("closed", []byte(uri))
+	}
+	for link := range p.LinksFrom("/", Link{}) {
+		d.Add("link", []byte(link.Child), []byte(link.Parent))
+	}
+	for r := range p.NamedResources("/", "") {
+		d.Add("display name", []byte(r.URI), []byte(r.Name))
+	}
+	for _, cursor := range p.cursors {
+		d.Add("cursor", []byte(cursor.Name), []byte(cursor.Value))
+	}
+	for g := range p.Groups("") {
+		d.Add("group", []byte(g.Name), []byte(g.Description))
+		for member := range p.Members(g.Name, "") {
+			d.Add("member", []byte(member))
+		}
+	}
+}
+
+// SortedIDs returns the ids in ascending order, followed by their number.
+func SortedIDs[T CatalogueRecord](records []T) [][]byte {
+	all := make([][]byte, 0, len(records)+1)
+	for _, r := range records {
+		id, _, _ := r.identity()
+		all = append(all, id[:])
+	}
+	slices.SortFunc(all, slices.Compare)
+	return append(all, binary.BigEndian.AppendUint64(nil, uint64(len(all))))
+}
+
+// DigestOrganisation adds an organisation with its providers and projects.
+func DigestOrganisation(d base.Digest, o *Organisation, level uint32) {
+	d.Add("organisation", o.ID[:], []byte(o.Name), base.Number64(o.Created), base.Number64(o.Updated))
+	if q := o.quotas; q != (Quotas{}) {
+		d.Add("quotas", base.Number64(q.Grants), base.Number64(q.Bytes), base.Number64(q.Keys), base.Number64(q.Projects))
+	}
+	for _, p := range o.providers {
+		digestProvider(d, p)
+	}
+	for p := range o.Projects("") {
+		digestProject(d, p, level)
+	}
+}

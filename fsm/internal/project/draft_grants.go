@@ -1,0 +1,215 @@
+package project
+
+import (
+	"iter"
+	"maps"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// ChangingExpiry returns those permissions and roles of a grant whose expiry would change, each once. The numbers must be sorted.
+func (d *Draft) ChangingExpiry(principal, pattern string, numbers []number, changes func(expiry int64) bool) []number {
+	return slices.DeleteFunc(slices.Compact(slices.Clone(numbers)), func(n number) bool {
+		return !changes(d.expiries.Of(GrantExpiry(principal, pattern, n)))
+	})
+}
+
+// IsLater reports whether something that was given until one expiry lasts longer if it is given again. No expiry is the latest.
+func IsLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
+
+// GroupByExpiry yields permissions and roles of a grant in groups with the same expiry, the earliest first.
+func (d *Draft) GroupByExpiry(principal, pattern string, numbers []number) iter.Seq2[int64, []number] {
+	return func(yield func(int64, []number) bool) {
+		if len(numbers) == 0 {
+			return
+		}
+		if d.expiries.First() == 0 {
+			yield(0, numbers)
+			return
+		}
+		if len(numbers) == 1 { // as most that expire
+			yield(d.expiries.Of(GrantExpiry(principal, pattern, numbers[0])), numbers)
+			return
+		}
+		groups := map[int64][]number{}
+		for _, n := range numbers {
+			expiry := d.expiries.Of(GrantExpiry(principal, pattern, n))
+			groups[expiry] = append(groups[expiry], n)
+		}
+		for _, expiry := range slices.Sorted(maps.Keys(groups)) {
+			if !yield(expiry, groups[expiry]) {
+				return
+			}
+		}
+	}
+}
+
+// CheckSize fails if a grant would have too much.
+func (p View) CheckSize(principal, pattern string, all packed.Set) *Error {
+	if all.Len() > base.MaxGrantRights { // some of them may be deleted
+		if n := len(slices.DeleteFunc(all.Numbers(), p.isDeleted)); n > base.MaxGrantRights {
+			return base.GrantTooLarge.With(principal, n, base.Excerpt(pattern), base.MaxGrantRights)
+		}
+	}
+	return nil
+}
+
+// Union returns all that a grant would have with more permissions and roles, which of them
+// are new to it, and by how much the organisation would grow.
+func (d *Draft) Union(principal, pattern string, more []number) (all packed.Set, added []number, growth Usage) {
+	value, exists := d.Builder.Get(principal, pattern)
+	held := d.withNewestDeleted(d.WithoutDeletedForGood(packed.Set(value)))
+	slices.Sort(more)
+	added = packed.Without(more, held)
+	all = packed.Make(append(held, added...))
+	growth.Bytes = d.Builder.GrowthBy(d.Estimate, principal, pattern, string(all))
+	if !exists {
+		growth.Grants = 1
+	}
+	return all, added, growth
+}
+
+// ItemsOf returns the numbers of permissions and roles, which must all exist.
+func (p View) ItemsOf(permissions, roles []ID) ([]number, *Error) {
+	numbers, err := NumbersOf(p.permissions, base.PermissionNotFound, permissions)
+	more, roleErr := NumbersOf(p.roles, base.RoleNotFound, roles)
+	return append(numbers, more...), base.FirstOf(err, roleErr)
+}
+
+// WithoutDeletedForGood returns the numbers of permissions and roles that exist, or that may come back.
+func (d *Draft) WithoutDeletedForGood(r packed.Set) []number {
+	return slices.DeleteFunc(r.Numbers(), d.IsDeletedForGood())
+}
+
+// SetItems replaces the permissions and roles of a grant, or deletes it if there are none.
+func (d *Draft) SetItems(principal, pattern string, left []number) {
+	d.ForgetExpiries(principal, pattern, left)
+	if len(left) == 0 {
+		d.Builder.Delete(principal, pattern)
+	} else {
+		d.Builder.Put(principal, pattern, string(packed.Make(left)))
+	}
+}
+
+// A Share is what one command takes of a grant: all of it, unless that is too much.
+type Share struct {
+	index.Grant
+	Numbers []number
+}
+
+func NumbersIn(g index.Grant) []number { return packed.Set(g.Value).Numbers() }
+
+// AtOnce returns as much of the grants as one command may remove in so many changes, how many changes are left, and whether there
+// are more grants. What the history says of it has to fit into one entry, which has it twice if it moves.
+func (d *Draft) AtOnce(most int, grants iter.Seq[index.Grant]) (first []Share, left int, more bool) {
+	const (
+		changeBytes = 150 // beside the names
+		maxExpiries = 200 // of one grant: each costs as much as a grant of its own
+	)
+	room := base.MaxEntryBytes / 4
+	for g := range grants {
+		changes := 1
+		for range d.expiries.OfGrant(g.Principal, g.Pattern) {
+			changes++
+		}
+		if len(first) > 0 && changes > most {
+			return first, most, true
+		}
+		numbers, change, each := packed.Set(g.Value).Numbers(), changeBytes+len(g.Principal)+len(g.Pattern), base.MaxNameBytes+base.IDBytes
+		fit := (room - change) / each
+		if d.expiries.First() != 0 {
+			each += change // what expires at another time is a change of its own
+			fit = min((room-change)/each, maxExpiries)
+		}
+		if fit < len(numbers) {
+			if len(first) == 0 || fit > 0 {
+				first = append(first, Share{g, numbers[:max(fit, 1)]})
+			}
+			return first, 0, true
+		}
+		most -= changes
+		room -= change + len(numbers)*each
+		first = append(first, Share{g, numbers})
+	}
+	return first, max(most, 0), false
+}
+
+// GrantsIn yields the grants on a resource and below it.
+func (d *Draft) GrantsIn(uri string) iter.Seq[index.Grant] {
+	return func(yield func(index.Grant) bool) {
+		for pattern, principal := range d.Builder.Within(uri) {
+			value, _ := d.Builder.Get(principal, pattern)
+			if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
+				return
+			}
+		}
+	}
+}
+
+// HeldWithin yields one principal's grants on a resource and below it.
+func (d *Draft) HeldWithin(principal, uri string) iter.Seq[index.Grant] {
+	return func(yield func(index.Grant) bool) {
+		grants := d.Builder.Index()
+		if value, ok := grants.Get(principal, uri); ok && !yield(index.Grant{Principal: principal, Pattern: uri, Value: value}) {
+			return
+		}
+		for pattern, value := range grants.Held(principal, uri+"/") {
+			if !index.Covers(uri, pattern) || !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
+				return
+			}
+		}
+	}
+}
+
+// HasGrantsWithin is Project.IsUsed with the changes of this batch.
+func (d *Draft) HasGrantsWithin(uri string) bool {
+	for range d.Builder.Within(uri) {
+		return true
+	}
+	return false
+}
+
+// RemoveWithin removes up to limit grants on a URI and below it. It is done if there are no
+// others.
+func (d *Draft) RemoveWithin(uri string, limit int) (removed int, done bool) {
+	found, _ := base.Take(d.GrantsIn(uri), limit)
+	for _, a := range found {
+		d.SetItems(a.Principal, a.Pattern, nil)
+	}
+	return len(found), !d.HasGrantsWithin(uri)
+}
+
+// KeysStoppedWith returns the principals of the keys that cannot call while a principal is stopped.
+func (p View) KeysStoppedWith(principal string) (keys []string) {
+	if IsKeyPrincipal(principal) {
+		keys = append(keys, principal)
+	}
+	for k := range p.Keys("") {
+		if k.Actor == principal && !k.Invalidated {
+			keys = append(keys, KeyPrincipal(k.ID))
+		}
+	}
+	return keys
+}
+
+// GrantsReaching returns the grants of a principal, of its groups and of everyone.
+func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedGrants {
+	search := MembershipSearch{Left: base.MaxSearched}
+	holders, _, err := search.Reach(principal, func(member string) iter.Seq[string] { return d.GroupsOf(member, "") })
+	if err != nil {
+		return CombinedGrants{More: true}
+	}
+	if provider := o.providers.Of(principal); provider != nil && provider.SCIMKey != (ID{}) {
+		holders = slices.AppendSeq(holders, provider.Related(principal, ""))
+	} else if provider != nil { // a token can name any of the provider's groups
+		groups, _ := base.Take(base.WithPrefix(new(d.Builder.Index()), provider.Group("")), base.MaxInspected+1)
+		if len(groups) > base.MaxInspected {
+			return CombinedGrants{More: true}
+		}
+		holders = append(holders, groups...)
+	}
+	return d.CombinedGrants(append(holders, principal, base.Everyone))
+}

@@ -1,0 +1,156 @@
+package project
+
+import (
+	"math"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
+
+// newNumber returns the next number for a new permission or role with this ID.
+func newNumber[T CatalogueRecord](d *Draft, c catalogue[T], id ID, isRole bool) (number, *Error) {
+	if taken, ok := c.ByID(id); ok {
+		_, name, _ := taken.identity()
+		return 0, base.IdTaken.With(id, name)
+	}
+	if d.nextNumber > math.MaxUint32/2 {
+		return 0, base.TooManyRights.With(d.Name, d.nextNumber)
+	}
+	n := d.nextNumber * 2
+	if isRole {
+		n++
+	}
+	d.nextNumber++
+	return n, nil
+}
+
+// NumberPermission gives a new permission its number.
+func (d *Draft) NumberPermission(permission *Permission) (err *Error) {
+	permission.number, err = newNumber(d, d.permissions, permission.ID, false)
+	return err
+}
+
+// NumberRole gives a new role its number.
+func (d *Draft) NumberRole(role *Role) (err *Error) {
+	role.number, err = newNumber(d, d.roles, role.ID, true)
+	return err
+}
+
+// RemovePermission removes a permission. Its number stays in roles and grants.
+func (d *Draft) RemovePermission(permission *Permission) {
+	d.permissions.remove(permission)
+	d.sensitive = packed.Without(d.sensitive, []number{permission.number})
+}
+
+// EmptyVersion returns a role with the identity of another one and a new description, but without permissions, included roles or conditions.
+func EmptyVersion(old *Role, description string) *Role {
+	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
+}
+
+func ValidateRole(r *Role, level uint32) *Error {
+	return base.FirstOf(base.ValidateRoleName(r.Name, level), base.ValidateDescription(r.Description))
+}
+
+// NumbersOf returns the numbers of permissions or roles by id. All of them must exist.
+func NumbersOf[T CatalogueRecord](c catalogue[T], notFound *base.Problem, ids []ID) ([]number, *Error) {
+	numbers := make([]number, 0, len(ids))
+	for _, id := range ids {
+		t, ok := c.ByID(id)
+		if !ok {
+			return nil, notFound.With(id)
+		}
+		_, _, n := t.identity()
+		numbers = append(numbers, n)
+	}
+	return numbers, nil
+}
+
+// IncludedRoles are the roles that a role includes.
+type IncludedRoles struct {
+	Roles []ID `msgpack:"roles"`
+}
+
+// Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
+func (p *Project) Keeps(id ID, epoch base.Epoch, revision uint64) bool {
+	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *Deletion) bool {
+		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
+	})
+}
+
+// Restorable returns the deletion of a permission or role, or an error if it cannot be undone in this epoch.
+func (d *Draft) Restorable(id ID, isRole bool, epoch base.Epoch, level uint32) (*Deletion, *Error) {
+	if err := base.RequireLevel(level, base.LevelOfTransactions); err != nil {
+		return nil, err
+	}
+	deleted := d.DeletionOf(id, epoch)
+	_, isPermissionNow := d.permissions.ByID(id) // a very late retry has reused the ID
+	_, isRoleNow := d.roles.ByID(id)
+	if deleted == nil || isPermissionNow || isRoleNow || deleted.Number.IsRole() != isRole || isRole && deleted.Role == nil { // or a role was deleted at a lower level
+		return nil, base.DeletionNotKept.With(id)
+	}
+	return deleted, nil
+}
+
+// DeletionOf returns the kept deletion of a permission or role, or nil if there is none in this epoch.
+func (p View) DeletionOf(id ID, epoch base.Epoch) *Deletion {
+	if all := p.deletions.withID(id); len(all) > 0 && p.deletions.epoch == epoch {
+		return all[0]
+	}
+	return nil
+}
+
+// UndeletePermission stores a permission under the number that it had.
+func (d *Draft) UndeletePermission(permission *Permission, deleted *Deletion) {
+	d.forgetDeletion(deleted)
+	permission.number = deleted.Number
+	d.PutPermission(permission)
+}
+
+// UndeleteRole completes a role with what it had, and drops its deletion. The caller stores it. Nothing changes if the role has become
+// invalid, or if admit rejects the growth.
+func (d *Draft) UndeleteRole(role *Role, deleted *Deletion, level uint32, admit func(growth Usage) *Error) *Error {
+	kept := d.deletions
+	d.ownsDeletions = false // so that kept stays as it is
+	d.forgetDeletion(deleted)
+	err := d.recreate(role, deleted, level)
+	if err == nil {
+		err = admit(Usage{Bytes: d.RoleGrowth(role)})
+	}
+	if err != nil {
+		d.deletions, d.ownsDeletions = kept, false
+	}
+	return err
+}
+
+// recreate gives a role what it had when it was deleted.
+func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Error) {
+	if d.ScopeOf(role.Name) != deleted.Scope() { // as for a name that was plain text before the project used scopes
+		return base.ScopeOfDeleted.With(role.Name)
+	}
+	isGone := d.IsDeletedForGood()
+	role.number = deleted.Number
+	if role.conditions, err = parseConditions(deleted.Role.Conditions, level); err != nil {
+		return err
+	}
+	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
+	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
+	for _, n := range role.includes { // one of them may have got conditions since
+		if included, ok := d.roles.ByNumber(n); ok && len(included.conditions) > 0 && level < base.LevelOfComparisons {
+			return base.ConditionNotIncluded.With(included.Name)
+		}
+	}
+	if including := d.including(role.number); including != nil && len(role.conditions) > 0 && level < base.LevelOfComparisons {
+		return base.ConditionIncluded.With(role.Name, including.Name)
+	}
+	switch {
+	case len(role.includes) > 0 && !d.mayComposeMore(level):
+		return base.TooManyComposed.With(d.Name, base.MaxComposedRoles)
+	case d.includes(role.includes, role.number): // by way of a role that was changed since
+		return base.RoleInItself.With(role.Name)
+	}
+	if err = base.FirstOf(d.RequireNesting(role), d.RequireIncludersFit(role, level)); err == nil && level < base.LevelOfScopes {
+		err = d.requireFits(role)
+	}
+	return err
+}

@@ -1,0 +1,222 @@
+package project
+
+import (
+	"encoding/binary"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
+
+// MaxExpiry is the last moment of the year 9999, in Unix milliseconds.
+const MaxExpiry = 253_402_300_799_999
+
+// expiries say when grants, memberships and keys of a project expire. They lie beside these, so that a check never sees them.
+type expiries struct {
+	times base.OrderedMap[int64]      // by what expires
+	queue base.OrderedMap[ExpiryName] // by time, and then by what expires
+	bytes int64
+}
+
+// An ExpiryName names what expires: a permission or role of a grant, a membership, or a key.
+type ExpiryName string
+
+// The first byte of an expiryName.
+const (
+	GrantTag      = 'g'
+	KeyTag        = 'k'
+	MembershipTag = 'm'
+)
+
+func GrantExpiry(principal, pattern string, n number) ExpiryName {
+	var item [4]byte
+	binary.BigEndian.PutUint32(item[:], uint32(n))
+	return ExpiryName(string(GrantTag) + principal + "\x00" + pattern + "\x00" + string(item[:]))
+}
+
+// GrantExpiryPrefix begins the expiry names of all permissions and roles of a grant.
+func GrantExpiryPrefix(principal, pattern string) string {
+	return string(GrantTag) + principal + "\x00" + pattern + "\x00"
+}
+
+func MembershipExpiry(member, group string) ExpiryName {
+	return ExpiryName(string(MembershipTag) + member + "\x00" + group)
+}
+
+func KeyExpiry(k *Key) ExpiryName { return ExpiryName(string(KeyTag) + k.place()) }
+
+// Grant returns what GrantExpiry was called with.
+func (e ExpiryName) Grant() (principal, pattern string, n number) {
+	names := e[1 : len(e)-5]
+	principal, pattern, _ = strings.Cut(string(names), "\x00")
+	return principal, pattern, number(binary.BigEndian.Uint32([]byte(e[len(e)-4:])))
+}
+
+// Membership returns what MembershipExpiry was called with.
+func (e ExpiryName) Membership() (member, group string) {
+	member, group, _ = strings.Cut(string(e[1:]), "\x00")
+	return member, group
+}
+
+// KeyPlace returns the place in Project.keys of the key that KeyExpiry was called with.
+func (e ExpiryName) KeyPlace() string { return string(e[1:]) }
+
+// Bytes is about how much memory an expiry takes. It is a part of level 11, so it never changes, like expiriesBytes.
+func (e ExpiryName) Bytes() int64 { return 160 + TextBytes(string(e)) }
+
+// expiriesBytes is what a project with any expiries takes for them beside their own bytes.
+const expiriesBytes = 400
+
+// size returns about how much memory the expiries take.
+func (x *expiries) size() int64 {
+	if x.First() == 0 {
+		return 0
+	}
+	return expiriesBytes + x.bytes
+}
+
+// Growth returns by how much the size grows with new expiries that take so many bytes.
+func (x *expiries) Growth(bytes int64) int64 {
+	if bytes > 0 && x.First() == 0 {
+		bytes += expiriesBytes
+	}
+	return bytes
+}
+
+// timeBytes is the length of the time that a key of a queue starts with.
+const timeBytes = 8
+
+// QueueKey returns the key of an expiry in a queue, which sorts by time.
+func QueueKey(time int64, e ExpiryName) string {
+	var start [timeBytes]byte
+	binary.BigEndian.PutUint64(start[:], uint64(time))
+	return string(start[:]) + string(e)
+}
+
+// timeOf returns the time in a key of a queue.
+func timeOf(key string) int64 { return int64(binary.BigEndian.Uint64([]byte(key[:timeBytes]))) }
+
+// FirstIn returns the earliest time in a queue, or 0 if it is empty.
+func FirstIn[V any](queue base.OrderedMap[V]) int64 {
+	if queue.Len() == 0 {
+		return 0
+	}
+	key, _, _ := queue.Tree.Min()
+	return timeOf(key)
+}
+
+// DueIn yields what a queue has up to a time, the earliest first.
+func DueIn[V any](queue base.OrderedMap[V], by int64) iter.Seq[V] {
+	return func(yield func(V) bool) {
+		if queue.Len() > 0 {
+			queue.Tree.Scan(func(key string, v V) bool { return timeOf(key) <= by && yield(v) })
+		}
+	}
+}
+
+// Of returns when something expires, or 0 if it does not expire.
+func (x *expiries) Of(e ExpiryName) int64 {
+	if x == nil {
+		return 0
+	}
+	time, _ := x.times.Get(string(e))
+	return time
+}
+
+// OfGrant yields the permissions and roles of a grant that expire, and when.
+func (x *expiries) OfGrant(principal, pattern string) iter.Seq2[number, int64] {
+	return func(yield func(number, int64) bool) {
+		if x == nil || x.times.Tree.Len() == 0 {
+			return
+		}
+		first := GrantExpiryPrefix(principal, pattern)
+		x.times.Tree.Ascend(first, func(e string, time int64) bool {
+			if !strings.HasPrefix(e, first) {
+				return false
+			}
+			_, _, n := ExpiryName(e).Grant()
+			return yield(n, time)
+		})
+	}
+}
+
+// First returns when the next of them expires, or 0 if there are none.
+func (x *expiries) First() int64 {
+	if x == nil {
+		return 0
+	}
+	return FirstIn(x.queue)
+}
+
+// Due yields what expires by a time, the earliest first.
+func (x *expiries) Due(by int64) iter.Seq[ExpiryName] {
+	if x == nil {
+		x = &expiries{}
+	}
+	return DueIn(x.queue, by)
+}
+
+func newExpiries() *expiries {
+	return &expiries{times: base.OrderedMap[int64]{}.Copy(), queue: base.OrderedMap[ExpiryName]{}.Copy()}
+}
+
+// set replaces the expiry of something. With 0, it does not expire any more. The expiries must be a copy.
+func (x *expiries) set(e ExpiryName, time int64) {
+	if old, ok := x.times.Tree.Delete(string(e)); ok {
+		x.queue.Tree.Delete(QueueKey(old, e))
+		x.bytes -= e.Bytes()
+	}
+	if time != 0 {
+		place := QueueKey(time, e)
+		e = ExpiryName(place[timeBytes:]) // both trees share the text
+		x.times.Tree.Set(string(e), time)
+		x.queue.Tree.Set(place, e)
+		x.bytes += e.Bytes()
+	}
+}
+
+// editExpiries returns the expiries of the draft, to be changed.
+func (d *Draft) editExpiries() *expiries {
+	if !d.ownsExpiries {
+		own := newExpiries()
+		if d.expiries != nil {
+			own = &expiries{d.expiries.times.Copy(), d.expiries.queue.Copy(), d.expiries.bytes}
+		}
+		d.expiries, d.ownsExpiries = own, true
+	}
+	return d.expiries
+}
+
+// SetExpiry replaces the expiry of something.
+func (d *Draft) SetExpiry(e ExpiryName, time int64) {
+	if d.expiries.Of(e) != time {
+		d.editExpiries().set(e, time)
+	}
+}
+
+// ForgetExpiries removes the expiries of the permissions and roles that are not left in a grant. So if they are granted again, they do
+// not expire when they would have expired before.
+func (d *Draft) ForgetExpiries(principal, pattern string, left []number) {
+	var gone []number
+	for n := range d.expiries.OfGrant(principal, pattern) {
+		if _, ok := slices.BinarySearch(left, n); !ok {
+			gone = append(gone, n)
+		}
+	}
+	for _, n := range gone {
+		d.editExpiries().set(GrantExpiry(principal, pattern, n), 0)
+	}
+}
+
+// ValidateStoredExpiry fails if a snapshot cannot have this expiry.
+func ValidateStoredExpiry(level uint32, time int64) error {
+	switch {
+	case time < 0 || time > MaxExpiry:
+		return fmt.Errorf("invalid expiry time %d", time)
+	case time != 0 && level < base.LevelOfExpiry:
+		return fmt.Errorf("level %d does not support expiry", level)
+	}
+	return nil
+}

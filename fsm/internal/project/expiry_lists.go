@@ -1,0 +1,140 @@
+package project
+
+import (
+	"iter"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
+
+// An Ending is something that expires: a permission or role of a grant, a membership, or a key.
+type Ending struct {
+	Time       int64 // in Unix milliseconds
+	Principal  string
+	URI        string      // of the grant
+	Permission *Permission // of the grant, unless it is a role
+	Role       *Role
+	Group      string // of the membership
+	Key        *Key
+	Place      string // in the list
+}
+
+// Endings yields what expires in the project by a time, the earliest first, starting after a place. It leaves out what was deleted.
+func (p *Project) Endings(after string, by int64) iter.Seq[Ending] {
+	return func(yield func(Ending) bool) {
+		if p.expiries == nil {
+			return
+		}
+		p.expiries.queue.Tree.Ascend(after, func(place string, e ExpiryName) bool {
+			if timeOf(place) > by || !p.budget.Spend(expirySteps) {
+				return false
+			}
+			found, ok := p.resolveExpiry(e)
+			found.Time, found.Place = timeOf(place), place
+			return place == after || !ok || yield(found)
+		})
+	}
+}
+
+// expirySteps is the cost of finding what expires.
+const expirySteps = 6
+
+func (p *Project) resolveExpiry(name ExpiryName) (e Ending, ok bool) {
+	switch name[0] {
+	case GrantTag:
+		var n number
+		e.Principal, e.URI, n = name.Grant()
+		if n.IsRole() {
+			e.Role, ok = p.roles.ByNumber(n)
+		} else {
+			e.Permission, ok = p.permissions.ByNumber(n)
+		}
+		return e, ok && !p.isDeletedGroup(e.Principal)
+	case MembershipTag:
+		e.Principal, e.Group = name.Membership()
+		return e, !p.isDeletedGroup(e.Principal) && !p.isDeletedGroup(e.Group)
+	}
+	e.Key = base.Must(p.keys.Get(name.KeyPlace()))
+	e.Principal = KeyPrincipal(e.Key.ID)
+	return e, true
+}
+
+// RoleEnd returns when a role expires that a principal was granted on exactly this canonical URI, in Unix milliseconds, or 0.
+func (p *Project) RoleEnd(principal, uri string, r *Role) int64 {
+	return p.expiries.Of(GrantExpiry(principal, uri, r.number))
+}
+
+// PermissionEnd returns the same of a permission.
+func (p *Project) PermissionEnd(principal, uri string, x *Permission) int64 {
+	return p.expiries.Of(GrantExpiry(principal, uri, x.number))
+}
+
+// MembershipEnd returns when a membership expires, or 0 if it does not expire.
+func (p *Project) MembershipEnd(member, group string) int64 {
+	return p.expiries.Of(MembershipExpiry(member, group))
+}
+
+// GrantEnd returns when the first of what a grant has expires, or 0 if nothing does.
+func (p *Project) GrantEnd(g Grant) (first int64) {
+	for _, expiry := range p.expiriesOf(g) {
+		first = earlier(first, expiry)
+	}
+	return first
+}
+
+// expiriesOf returns the expiries of all that a grant has.
+func (p *Project) expiriesOf(g Grant) (all []int64) {
+	if !p.HasEnds() {
+		return nil
+	}
+	for _, x := range g.Permissions {
+		all = append(all, p.PermissionEnd(g.Principal, g.URI, x))
+	}
+	for _, r := range g.Roles {
+		all = append(all, p.RoleEnd(g.Principal, g.URI, r))
+	}
+	return all
+}
+
+// earlier returns the earlier one of two expiries, of which 0 is none.
+func earlier(a, b int64) int64 {
+	if a == 0 || b != 0 && b < a {
+		return b
+	}
+	return a
+}
+
+// SourceEnd returns when what a source gives a principal expires, or 0 if it does not: with the last of what the
+// grant has, or with a membership through which the principal has it.
+func (p *Project) SourceEnd(principal string, by Source) (expiry int64) {
+	if !p.HasEnds() {
+		return 0
+	}
+	if all := p.expiriesOf(by.Grant); len(all) > 0 && slices.Min(all) > 0 {
+		expiry = slices.Max(all)
+	}
+	for _, group := range by.Groups {
+		expiry = earlier(expiry, p.MembershipEnd(principal, group))
+		principal = group
+	}
+	return expiry
+}
+
+// HasEnds reports whether anything in the project expires.
+func (p *Project) HasEnds() bool { return p.expiries.First() != 0 }
+
+// SplitExpiring passes each permission or role of a grant that expires to a function, and returns the value without them.
+func (p View) SplitExpiring(principal, pattern, value string, each func(value string, until int64)) (permanent string) {
+	var expiring []number
+	for n, until := range p.expiries.OfGrant(principal, pattern) {
+		expiring = append(expiring, n)
+		each(string(packed.Make([]number{n})), until)
+	}
+	if len(expiring) == 0 {
+		return value
+	}
+	p.budget.Spend(len(expiring))
+	slices.Sort(expiring)
+	return string(packed.Make(packed.Without(packed.Set(value).Numbers(), expiring)))
+}

@@ -1,0 +1,384 @@
+package project
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/index"
+)
+
+// A Holding is a place where a principal holds a permission: a resource and all below it.
+type Holding struct {
+	Principal string
+	URI       string   // canonical, maybe with wildcards
+	By        []Source // what gives it there
+	More      bool     // whether there is more than By has
+	ActorBy   []Source // what gives it to the actor, if there is one
+}
+
+// Holdings serves one query after the other about who holds a permission on a resource and below it, as a page of a
+// list has them. It knows which groups lead to a grant, and looks only at these. Two simpler forms cost too much:
+//   - Project.Giving for each query, if one principal is in a thousand groups: it looks at all of them each time.
+//   - To find the groups of each principal once per page, if many are in a thousand groups that give the same: most pages
+//     only leave out what others have told, and would take all their time for that.
+type Holdings struct {
+	project *Project
+	subject Subject // whose principal is that of the last query
+	parent  string
+	wanted  *Permission
+	few     int // fewHolders, but for tests
+	// isShortest is whether a grant hides those below it.
+	isShortest bool
+	// isMixed says that some grants count on conditions. These hide none, so it takes a look at each.
+	isMixed  bool
+	asserted map[string]int // the places of the groups that the caller named
+	users    NamedUsers     // what a grant gives depends on the class of the principal
+
+	last      index.Grant   // the last grant that was asked about
+	lastClass string        // of the principal for which it was
+	lastGives bool          // whether it gives the permission
+	holders   *holders      // of the last principal if they are few. Then it is quickest to look at each
+	ancestry  eval.Ancestry // of the last holding
+
+	// What follows is kept up to maxKept entries.
+	givers map[[2]string]givers   // by pattern and class
+	first  map[index.Grant]string // what firstOn found for a principal and a pattern
+	kept   int
+}
+
+// givers are the groups whose members have the permission by a grant on one pattern. Each has the name of the first group
+// that was granted it: itself, or one above it.
+type givers map[string]string
+
+const (
+	// maxKept limits the memory of Holdings to a few megabytes.
+	maxKept = 50_000
+	// fewHolders is up to how many groups of a principal are looked at one by one.
+	fewHolders = 32
+	// nowhere is behind all places.
+	nowhere = 1 << 30
+	// behindGroups is behind the names of all groups.
+	behindGroups = "h"
+)
+
+// Holdings returns one for queries about the parent and below it. Their subjects differ in their principals only.
+// Without a permission, it is about any.
+func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdings {
+	l := &Holdings{project: p, subject: of, parent: parent, wanted: wanted, few: fewHolders, asserted: map[string]int{}}
+	l.isShortest = wanted != nil && !wanted.number.IsRole()
+	for i, group := range slices.Backward(of.Groups) {
+		l.asserted[group] = i
+	}
+	l.subject.Principal = ""
+	l.isMixed = of.OnConditions && p.conditional.Len() > 0
+	l.users = p.NamedUsers(of.Values)
+	l.keep(0)
+	return l
+}
+
+// keep makes room for more entries.
+func (l *Holdings) keep(entries int) {
+	if l.kept += entries; l.kept > maxKept || l.givers == nil {
+		l.givers, l.first, l.kept = map[[2]string]givers{}, map[index.Grant]string{}, entries
+	}
+}
+
+// Of returns where the principal holds the permission by a grant, its own or that of one of its groups, as far as that
+// is on the parent or below it. It is not ok if that is nowhere, or if the grant adds nothing to others. So the holdings
+// by all grants are the smallest list that says it all. Without a permission, or for a role, a grant above hides none.
+func (l *Holdings) Of(principal string, by index.Grant) (h Holding, ok bool) {
+	if class := l.users.Class(principal); by != l.last || class != l.lastClass {
+		l.last, l.lastClass, l.lastGives = by, class, l.project.gives(l.subjectFor(principal), by, l.parent, true, l.wanted)
+	}
+	first := l.first[index.Grant{Principal: principal, Pattern: by.Pattern}]
+	if !l.lastGives || first != "" && first < by.Principal || l.project.IsStopped(principal) {
+		return h, false
+	}
+	h.Principal = principal
+	if h.URI, ok = l.project.Narrow(by.Pattern, l.parent); !ok {
+		return Holding{}, false
+	}
+	holders, ok := l.holdersOf(principal, h.URI, by)
+	if !ok {
+		return Holding{}, false
+	}
+	for source, err := range holders.giving(l.ancestry, l.wanted) {
+		if h.More = err != nil; h.More {
+			break
+		}
+		if l.isAbove(source, h.URI) {
+			if l.hidesBelow(source) {
+				return Holding{}, false
+			}
+		} else if source.entry == "" && isBefore(source.URI, source.Principal, by) {
+			return Holding{}, false
+		}
+		if !source.isRepeated {
+			h.By = append(h.By, source.Source)
+		}
+	}
+	return h, true
+}
+
+func (l *Holdings) subjectFor(principal string) *Subject {
+	who := l.subject
+	who.Principal = principal
+	return &who
+}
+
+// OfGrantee is Of for a grant that may be inherited through links. Such a grantee needs no grant, and then stands for any that it inherits
+// there. Grants that apply there by their path come first.
+func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
+	if g.InheritedOn == "" {
+		return l.Of(g.Principal, g.Grant)
+	}
+	by, isAny := g.Grant, g.Grant == index.Grant{}
+	if g.Principal == "" || !l.project.budget.Spend(HoldingSteps) || !isAny && !l.project.givesOn(l.subjectFor(g.Principal), by.Principal, by.Pattern, l.wanted) {
+		return h, false
+	}
+	h.Principal, h.URI = g.Principal, g.InheritedOn
+	holders, _ := l.holdersOf(g.Principal, h.URI, index.Grant{})
+	for source, err := range holders.giving(l.ancestry, l.wanted) {
+		if h.More = err != nil; h.More {
+			return h, len(h.By) > 0
+		}
+		switch {
+		case l.isAbove(source, h.URI):
+			if l.hidesBelow(source) {
+				return Holding{}, false
+			}
+		case source.isRepeated:
+		case source.entry == "" || isBefore(source.URI, source.Principal, by):
+			return Holding{}, false
+		default:
+			ok = ok || isAny || source.URI == by.Pattern && source.Principal == by.Principal
+		}
+		if !source.isRepeated {
+			h.By = append(h.By, source.Source)
+		}
+	}
+	return h, ok
+}
+
+// holdersOf returns what a principal can have the permission on the URI from, and sets the ancestry. It is not ok if it finds that a
+// group's grant hides the given one, if there is one.
+func (l *Holdings) holdersOf(principal, uri string, by index.Grant) (_ *holders, ok bool) {
+	if principal != l.subject.Principal {
+		l.subject.Principal = principal
+		l.holders = l.fewHolders()
+	}
+	if len(l.ancestry) == 0 || l.ancestry[0].URI != uri {
+		l.ancestry = l.project.ancestry(l.ancestry[:0], uri, l.subject.Parents)
+	}
+	switch {
+	case l.holders != nil:
+		return l.holders, true
+	case l.isMixed:
+		return l.project.holders(l.subject), true
+	}
+	return l.holdersOn(uri, by)
+}
+
+// isAbove reports whether a source gives a holding above the URI, not on it.
+func (l *Holdings) isAbove(source routedSource, uri string) bool {
+	return index.Narrow(cmp.Or(source.entry, source.URI), l.parent) != uri
+}
+
+// hidesBelow reports whether a source makes the holdings below it redundant.
+func (l *Holdings) hidesBelow(source routedSource) bool {
+	return l.isShortest && (!l.isMixed || !l.isConditional(&source.Grant))
+}
+
+// isBefore is the order of grants that give the same holding, of which only the first is listed.
+func isBefore(pattern, principal string, other index.Grant) bool {
+	return cmp.Or(strings.Compare(pattern, other.Pattern), strings.Compare(principal, other.Principal)) < 0
+}
+
+// isConditional reports whether a source's grant gives the permission only on conditions.
+func (l *Holdings) isConditional(g *Grant) bool {
+	rules := l.project.evaluator(&noCondition)
+	return len(g.Permissions) == 0 && !slices.ContainsFunc(g.Roles, func(r *Role) bool { return rules.ItemGives(r.number, l.wanted.target()) })
+}
+
+// hides reports whether a holding on the URI by one grant is left out because another one gives it, too.
+func (l *Holdings) hides(pattern, principal, uri string, by index.Grant) bool {
+	if index.Narrow(pattern, l.parent) != uri {
+		return l.isShortest
+	}
+	return isBefore(pattern, principal, by)
+}
+
+// fewHolders returns what the subject's permissions can come from, or nil if that is much.
+func (l *Holdings) fewHolders() *holders {
+	h := l.project.holders(l.subject)
+	for h.expanded < len(h.all) {
+		if len(h.all) > l.few || !h.expand(l.few) {
+			return nil
+		}
+	}
+	return h
+}
+
+// holdersOn returns what the subject can have the permission on the URI from. It is not ok if the grant of a group hides
+// the one that was asked about.
+func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
+	var on []givers
+	patterns := 0
+	for pattern := range base.Chained(l.project.patternsAbove(uri), slices.Values(l.project.inheritedPatterns(uri, l.subject.Parents))) {
+		g := l.giversOn(pattern)
+		if patterns++; patterns > index.MaxCovering || g == nil { // too much to look at
+			return l.project.holders(l.subject), true
+		}
+		before := behindGroups
+		if pattern == by.Pattern {
+			before = by.Principal
+		}
+		first := l.firstOn(pattern, g, before)
+		if first == "" {
+			continue
+		}
+		if by.Pattern != "" && l.project.Applies(pattern, uri) && l.hides(pattern, first, uri, by) {
+			return nil, false
+		}
+		on = append(on, g)
+	}
+	own := l.subject
+	own.Groups, own.WithoutGroups = nil, false
+	h = l.project.holders(own)
+	for ; h.expanded < len(h.all) && l.project.budget.Spend(MembershipSteps); h.expanded++ {
+		for group := range l.groupsAmong(h.all[h.expanded].name, on...) {
+			h.add(group, h.expanded)
+		}
+	}
+	return h, true
+}
+
+// giversOn returns the givers on exactly this pattern, or nil if too many groups were granted something there.
+func (l *Holdings) giversOn(pattern string) givers {
+	key := [2]string{pattern, l.users.Class(l.subject.Principal)}
+	if g, ok := l.givers[key]; ok {
+		return g
+	}
+	p, g, looked := l.project, givers{}, 0
+	for granted := range p.grants.On(pattern, base.GroupPrefix) {
+		if !IsGroup(granted) || !p.budget.Spend(HoldingSteps) {
+			break
+		}
+		if looked++; looked > base.MaxGroups {
+			g = nil
+			break
+		}
+		if granted == base.Everyone && l.subject.WithoutEveryone || !p.givesOn(&l.subject, granted, pattern, l.wanted) {
+			continue
+		}
+		search := []string{granted}
+		for i := 0; i < len(search); i++ {
+			group := search[i]
+			if _, listed := g[group]; listed || !p.budget.Spend(MembershipSteps) {
+				continue // all groups in it are listed, too
+			}
+			g[group] = granted
+			search = slices.AppendSeq(search, p.groupsIn(group))
+		}
+	}
+	l.keep(1 + len(g))
+	l.givers[key] = g
+	return g
+}
+
+// firstOn returns the first group by whose grant on a pattern the subject has the permission, or any one before the given
+// name. It returns "" if there is none.
+func (l *Holdings) firstOn(pattern string, g givers, before string) string {
+	key := index.Grant{Principal: l.subject.Principal, Pattern: pattern}
+	first, isKnown := l.first[key]
+	if isKnown && first < before {
+		return first
+	}
+	first = ""
+	for group := range l.groupsAmong(key.Principal, g) {
+		if first == "" || g[group] < first {
+			first = g[group]
+		}
+		if first < before {
+			break
+		}
+	}
+	if !isKnown {
+		l.keep(1)
+	}
+	l.first[key] = first
+	return first
+}
+
+// groupsAmong yields the givers that a member is in directly, in the order of groupsOf. It looks at the groups of the
+// member, or at the givers, whichever are fewer. So some may come twice.
+func (l *Holdings) groupsAmong(member string, all ...givers) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		p, left := l.project, 0
+		for _, g := range all {
+			left += len(g)
+		}
+		for group := range l.groupsOf(member) {
+			if left--; left < 0 {
+				break
+			}
+			isIn := func(g givers) bool { return g[group] != "" }
+			if !p.budget.Spend(1) || slices.ContainsFunc(all, isIn) && !yield(group) {
+				return
+			}
+		}
+		if left >= 0 {
+			return
+		}
+		var rest []string
+		for _, g := range all {
+			for group := range g {
+				if l.place(member, group) < nowhere || p.IsMember(member, group) {
+					rest = append(rest, group)
+				}
+			}
+		}
+		slices.SortFunc(rest, func(a, b string) int {
+			return cmp.Or(l.place(member, a)-l.place(member, b), afterOthers(a)-afterOthers(b), strings.Compare(a, b))
+		})
+		for _, group := range rest {
+			if !yield(group) {
+				return
+			}
+		}
+	}
+}
+
+// afterOthers puts everyone behind all other groups, as aboveIn does.
+func afterOthers(group string) int {
+	if group == base.Everyone {
+		return 1
+	}
+	return 0
+}
+
+// place returns where the caller named a group for the subject, or nowhere.
+func (l *Holdings) place(member, group string) int {
+	if place, ok := l.asserted[group]; ok && member == l.subject.Principal {
+		return place
+	}
+	return nowhere
+}
+
+// groupsOf yields the groups that a member is in directly. Those that the caller named for the subject come first.
+func (l *Holdings) groupsOf(member string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if member == l.subject.Principal {
+			for _, group := range l.subject.Groups {
+				if !yield(group) {
+					return
+				}
+			}
+		}
+		l.project.aboveIn(&l.subject)(member)(yield)
+	}
+}

@@ -1,0 +1,87 @@
+package project
+
+import "github.com/remit-io/remit/fsm/internal/base"
+
+// A Key is an API key. Whoever shows its secret acts as the principal "key:{id}". A key works in
+// its project, or, if that is the built-in one, in all projects of the organisation. Only the
+// SHA-256 of the secret is stored.
+type Key struct {
+	ID           ID
+	Name         string
+	Hash         [32]byte
+	Organisation ID
+	Project      string // its name
+	ProjectID    ID     // tells the project from a later one with the same name
+	Created      int64  // Unix milliseconds
+	Invalidated  bool
+	RateLimits   RateLimits
+	Until        int64  // when it expires, in Unix milliseconds; 0 if it does not
+	Actor        string // who acts with it: all requests are also about this principal
+}
+
+func (k *Key) content() Content {
+	return Content{Name: k.Name, RateLimits: k.RateLimits, Until: k.Until, Actor: k.Actor}
+}
+
+// ActsOn reports whether the key works in this project.
+func ActsOn(k *Key, s base.Scope) bool {
+	return k.Organisation == s.Organisation && (k.Project == base.BuiltInProject || k.ProjectID == s.Project)
+}
+
+// place returns the key's place in Project.Keys.
+func (k *Key) place() string { return KeyPlace(k.Name, k.ID) }
+
+// KeyPlace returns a text by which Project.Keys is sorted: by name, then by id.
+func KeyPlace(name string, id ID) string { return name + "\x00" + base.MapKey(id) }
+
+// HasProjectOf reports whether the key's project still exists.
+func HasProjectOf(o *Organisation, k *Key) bool {
+	p, ok := o.Project(k.Project)
+	return ok && p.ID == k.ProjectID
+}
+
+// A keyList holds the keys of one project, sorted by KeyPlace, and counts them.
+type keyList struct {
+	base.OrderedMap[*Key]
+	valid, bytes int64
+}
+
+func (l keyList) copy() keyList { return keyList{l.OrderedMap.Copy(), l.valid, l.bytes} }
+
+// put adds a key, or replaces the one at its place.
+func (l *keyList) put(k *Key) {
+	l.remove(k)
+	l.Tree.Set(k.place(), k)
+	l.bytes += k.bytes()
+	if !k.Invalidated {
+		l.valid++
+	}
+}
+
+func (l *keyList) remove(k *Key) {
+	old, ok := l.Tree.Delete(k.place())
+	if !ok {
+		return
+	}
+	l.bytes -= old.bytes()
+	if !old.Invalidated {
+		l.valid--
+	}
+}
+
+// KeyToForget returns the oldest invalid key if the project is full, and nil if it has room for
+// another key.
+func (p View) KeyToForget() (oldest *Key, err *Error) {
+	if p.keys.Len() < base.MaxProjectKeys {
+		return nil, nil
+	}
+	for k := range p.keys.From("") {
+		if k.Invalidated && (oldest == nil || k.Created < oldest.Created) {
+			oldest = k
+		}
+	}
+	if oldest == nil {
+		return nil, base.TooManyKeys.With(p.Name, base.MaxProjectKeys)
+	}
+	return oldest, nil
+}

@@ -1,0 +1,277 @@
+package project
+
+import (
+	"iter"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// An Organisation has projects, API keys and quotas. It cannot see other organisations.
+type Organisation struct {
+	ID              ID
+	Name            string
+	Created         int64                     // Unix milliseconds
+	Updated         int64                     // Unix milliseconds
+	projects        base.OrderedMap[*Project] // by name
+	names           base.OrderedMap[string]   // of the projects, by their id
+	owners          int                       // how many valid API keys own it
+	deletedProjects []string                  // their URIs, while there are still grants on them
+	usage           Usage
+	estimate        index.Estimate // of usage.Bytes; it follows from the level
+	quotas          Quotas         // 0 where the default applies
+	rateLimits      RateLimits     // of keys without others
+	providers       providers
+}
+
+// A Project has permissions, roles and grants.
+type Project struct {
+	ID            ID
+	Name          string
+	Created       int64 // Unix milliseconds
+	keys          keyList
+	permissions   catalogue[*Permission]
+	roles         catalogue[*Role]
+	sensitive     []number // its sensitive permissions, ascending
+	grants        index.Index
+	groups        *groups                 // nil if there never were any
+	deletions     *deletions              // nil if there are none
+	expiries      *expiries               // nil if there never were any
+	closed        *eval.Closed            // nil if no resource is closed
+	links         *eval.Links             // nil if there are none
+	displayNames  base.OrderedMap[string] // by canonical URI
+	cursors       []CursorRecord          // by name
+	resourceBytes int64                   // what closed resources, display names and cursors count as in quotas
+	nextNumber    number                  // the next that is free
+	toEveryone    bool                    // whether everyone was granted something
+	stopped       stops
+	providers     *providers // of its organisation; nil if it has none
+	sweep         sweep
+	budget        *eval.Budget  // limits one read; nil in a published state
+	members       *memberFilter // of one read; nil in a published state
+	redaction     *Redaction    // likewise
+	roleIndexes
+}
+
+// A Permission allows one kind of action, such as document.read.
+type Permission struct {
+	ID          ID
+	Name        string
+	Description string
+	Sensitive   bool // to give it to somebody is an escalation
+	number      number
+}
+
+// A Role is a named set of permissions.
+type Role struct {
+	ID          ID
+	Name        string
+	Description string
+	number      number
+	own         []number // its permissions without those of included roles, ascending; some may be deleted
+	includes    []number // roles, ascending; some may be deleted
+	conditions  []eval.Condition
+}
+
+// A Grant is what one principal was granted on one resource.
+type Grant struct {
+	Principal   string
+	URI         string // canonical, maybe with wildcards
+	Permissions []*Permission
+	Roles       []*Role
+}
+
+// Project returns the organisation's project with this name.
+func (o *Organisation) Project(name string) (*Project, bool) { return o.projects.Get(name) }
+
+// ProjectByID returns the organisation's project with this id.
+func (o *Organisation) ProjectByID(id ID) (*Project, bool) {
+	name, ok := o.names.Get(base.MapKey(id))
+	if !ok {
+		return nil, false
+	}
+	return o.Project(name)
+}
+
+// NeedsSweep reports whether a project needs Sweep commands now or later.
+func NeedsSweep(o *Organisation, p *Project) bool {
+	return p.sweep.isRunning() || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
+}
+
+// Projects yields the projects in order of name, starting after the given name.
+func (o *Organisation) Projects(after string) iter.Seq[*Project] { return o.projects.After(after) }
+
+// Keys yields the project's API keys, invalid ones too, in order of KeyPlace, starting after the
+// given place.
+func (p *Project) Keys(after string) iter.Seq[*Key] { return p.keys.After(after) }
+
+// Permission returns the permission with this name or id.
+func (p *Project) Permission(nameOrID string) (*Permission, bool) {
+	return p.permissions.find(nameOrID)
+}
+
+// RoleNamed returns the role with this name.
+func (p *Project) RoleNamed(name string) (*Role, bool) { return p.roles.ByName(name) }
+
+// Role returns the role with this id or name.
+func (p *Project) Role(idOrName string) (*Role, bool) { return p.roles.find(idOrName) }
+
+// Permissions yields the permissions in order of name, starting after the given name.
+func (p *Project) Permissions(after string) iter.Seq[*Permission] {
+	return p.permissions.after(after)
+}
+
+// Roles yields the roles in order of name, starting after the given name. Scoped roles come last, in order of scope.
+func (p *Project) Roles(after string) iter.Seq[*Role] { return p.roles.after(after) }
+
+// RolePermissions returns the permissions of a role, sorted by name.
+// It leaves out ConditionalPermissions, so that a copy of the result never gives more than the role.
+func (p *Project) RolePermissions(r *Role) []*Permission {
+	all := p.unconditionalNumbers(r)
+	if !p.budget.Spend(ResolveSteps * len(all)) {
+		return nil
+	}
+	return p.permissions.Existing(all)
+}
+
+// Grant returns what the principal was granted on exactly this canonical URI. It is empty if
+// that is nothing.
+func (p *Project) Grant(principal, uri string) Grant {
+	value, _ := p.grantsOf(principal).Get(principal, uri)
+	return p.grant(principal, uri, packed.Set(value))
+}
+
+// HasGrant reports whether a grant is stored, even if all its permissions and roles were deleted.
+func (p *Project) HasGrant(principal, uri string) bool {
+	_, ok := p.grants.Get(principal, uri)
+	return ok
+}
+
+// Grants yields the principal's grants in order of URI, starting after the given
+// canonical URI.
+func (p *Project) Grants(principal, after string) iter.Seq[Grant] {
+	return holding(p.AllGrants(principal, "/", after))
+}
+
+// AllGrants yields the principal's grants, including those that are empty because all of
+// their permissions and roles were deleted. So a list with a budget can stop at any of them. It
+// skips many grants that do not concern the canonical URI below, or anything under it.
+// index.ReachesBelow finds the others.
+func (p *Project) AllGrants(principal, below, after string) iter.Seq[Grant] {
+	return p.resolved(principal, p.grantsOf(principal).HeldBelow(principal, below, nil, after))
+}
+
+// Reaching yields the principal's grants that apply to the canonical URI: those on it and on
+// resources above it, wildcards included, and then those that it inherits through stored links. If there were too many to look at, the
+// last one has no URI.
+func (p *Project) Reaching(principal, uri string) iter.Seq[Grant] {
+	return holding(p.resolved(principal, p.walk(principal, uri)))
+}
+
+func (p *Project) resolved(principal string, entries iter.Seq2[string, string]) iter.Seq[Grant] {
+	return func(yield func(Grant) bool) {
+		for uri, value := range entries {
+			if a := p.grant(principal, uri, packed.Set(value)); p.budget.Err() != nil || !yield(a) {
+				return
+			}
+		}
+	}
+}
+
+// holding leaves out empty grants.
+func holding(all iter.Seq[Grant]) iter.Seq[Grant] {
+	return base.Where(all, func(g Grant) bool { return g.URI == "" || g.HoldsAnything() })
+}
+
+// HoldsAnything reports whether the grant has any permission or role that still exists.
+func (a Grant) HoldsAnything() bool { return len(a.Permissions)+len(a.Roles) > 0 }
+
+// IsUsed reports whether there is a grant on the canonical URI or below it. A wildcard counts
+// as text.
+func (p *Project) IsUsed(uri string) bool {
+	for range p.grants.Within(uri) {
+		return true
+	}
+	return false
+}
+
+// Children yields the canonical URIs one segment below the given one for which IsUsed is true,
+// starting after the given child.
+func (p *Project) Children(uri, after string) iter.Seq[string] {
+	return Metered(p, childSteps, p.grants.Children(uri, after))
+}
+
+// childSteps is the cost of skipping everything below a URI.
+const childSteps = 12
+
+// Resources yields the canonical URIs of all grants, in order, starting after the given one.
+func (p *Project) Resources(after string) iter.Seq[string] {
+	return Metered(p, ResourceSteps, p.grants.Patterns(after))
+}
+
+// ResourceSteps is the cost of one of them.
+const ResourceSteps = 4
+
+// IsGranted reports whether anybody holds anything on the canonical URI or below it. If it is too much to look at all
+// grants there, it says yes.
+func (p *Project) IsGranted(uri string) bool {
+	looked := 0
+	for pattern, principal := range p.grants.Within(uri) {
+		if looked++; looked > maxEmpty || p.Grant(principal, pattern).HoldsAnything() {
+			return true
+		}
+	}
+	return false
+}
+
+// maxEmpty is how many grants IsGranted looks at, of which a deleted role left nothing.
+const maxEmpty = 100
+
+// Principals yields the principals with grants, in order, starting after the given one.
+func (p *Project) Principals(after string) iter.Seq[string] {
+	return base.Where(p.AllPrincipals(after), p.HoldsAnything)
+}
+
+// AllPrincipals yields the same and also principals whose grants are all empty.
+func (p *Project) AllPrincipals(after string) iter.Seq[string] {
+	return p.grants.Principals(after)
+}
+
+// HoldsAnything reports whether one of AllPrincipals has any permission or role that still exists.
+func (p *Project) HoldsAnything(principal string) bool {
+	if !p.sweep.isRunning() && p.deletions == nil && !p.hasDeletedGroups() {
+		return true
+	}
+	for _, value := range p.grantsOf(principal).Held(principal, "") {
+		n := number(0)
+		for r := packed.Set(value); r != ""; {
+			if !p.budget.Spend(1) {
+				return false
+			}
+			if n, r = r.Next(n); !p.isDeleted(n) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// ResolveSteps is the cost of finding a permission or role by its number, and of sorting it.
+const ResolveSteps = 4
+
+func (p *Project) grant(principal, uri string, r packed.Set) Grant {
+	a := Grant{Principal: principal, URI: uri}
+	if !p.budget.Spend(1 + ResolveSteps*len(r)) {
+		return a
+	}
+	all := r.Numbers()
+	a.Permissions = p.permissions.Existing(all)
+	a.Roles = p.roles.Existing(all)
+	return a
+}
+
+func (p *Permission) identity() (ID, string, number) { return p.ID, p.Name, p.number }
+
+func (r *Role) identity() (ID, string, number) { return r.ID, r.Name, r.number }

@@ -1,0 +1,220 @@
+package project
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/index"
+)
+
+// providerBytes is what a provider takes, beside its texts. It is a part of level 16.
+const providerBytes = 2500
+
+// A Provider is an identity provider of an organisation. It never changes: each command makes a new one.
+type Provider struct {
+	ProviderSettings
+	Organisation ID
+	Fingerprint  uint64 // of the settings, for Person
+	directory
+}
+
+// NewProvider returns one that has provisioned nothing.
+func NewProvider(organisation ID, settings ProviderSettings) *Provider {
+	return &Provider{ProviderSettings: settings, Organisation: organisation, Fingerprint: fingerprintOf(&settings)}
+}
+
+// ProviderUsage returns what a provider adds to that of its organisation. It may be nil.
+func ProviderUsage(p *Provider) Usage {
+	if p == nil {
+		return Usage{}
+	}
+	texts := TextBytes(p.String()) + TextBytes(p.ClientSecret) + TextBytes(p.CLIClientSecret) + int64(len(p.AllAudiences()))*2*TextBytes(p.Issuer)
+	return Usage{Grants: int64(p.memberships.Len()), Bytes: providerBytes + 2*texts + p.bytes + p.deactivated.bytes + p.memberships.Bytes()}
+}
+
+// providers are those of an organisation, by name. Each of its projects has them, too, but not its draft: reads see what providers have
+// provisioned, and commands about a project do not.
+type providers []*Provider
+
+// shared returns what a project keeps: a pointer, because the size of a project is fixed by projectBytes.
+func (ps providers) shared() *providers {
+	if len(ps) == 0 {
+		return nil
+	}
+	return new(ps)
+}
+
+// all returns the list, which may be nil.
+func (ps *providers) all() providers {
+	if ps == nil {
+		return nil
+	}
+	return *ps
+}
+
+// Of returns the provider whose person or group a principal is, or nil.
+func (ps *providers) Of(principal string) *Provider {
+	if len(ps.all()) == 0 {
+		return nil
+	}
+	name, rest, _ := strings.Cut(strings.TrimPrefix(principal, base.GroupPrefix), "/")
+	if rest == "" {
+		return nil
+	}
+	return ps.Named(name)
+}
+
+func (ps providers) Named(name string) *Provider {
+	for _, p := range ps {
+		if p.Name == name {
+			return p
+		}
+	}
+	return nil
+}
+
+// Providers returns the organisation's identity providers, by name. Do not change the list.
+func (o *Organisation) Providers() []*Provider { return o.providers }
+
+// PushingProvider returns the provider that provisions with a key.
+func (o *Organisation) PushingProvider(key ID) (*Provider, bool) {
+	i := slices.IndexFunc(o.providers, func(p *Provider) bool { return p.SCIMKey == key && key != ID{} })
+	if i < 0 {
+		return nil, false
+	}
+	return o.providers[i], true
+}
+
+// IsOfProvider reports whether a principal is a person or a group of one of the organisation's providers.
+func (o *Organisation) IsOfProvider(principal string) bool { return o.providers.Of(principal) != nil }
+
+func AudienceKey(issuer, audience string) string { return "audience\n" + issuer + "\n" + audience }
+
+func ProviderKeys(p *Provider) (all []string) {
+	for _, audience := range p.AllAudiences() {
+		all = append(all, AudienceKey(p.Issuer, audience))
+	}
+	return append(all, "name\n"+p.Name+"\n"+base.MapKey(p.Organisation))
+}
+
+// replaceProvider replaces a provider of an organisation that is not published yet. Either may be nil.
+func (o *Organisation) replaceProvider(old, next *Provider) {
+	o.providers = slices.DeleteFunc(slices.Clone(o.providers), func(p *Provider) bool { return p == old })
+	if next != nil {
+		o.providers = append(o.providers, next)
+		slices.SortFunc(o.providers, func(a, b *Provider) int { return strings.Compare(a.Name, b.Name) })
+	}
+	o.usage = SubtractUsage(AddUsage(o.usage, ProviderUsage(next)), ProviderUsage(old))
+}
+
+func (o *OrganisationDraft) ReplaceProvider(old, next *Provider) {
+	o.Organisation.replaceProvider(old, next)
+	o.hasNewProviders = true
+}
+
+// shareProviders gives each project the providers that the organisation has now.
+func (o *OrganisationDraft) shareProviders() {
+	if !o.hasNewProviders {
+		return
+	}
+	shared := o.providers.shared()
+	for _, p := range slices.Collect(o.Projects("")) {
+		next := *p
+		next.providers = shared
+		o.projects.Tree.Set(p.Name, &next)
+	}
+}
+
+func (p *Provider) content() Content { return Content{Name: p.Name, Description: p.String()} }
+
+// FirstUsing is firstHolding for the names of a provider, and also looks at the groups that projects have.
+func (o *OrganisationDraft) FirstUsing(provider *Provider) (*Project, string) {
+	prefix := provider.Group("")
+	for p := range o.Current() {
+		for g := range p.Groups(prefix) {
+			if strings.HasPrefix(g.Name, prefix) {
+				return p, g.Name
+			}
+			break
+		}
+		for name := range p.deletedGroups() {
+			if strings.HasPrefix(name, prefix) {
+				return p, name
+			}
+		}
+	}
+	return o.FirstHolding(PrincipalsOf(provider))
+}
+
+// PrincipalsOf are the principals of the provider's people and groups.
+func PrincipalsOf(p *Provider) PrincipalSet {
+	return func(x *index.Index) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			for _, prefix := range [...]string{p.Person(""), p.Group("")} {
+				for principal := range base.WithPrefix(x, prefix) {
+					if !yield(principal) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// PrincipalSet yields those of some principals that an index has.
+type PrincipalSet func(*index.Index) iter.Seq[string]
+
+// Current yields the projects as they are in this batch, the built-in one last: who removes admin permissions may need its own until then.
+func (o *OrganisationDraft) Current() iter.Seq[*Project] {
+	return func(yield func(*Project) bool) {
+		now := func(p *Project) *Project {
+			d, ok := o.ProjectDrafts[p.ID]
+			if !ok {
+				return p
+			}
+			changed := d.own
+			changed.grants = d.Builder.Index()
+			return &changed
+		}
+		for p := range o.Projects("") {
+			if !p.IsBuiltIn() && !yield(now(p)) {
+				return
+			}
+		}
+		yield(now(base.Must(o.Project(base.BuiltInProject))))
+	}
+}
+
+// FirstHolding returns the first project in which one of the names has a grant or a membership, or nil.
+func (o *OrganisationDraft) FirstHolding(these PrincipalSet) (*Project, string) {
+	for p := range o.Current() {
+		for principal := range these(&p.grants) {
+			return p, principal
+		}
+		if p.groups != nil {
+			for member := range these(&p.groups.memberships) {
+				return p, member
+			}
+		}
+	}
+	return nil, ""
+}
+
+// MayMerge fails if a principal would have too many admin permissions with those of another, which may be empty.
+func (o *OrganisationDraft) MayMerge(from, to string) *Error {
+	if from == "" {
+		return nil
+	}
+	for p := range o.Current() {
+		if !p.IsBuiltIn() {
+			continue
+		}
+		moving, room := base.Take(base.KeysOf(p.grants.Held(from, "")), base.MaxBuiltInGrants)
+		if there, _ := base.Take(base.KeysOf(p.grants.Held(to, "")), base.MaxBuiltInGrants); len(moving) > 0 && len(there) > room {
+			return base.TooManyGrants.With(base.Excerpt(to), base.MaxBuiltInGrants, base.BuiltInProject)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,354 @@
+package project
+
+import (
+	"iter"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// These limits and sizes are a part of level 16, so they never change.
+const (
+	MaxPushedUsers     = 100_000 // of a provider. It has MaxGroups groups at most
+	MaxPushedMembers   = 10_000  // who join and leave by one command
+	MaxAttributesBytes = 8 << 10
+	provisionedBytes   = 650 // what a user or group takes, beside its texts
+)
+
+// Pushed is a user or a group that a provider has provisioned. The API calls it an entry.
+type Pushed struct {
+	ID      ID   `msgpack:"id"`
+	IsGroup bool `msgpack:"is_group"`
+	PushedFields
+	Created int64 `msgpack:"created"` // Unix milliseconds, like the next one
+	Updated int64 `msgpack:"updated"`
+	Version int64 `msgpack:"version"` // grows with each change of its fields
+	// Becoming has its next fields while its grants move to another name.
+	Becoming *PushedFields `msgpack:"becoming,omitempty"`
+}
+
+// PushedFields are what a provider says of a user or a group.
+type PushedFields struct {
+	Name        string `msgpack:"name"`
+	ExternalID  string `msgpack:"external_id"`
+	Deactivated bool   `msgpack:"deactivated"`
+	Attributes  string `msgpack:"attributes"` // which only the provider reads
+}
+
+func (e *Pushed) bytes() int64 {
+	return e.PushedFields.bytes() + e.Becoming.bytes()
+}
+
+// bytes returns the memory that the fields take, with their places in maps. They may be nil.
+func (f *PushedFields) bytes() int64 {
+	if f == nil {
+		return 0
+	}
+	return provisionedBytes + 3*TextBytes(f.Name) + 2*TextBytes(f.ExternalID) + TextBytes(f.Attributes)
+}
+
+// A directory is what a provider has provisioned.
+type directory struct {
+	users, groups directoryMaps
+	deactivated   stops
+	memberships   index.Index // as in groups
+	bytes         int64       // of the users and groups
+	renaming      *Pushed     // the one that has Becoming, or nil
+}
+
+type directoryMaps struct{ byID, byName, byExternalID base.OrderedMap[*Pushed] }
+
+func (d *directory) of(isGroup bool) *directoryMaps {
+	if isGroup {
+		return &d.groups
+	}
+	return &d.users
+}
+
+// foldASCII makes names the same that differ in the case of A to Z. The tables for other letters change with the toolchain.
+func foldASCII(name string) string {
+	return strings.Map(func(r rune) rune {
+		if 'A' <= r && r <= 'Z' {
+			r += 'a' - 'A'
+		}
+		return r
+	}, name)
+}
+
+// Count returns how many users or groups there are.
+func (d *directory) Count(isGroup bool) int { return d.of(isGroup).byID.Len() }
+
+// Pushed yields the users or groups in order of their ids, but the first ones.
+func (d *directory) Pushed(isGroup bool, skip int) iter.Seq[*Pushed] {
+	if skip >= d.Count(isGroup) {
+		return func(func(*Pushed) bool) {}
+	}
+	byID := d.of(isGroup).byID
+	first, _, _ := byID.Tree.GetAt(skip)
+	return byID.From(first)
+}
+
+// PushedWithID returns the user or group with an id.
+func (d *directory) PushedWithID(isGroup bool, id ID) (*Pushed, bool) {
+	return d.of(isGroup).byID.Get(base.MapKey(id))
+}
+
+// PushedNamed returns the user or group with a name, whatever the case of A to Z.
+func (d *directory) PushedNamed(isGroup bool, name string) (*Pushed, bool) {
+	return d.of(isGroup).byName.Get(foldASCII(name))
+}
+
+// PushedWithExternalID returns the user or group that the provider calls so.
+func (d *directory) PushedWithExternalID(isGroup bool, id string) (*Pushed, bool) {
+	return d.of(isGroup).byExternalID.Get(id)
+}
+
+func (p *Provider) isByExternalID(isGroup bool) bool {
+	return isGroup && p.GroupsByExternalID || !isGroup && p.UsersByExternalID
+}
+
+// Principal returns the name that a user or group has in grants.
+func (p *Provider) Principal(e *Pushed) string {
+	name := e.Name
+	if p.isByExternalID(e.IsGroup) {
+		name = e.ExternalID
+	}
+	if e.IsGroup {
+		return p.Group(name)
+	}
+	return p.Person(name)
+}
+
+// PushedAs returns the user or group that one of the provider's principals stands for. Its own may differ in the case of A to Z.
+func (p *Provider) PushedAs(principal string) (*Pushed, bool) {
+	_, name, _ := strings.Cut(principal, "/")
+	if isGroup := IsGroup(principal); !p.isByExternalID(isGroup) {
+		return p.PushedNamed(isGroup, name)
+	}
+	return p.PushedWithExternalID(IsGroup(principal), name)
+}
+
+// Related yields the principals of a group's members, or of a user's groups, in order, starting after the given one.
+func (p *Provider) Related(principal, after string) iter.Seq[string] {
+	if IsGroup(principal) {
+		return p.memberships.On(principal, after)
+	}
+	return base.KeysOf(p.memberships.Held(principal, after))
+}
+
+// ValidatePushed fails if a user or group cannot be one of the provider's.
+func ValidatePushed(p *Provider, e *Pushed, level uint32) *Error {
+	if err := base.ValidateText("name", e.Name, level); err != nil {
+		return err
+	}
+	if e.ExternalID != "" || p.isByExternalID(e.IsGroup) {
+		if err := base.ValidateText("external id", e.ExternalID, level); err != nil {
+			return err
+		}
+	}
+	if len(e.Attributes) > MaxAttributesBytes || !utf8.ValidString(e.Attributes) {
+		return base.AttributesWrong.With(len(e.Attributes), MaxAttributesBytes)
+	}
+	if e.IsGroup && e.Deactivated {
+		return base.GroupNotDeactivated.With(e.Name)
+	}
+	if other, ok := p.PushedNamed(e.IsGroup, e.Name); ok && other.ID != e.ID {
+		return base.PushedExists.With(other.ID, e.Name)
+	}
+	if other, ok := p.PushedWithExternalID(e.IsGroup, e.ExternalID); ok && other.ID != e.ID {
+		return base.PushedExists.With(other.ID, e.ExternalID)
+	}
+	return base.ValidatePrincipal(p.Principal(e), level)
+}
+
+// ReplacePushed replaces a user or group of a provider that is not published yet, without its memberships. Either may be nil.
+func ReplacePushed(p *Provider, old, next *Pushed) {
+	if old != nil {
+		m := p.edit(old.IsGroup)
+		m.byID.Tree.Delete(base.MapKey(old.ID))
+		m.byName.Tree.Delete(foldASCII(old.Name))
+		m.byExternalID.Tree.Delete(old.ExternalID)
+		if p.bytes -= old.bytes(); old.Becoming != nil {
+			p.renaming = nil
+		}
+	}
+	if next != nil {
+		m := p.edit(next.IsGroup)
+		m.byID.Tree.Set(base.MapKey(next.ID), next)
+		m.byName.Tree.Set(foldASCII(next.Name), next)
+		if next.ExternalID != "" {
+			m.byExternalID.Tree.Set(next.ExternalID, next)
+		}
+		if p.bytes += next.bytes(); next.Becoming != nil {
+			p.renaming = next
+		}
+	}
+	if old != nil && old.Deactivated {
+		p.deactivated = p.deactivated.with(p.Principal(old), false)
+	}
+	if next != nil && next.Deactivated {
+		p.deactivated = p.deactivated.with(p.Principal(next), true)
+	}
+}
+
+func (d *directory) edit(isGroup bool) *directoryMaps {
+	m := d.of(isGroup)
+	*m = directoryMaps{m.byID.Copy(), m.byName.Copy(), m.byExternalID.Copy()}
+	return m
+}
+
+// MovePushedMemberships gives the memberships of a user or group to another principal, or removes them if that is empty.
+func MovePushedMemberships(p *Provider, from, to string) {
+	next := p.memberships.Build()
+	for other := range p.Related(from, "") {
+		old, moved := [2]string{from, other}, [2]string{to, other}
+		if IsGroup(from) {
+			old, moved = [2]string{other, from}, [2]string{other, to}
+		}
+		if next.Delete(old[0], old[1]); to != "" {
+			next.Put(moved[0], moved[1], "")
+		}
+	}
+	p.memberships = next.Index()
+}
+
+// directoryOf returns the memberships of the provider whose person or group a principal is, or nil.
+func (p *Project) directoryOf(principal string) *index.Index {
+	if provider := p.providers.Of(principal); provider != nil {
+		return &provider.memberships
+	}
+	return nil
+}
+
+// HasDeactivated reports whether a principal is a user whom a provider has deactivated, however an application spells the name. That
+// includes the name to which the user's grants are moving.
+func (ps *providers) HasDeactivated(principal string) bool {
+	provider := ps.Of(principal)
+	if provider == nil || provider.deactivated.Tree == nil {
+		return false
+	}
+	if r := provider.renaming; r != nil && r.Deactivated && provider.Principal(&Pushed{PushedFields: *r.Becoming}) == principal {
+		return true
+	}
+	user, ok := provider.PushedAs(principal)
+	return ok && user.Deactivated
+}
+
+// RequireSpelling fails if a provider has provisioned a principal with other capitals. What that name gets would count for nobody.
+func RequireSpelling(o *Organisation, principal string) *Error {
+	if provider := o.providers.Of(principal); provider != nil {
+		if e, ok := provider.PushedAs(principal); ok && provider.Principal(e) != principal {
+			return base.SpelledOtherwise.With(principal, provider.Principal(e))
+		}
+	}
+	return nil
+}
+
+// merged yields the texts of two sequences that are in order, in order. The second one is short.
+func merged(long iter.Seq[string], short []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		rest := short
+		for text := range long {
+			for ; len(rest) > 0 && rest[0] < text; rest = rest[1:] {
+				if !yield(rest[0]) {
+					return
+				}
+			}
+			if !yield(text) {
+				return
+			}
+		}
+		for _, text := range rest {
+			if !yield(text) {
+				return
+			}
+		}
+	}
+}
+
+// KeepDirectory gives a new version of a provider the users and groups of the old one.
+func KeepDirectory(next, old *Provider) { next.directory = old.directory }
+
+// WithDeactivationsOf returns a provider, which may be nil, with those users deactivated that another version of it has deactivated.
+func WithDeactivationsOf(to, from *Provider) *Provider {
+	if to == nil || from.deactivated.Tree == nil {
+		return to
+	}
+	next := *to
+	for principal := range from.deactivated.From("") {
+		for _, old := range MatchUser(&next, base.Must(from.PushedAs(principal))) {
+			user := *old
+			if user.Deactivated = true; old.Becoming != nil {
+				user.Becoming = new(*old.Becoming)
+				user.Becoming.Deactivated = true
+			}
+			if !old.Deactivated {
+				user.Version++
+			}
+			ReplacePushed(&next, old, &user)
+		}
+	}
+	return &next
+}
+
+// ChangePushedMembers changes a group of a provider that is not published yet. It returns who has left, and who has joined after that.
+func ChangePushedMembers(p *Provider, group string, join, leave []ID) (joined, left []string, err *Error) {
+	next := p.memberships.Build()
+	for i, id := range slices.Concat(leave, join) {
+		user, ok := p.PushedWithID(false, id)
+		if !ok {
+			continue
+		}
+		member := p.Principal(user)
+		switch _, isIn := next.Get(member, group); {
+		case isIn && i < len(leave):
+			next.Delete(member, group)
+			left = append(left, member)
+		case !isIn && i >= len(leave):
+			if _, room := base.Take(p.Related(member, ""), base.MaxMemberships); room == 0 && !slices.Contains(left, member) {
+				return nil, nil, base.TooManyMemberships.With(member, base.MaxMemberships)
+			}
+			next.Put(member, group, "")
+			joined = append(joined, member)
+		}
+	}
+	p.memberships = next.Index()
+	return joined, left, nil
+}
+
+// GivesEscalation reports whether a principal has an admin permission or a sensitive permission, or too much to tell.
+func (o *OrganisationDraft) GivesEscalation(principal string) bool {
+	inspected := 0
+	for p := range o.Current() {
+		if !p.IsBuiltIn() && len(p.sensitive) == 0 {
+			continue
+		}
+		for _, value := range p.grants.Held(principal, "") {
+			numbers := packed.Set(value).Numbers()
+			if inspected += 1 + len(numbers); inspected > base.MaxInspected || p.escalates(numbers) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// MatchUser returns the provider's counterparts of a user of another state: the same user, whatever its name is, and whoever has its
+// external id or its name.
+func MatchUser(p *Provider, user *Pushed) (same []*Pushed) {
+	add := func(e *Pushed, ok bool) {
+		if ok && !slices.Contains(same, e) {
+			same = append(same, e)
+		}
+	}
+	add(p.PushedWithID(false, user.ID))
+	add(p.PushedWithExternalID(false, user.ExternalID))
+	if len(same) == 0 {
+		add(p.PushedNamed(false, user.Name))
+	}
+	return same
+}

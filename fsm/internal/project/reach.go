@@ -1,0 +1,213 @@
+package project
+
+import (
+	"math"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// A descent follows links down from grants, for a result within one subtree. It gives up once that has cost more than testing each linked
+// resource of the subtree would. It counts those only as far as necessary.
+type descent struct {
+	project   *Project
+	uri       string
+	requested *RequestLinks
+	most      int // grants and links to look at, whatever the subtree has
+
+	looked, counted int
+	last            string // that was counted
+	bytes           int64  // of what was found
+}
+
+const (
+	// lookedPerCheck is how many grants or links a descent can look at for the cost of testing one resource.
+	lookedPerCheck = 16
+	// maxDescentBytes limits the memory of a descent.
+	maxDescentBytes = 48 << 20
+	// conditionSteps is the cost of copying and classifying a condition. Many included roles can share a long list of them.
+	conditionSteps = 16
+	// maxTraced limits the grants and links that are followed again to find which grants a descent relies on. The rest count as used.
+	maxTraced = 1000
+)
+
+// goesOn accounts for one more grant or link, of which so many bytes are kept.
+func (d *descent) goesOn(kept int) bool {
+	if d.looked++; kept > 0 {
+		d.bytes += int64(16 + kept)
+	}
+	if d.looked > d.counted*lookedPerCheck {
+		more, _ := base.Take(d.project.LinkedWithin(d.uri, d.requested, d.last), 1+d.counted/2)
+		if len(more) == 0 {
+			return false
+		}
+		d.counted, d.last = d.counted+len(more), more[len(more)-1]
+	}
+	return d.looked <= d.most && d.bytes <= maxDescentBytes && d.project.budget.Spend(LookSteps)
+}
+
+// from returns the linked resources that inherit grants on some patterns, also outside of the subtree.
+func (d *descent) from(patterns []string) (found []string, ok bool) {
+	return d.project.graph(nil).Descendants(patterns, d.goesOn)
+}
+
+// Inheriting returns the linked resources that inherit a grant on the canonical URI, except some below its path.
+func (p *Project) Inheriting(uri string) []string {
+	all, _ := p.graph(nil).Descendants([]string{uri}, func(kept int) bool { return p.budget.Spend(LookSteps + kept/4) })
+	return all
+}
+
+// A Classifier puts a grant into a class, given the lists of conditions on any of which it gives a permission. Classes count from 0. A
+// negative one drops the grant.
+type Classifier func(alternatives [][]Condition) int
+
+// Reach returns where the subject's principal has a permission on and below some canonical URIs, by class. The permission is held wherever a
+// grant on one of the returned patterns would apply by its path. Some patterns may be outside of them. It ignores the subject's actor,
+// values and parents.
+func (p *Project) Reach(who Subject, uris []string, wanted *Permission, classify Classifier) ([][]string, error) {
+	return p.ReachUsing(who, uris, wanted, classify, func(string) bool { return false }, func(string, string) {})
+}
+
+// ReachUsing is Reach, and calls used, maybe repeatedly, for each grant that leads to a pattern that matters to the caller.
+func (p *Project) ReachUsing(
+	who Subject, uris []string, wanted *Permission, classify Classifier, matters func(pattern string) bool, used func(holder, uri string),
+) ([][]string, error) {
+	r := reach{project: p, holders: slices.Collect(p.Holders(who)), wanted: wanted, classify: classify, classes: map[string]int{}, used: used}
+	r.matters = func(pattern string) bool {
+		return slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
+	}
+	var all [][]string
+	for _, uri := range uris {
+		if r.patterns = nil; p.links != nil && r.descend(&descent{project: p, uri: uri, most: math.MaxInt}) {
+			return r.patterns, nil // which are those of the whole project
+		}
+		r.patterns = nil
+		r.addGrants(uri, func() bool { return p.budget.Spend(LookSteps) })
+		if err := r.addLinked(uri); err != nil {
+			return nil, err
+		}
+		for class, patterns := range r.patterns {
+			if class == len(all) {
+				all = append(all, patterns)
+			} else {
+				all[class] = eval.SortPaths(append(all[class], patterns...), p.budget)
+			}
+		}
+	}
+	return all, nil
+}
+
+type reach struct {
+	project  *Project
+	holders  []string
+	wanted   *Permission
+	classify Classifier
+	classes  map[string]int // by the value of a grant
+	patterns [][]string     // by class
+
+	matters func(pattern string) bool
+	used    func(holder, uri string)
+	aside   []index.Grant // those that can matter only through links
+}
+
+func (r *reach) classOf(value string) int {
+	class, known := r.classes[value]
+	if !known {
+		var alternatives [][]Condition
+		for item := range r.project.evaluator(&AnyCondition).Expand(packed.Set(value)) {
+			if r.project.budget.Spend(ResolveSteps) && item.Has(r.wanted.number) && r.project.budget.Spend(conditionSteps*len(item.Conditions)) {
+				alternatives = append(alternatives, ConditionsOf(item.Conditions))
+			}
+		}
+		class = r.classify(alternatives)
+		r.classes[value] = class
+	}
+	return class
+}
+
+func (r *reach) add(pattern, value string) (isKept bool) {
+	class := r.classOf(value)
+	if class >= 0 {
+		for len(r.patterns) <= class {
+			r.patterns = append(r.patterns, nil)
+		}
+		if all := r.patterns[class]; len(all) == 0 || all[len(all)-1] != pattern {
+			r.patterns[class] = append(all, pattern)
+		}
+	}
+	return class >= 0
+}
+
+// addGrants adds the grants that concern a subtree by their path, without most of those below others.
+func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
+	p := r.project
+	for _, holder := range r.holders {
+		for pattern, value := range p.grantsOf(holder).HeldBelow(holder, uri, nil, "") {
+			if !goesOn() {
+				return false
+			}
+			switch {
+			case !r.add(pattern, value):
+			case r.matters(pattern):
+				r.used(holder, pattern)
+			case p.links != nil:
+				r.aside = append(r.aside, index.Grant{Principal: holder, Pattern: pattern})
+			}
+		}
+	}
+	for class, all := range r.patterns {
+		above := ""
+		r.patterns[class] = slices.DeleteFunc(eval.SortPaths(all, p.budget), func(pattern string) bool {
+			isCovered := above != "" && p.Applies(above, pattern)
+			if !isCovered {
+				above = pattern
+			}
+			return isCovered
+		})
+	}
+	return true
+}
+
+func (r *reach) descend(d *descent) (ok bool) {
+	r.aside = nil
+	ok = r.addGrants("/", func() bool { return d.goesOn(0) })
+	inherits := false
+	for class := 0; ok && class < len(r.patterns); class++ {
+		var found []string
+		found, ok = d.from(r.patterns[class])
+		r.patterns[class] = append(r.patterns[class], found...)
+		inherits = inherits || ok && slices.ContainsFunc(found, r.matters)
+	}
+	if ok && inherits { // a descent from all grants at once does not say which of them leads where
+		graph, steps := r.project.graph(nil), maxTraced
+		for _, g := range r.aside {
+			if graph.MayHaveDescendant(g.Pattern, r.matters, &steps) {
+				r.used(g.Principal, g.Pattern)
+			}
+		}
+	}
+	return ok
+}
+
+// addLinked tests each linked resource of a subtree, as a check would.
+func (r *reach) addLinked(uri string) (err error) {
+	p := r.project
+	var ancestry eval.Ancestry
+	for child := range p.LinkedWithin(uri, nil, "") {
+		ancestry = p.ancestry(ancestry[:0], child, nil)
+		for _, holder := range r.holders {
+			ancestry[1:].Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
+				if pattern == "" {
+					err = base.TooManyWildcards.With(holder, base.Excerpt(child), index.MaxCovering)
+				} else if !p.Applies(pattern, child) && r.add(child, value) && r.matters(child) {
+					r.used(holder, pattern)
+				}
+				return err == nil
+			})
+		}
+	}
+	return err
+}

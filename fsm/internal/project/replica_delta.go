@@ -1,0 +1,250 @@
+package project
+
+import (
+	"cmp"
+	"errors"
+	"iter"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/delta"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// ErrReload means that a replica cannot be brought up to date with changes, and has to load the project again.
+var ErrReload = errors.New("the replica has to load the project again")
+
+// maxDeltaKeys bounds the memory of a delta. A replica that is further behind reloads.
+const maxDeltaKeys = 50_000
+
+// DeltaRecords names the records of a project that a replica has to receive.
+type DeltaRecords struct {
+	project *Project
+	level   uint32
+	isWhole bool
+	touched map[deltaKey]struct{}
+	// undeleted has the numbers of undeleted permissions and roles, by scope.
+	undeleted map[string][]number
+}
+
+// NewDeltaRecords returns all records of a project, or else none.
+func NewDeltaRecords(p *Project, level uint32, isWhole bool) DeltaRecords {
+	return DeltaRecords{p, level, isWhole, map[deltaKey]struct{}{}, map[string][]number{}}
+}
+
+// IsTooLarge reports whether a replica should reload instead.
+func (d *DeltaRecords) IsTooLarge() bool { return len(d.touched) > maxDeltaKeys }
+
+// Has reports whether a record was touched.
+func (d *DeltaRecords) Has(kind delta.Kind, a, b string) bool {
+	_, ok := d.touched[deltaKey{kind, a, b}]
+	return ok
+}
+
+// Undelete notes that a permission or role was undeleted, if it still exists.
+func (d *DeltaRecords) Undelete(id ID) {
+	if x, ok := d.project.permissions.ByID(id); ok {
+		d.undeleted[""] = append(d.undeleted[""], x.number)
+	} else if r, ok := d.project.roles.ByID(id); ok {
+		scope := d.project.ScopeOf(r.Name)
+		d.undeleted[scope] = append(d.undeleted[scope], r.number)
+	}
+}
+
+// TouchHolders touches whatever has an undeleted permission or role, and reports whether that fits.
+func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
+	for scope, numbers := range d.undeleted {
+		if !d.noteHolders(d.project.WithBudget(budget), scope, numbers) {
+			return false
+		}
+	}
+	return true
+}
+
+type deltaKey struct {
+	kind delta.Kind
+	a, b string
+}
+
+// noteHolders touches the roles and grants that have undeleted numbers, and reports whether they fit. A replica cannot know them: it does
+// not follow what happens to the numbers of deleted permissions and roles.
+func (d *DeltaRecords) noteHolders(p *Project, scope string, numbers []number) (ok bool) {
+	roles, grants := p.having(scope, slices.Sorted(slices.Values(numbers)))
+	for r := range roles {
+		d.Touch(delta.DropItem, base.MapKey(r.ID), "")
+		if d.Touch(delta.Role, base.MapKey(r.ID), ""); d.IsTooLarge() {
+			return false
+		}
+	}
+	for g := range grants {
+		if d.Touch(delta.Grant, g.Principal, g.Pattern); d.IsTooLarge() {
+			return false
+		}
+	}
+	return true
+}
+
+// having yields the roles and grants that have one of some sorted numbers. For the roles of a scope, it reads nothing outside that scope.
+func (p *Project) having(scope string, numbers []number) (iter.Seq[*Role], iter.Seq[index.Grant]) {
+	hasAny := func(all []number) bool {
+		return p.budget.Spend(1+len(all)/16) && slices.ContainsFunc(all, among(numbers))
+	}
+	roles, grants := p.roles.ids.From(""), p.grants.Grants(index.Grant{})
+	if scope != "" {
+		var includers []*Role
+		for _, n := range numbers {
+			for includer := range Metered(p, 1, p.includersOf(n)) {
+				includers = append(includers, base.Must(p.roles.ByNumber(includer)))
+			}
+		}
+		roles, grants = slices.Values(includers), withinAfter(p.grants, scope, index.Grant{Pattern: scope})
+	}
+	return base.Where(Metered(p, 0, roles), func(r *Role) bool { return hasAny(r.own) || hasAny(r.includes) }),
+		base.Where(Metered(p, 0, grants), func(g index.Grant) bool { return hasAny(NumbersIn(g)) })
+}
+
+func among(sorted []number) func(number) bool {
+	return func(n number) bool {
+		_, found := slices.BinarySearch(sorted, n)
+		return found
+	}
+}
+
+// Touch adds a record.
+func (d *DeltaRecords) Touch(kind delta.Kind, a, b string) {
+	d.touched[deltaKey{kind, a, b}] = struct{}{}
+}
+
+// IsEmpty reports whether there are no records.
+func (d *DeltaRecords) IsEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
+
+// Encode passes the current values of the records to flush in chunks, and returns the last chunk.
+func (d *DeltaRecords) Encode(flush func(chunk []byte) error) (last []byte, err error) {
+	w := deltaWriter{delta.Writer{Flush: flush}, d.project}
+	if w.header(d.level); d.isWhole {
+		w.whole()
+	}
+	for _, scope := range slices.Sorted(maps.Keys(d.undeleted)) {
+		w.Add(delta.Undeleted, scope, string(packed.Make(slices.Clone(d.undeleted[scope]))))
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(d.touched), func(x, y deltaKey) int {
+		return cmp.Or(cmp.Compare(x.kind, y.kind), strings.Compare(x.a, y.a), strings.Compare(x.b, y.b))
+	}) {
+		w.current(key)
+	}
+	return w.Chunk, w.Err
+}
+
+type deltaWriter struct {
+	delta.Writer
+	p *Project
+}
+
+func decimal[N ~uint32](n N) string { return strconv.FormatUint(uint64(n), 10) }
+
+// header is in every delta, because the history does not record when a rename begins.
+func (w *deltaWriter) header(level uint32) {
+	w.Add(delta.Project, decimal(level), base.MapKey(w.p.ID), decimal(w.p.nextNumber))
+	for _, provider := range w.p.providers.all() {
+		becoming := ""
+		if r := provider.renaming; r != nil && r.Deactivated {
+			becoming = provider.Principal(&Pushed{PushedFields: *r.Becoming})
+		}
+		w.Add(delta.Provider, provider.Name, delta.Flag(provider.UsersByExternalID), becoming)
+	}
+}
+
+func (w *deltaWriter) permission(x *Permission) bool {
+	return w.Add(delta.Permission, base.MapKey(x.ID), x.Name, decimal(x.number))
+}
+
+func (w *deltaWriter) role(r *Role) bool {
+	own, includes := packed.Make(slices.Clone(r.own)), packed.Make(slices.Clone(r.includes))
+	return w.Add(delta.Role, base.MapKey(r.ID), decimal(r.number), string(own), string(includes), r.content().Conditions)
+}
+
+func (w *deltaWriter) whole() {
+	p, yes := w.p, delta.Flag(true)
+	p.Permissions("")(w.permission)
+	p.Roles("")(w.role)
+	p.grants.Grants(index.Grant{})(func(g index.Grant) bool {
+		return p.isDeletedGroup(g.Principal) || w.Add(delta.Grant, g.Principal, g.Pattern, g.Value)
+	})
+	if p.groups != nil {
+		p.groups.memberships.Grants(index.Grant{})(func(m index.Grant) bool {
+			return p.isDeletedGroup(m.Principal) || p.isDeletedGroup(m.Pattern) || w.Add(delta.Membership, m.Principal, m.Pattern, yes)
+		})
+	}
+	p.LinksFrom("/", Link{})(func(l Link) bool { return w.Add(delta.Link, l.Child, l.Parent, yes) })
+	p.ClosedBelow("/", "")(func(uri string) bool { return w.Add(delta.Closed, uri, yes) })
+	p.Stopped("")(func(principal string) bool { return w.Add(delta.Stopped, principal, yes) })
+	for _, provider := range p.providers.all() {
+		provider.memberships.Grants(index.Grant{})(func(m index.Grant) bool { return w.Add(delta.Provisioned, m.Principal, m.Pattern, yes) })
+		provider.deactivated.From("")(func(principal string) bool { return w.Add(delta.Deactivated, principal, yes) })
+	}
+}
+
+// current writes what a record is now.
+func (w *deltaWriter) current(key deltaKey) {
+	p, a, b := w.p, key.a, key.b
+	switch key.kind {
+	case delta.DropItem:
+		w.Add(key.kind, a)
+	case delta.Created:
+		if x, ok := p.permissions.ids.Get(a); ok {
+			w.Add(key.kind, decimal(x.number))
+		} else if r, ok := p.roles.ids.Get(a); ok {
+			w.Add(key.kind, decimal(r.number))
+		}
+	case delta.Role:
+		if x, ok := p.permissions.ids.Get(a); ok {
+			w.permission(x)
+		}
+		if r, ok := p.roles.ids.Get(a); ok {
+			w.role(r)
+		}
+	case delta.DropGroup: // an undo of its creation keeps its grants. Later memberships have their own keys
+		w.Add(key.kind, a)
+		p.grantsOf(a).Held(a, "")(func(pattern, value string) bool { return w.Add(delta.Grant, a, pattern, value) })
+	case delta.Grant:
+		value, _ := p.grantsOf(a).Get(a, b)
+		w.Add(key.kind, a, b, value)
+	case delta.Membership:
+		exists := false
+		if p.groups != nil && !p.isDeletedGroup(a) && !p.isDeletedGroup(b) {
+			_, exists = p.groups.memberships.Get(a, b)
+		}
+		w.Add(key.kind, a, b, delta.Flag(exists))
+	case delta.Link:
+		w.Add(key.kind, a, b, delta.Flag(p.HasLink(Link{Child: a, Parent: b})))
+	case delta.Closed:
+		w.Add(key.kind, a, delta.Flag(p.IsClosed(a)))
+	case delta.Stopped:
+		w.Add(key.kind, a, delta.Flag(p.HasStop(a)))
+	default:
+		w.provisioned(p.providers.Of(a), key) // it exists, or the replica would reload
+	}
+}
+
+func (w *deltaWriter) provisioned(provider *Provider, key deltaKey) {
+	switch key.kind {
+	case delta.DropProvisioned:
+		w.Add(key.kind, key.a)
+		provider.Related(key.a, "")(func(other string) bool {
+			if IsGroup(key.a) {
+				return w.Add(delta.Provisioned, other, key.a, delta.Flag(true))
+			}
+			return w.Add(delta.Provisioned, key.a, other, delta.Flag(true))
+		})
+	case delta.Provisioned:
+		_, exists := provider.memberships.Get(key.a, key.b)
+		w.Add(key.kind, key.a, key.b, delta.Flag(exists))
+	case delta.Deactivated:
+		user, ok := provider.PushedAs(key.a)
+		w.Add(key.kind, key.a, delta.Flag(ok && user.Deactivated))
+	}
+}

@@ -1,0 +1,88 @@
+package project
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/packed"
+)
+
+// RolesOnConditions returns the roles with conditions, and then those that include one at any depth.
+func (p View) RolesOnConditions() []number {
+	all, seen := slices.Collect(p.conditional.All()), map[number]bool{}
+	for i := 0; i < len(all); i++ {
+		for n := range p.includersOf(all[i]) {
+			if !seen[n] && !p.conditional.Has(n) {
+				all, seen[n] = append(all, n), true
+			}
+		}
+	}
+	return all
+}
+
+// BypassesConditions reports whether a role has a new way to a permission that its version in another state has only on the conditions of
+// included roles.
+func (p View) BypassesConditions(role *Role, old *Project, was *Role) bool {
+	added := &Role{own: role.own}
+	for _, included := range p.IncludedRoles(role) {
+		if same, ok := SameRecord(old.roles, included); !ok || !slices.Contains(was.includes, same.number) {
+			added.includes = append(added.includes, included.number)
+		}
+	}
+	given, _ := p.flatten(added)
+	had, _ := old.flatten(was)
+	return slices.ContainsFunc(old.permissions.Existing(packed.Without(had, old.flattenUnconditional(was))), func(x *Permission) bool {
+		same, ok := SameRecord(p.permissions, x)
+		return ok && p.isAmong(same, given)
+	})
+}
+
+// SameRecord finds a permission or role of another state by its id, or else by its name.
+func SameRecord[T CatalogueRecord](c catalogue[T], other T) (T, bool) {
+	id, name, _ := other.identity()
+	if same, ok := c.ByID(id); ok {
+		return same, true
+	}
+	return c.ByName(name)
+}
+
+// ExpiryOfSame returns when something expires here that expires in another state, or 0 if it does not, and whether the project has it.
+func (p View) ExpiryOfSame(e Ending) (until int64, ok bool) {
+	var n number
+	switch {
+	case e.Key != nil:
+		key, ok := p.keys.Get(e.Key.place())
+		if !ok || key.Invalidated {
+			return 0, false
+		}
+		return key.Until, true
+	case e.Group != "":
+		return p.MembershipEnd(e.Principal, e.Group), p.IsMember(e.Principal, e.Group)
+	case e.Role != nil:
+		role, ok := SameRecord(p.roles, e.Role)
+		if !ok {
+			return 0, false
+		}
+		n = role.number
+	default:
+		permission, ok := SameRecord(p.permissions, e.Permission)
+		if !ok {
+			return 0, false
+		}
+		n = permission.number
+	}
+	value, _ := p.grantsOf(e.Principal).Get(e.Principal, e.URI)
+	return p.expiries.Of(GrantExpiry(e.Principal, e.URI, n)), slices.Contains(packed.Set(value).Numbers(), n)
+}
+
+// DescribeEnding describes what expires, without the principal.
+func DescribeEnding(e Ending) string {
+	switch {
+	case e.Key != nil:
+		return "key " + e.Key.Name
+	case e.Group != "":
+		return "membership of " + e.Group
+	case e.Role != nil:
+		return "role " + e.Role.Name + " on " + e.URI
+	}
+	return "permission " + e.Permission.Name + " on " + e.URI
+}

@@ -1,0 +1,163 @@
+package project
+
+import (
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/index"
+)
+
+type organisationRecord struct {
+	ID              ID       `msgpack:"id"`
+	Name            string   `msgpack:"name"`
+	Created         int64    `msgpack:"created"`
+	Updated         int64    `msgpack:"updated"`
+	DeletedProjects []string `msgpack:"ending"`
+	Quotas          *Quotas  `msgpack:"quotas,omitempty"` // from level 3 on, if some were set
+
+	RateLimits *RateLimits `msgpack:"rate_limits,omitempty"`
+}
+
+// projectRecord is followed by its permissions and roles. Those of the built-in project are not
+// written, since every version has them.
+type projectRecord struct {
+	ID         ID               `msgpack:"id"`
+	Name       string           `msgpack:"name"`
+	Created    int64            `msgpack:"created"`
+	NextNumber number           `msgpack:"numbers"`
+	Sweep      sweep            `msgpack:"sweep"`
+	Deletions  *deletionsRecord `msgpack:"deletions,omitempty"` // from level 5 to 17
+	// DeletedGroups still have members or grants. From level 7 to 17.
+	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
+	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
+}
+
+type permissionRecord struct {
+	ID          ID     `msgpack:"id"`
+	Name        string `msgpack:"name"`
+	Description string `msgpack:"description"`
+	Number      number `msgpack:"number"`
+	Sensitive   bool   `msgpack:"sensitive,omitempty"` // from level 5 on
+}
+
+type roleRecord struct {
+	ID          ID       `msgpack:"id"`
+	Name        string   `msgpack:"name"`
+	Description string   `msgpack:"description"`
+	Number      number   `msgpack:"number"`
+	Permissions []number `msgpack:"permissions"`          // without those of included roles
+	Includes    []number `msgpack:"includes,omitempty"`   // roles; from level 7 on
+	Conditions  []string `msgpack:"conditions,omitempty"` // from level 15 on
+}
+
+type grantRecord struct {
+	Principal string `msgpack:"principal"`
+	URI       string `msgpack:"uri"`
+	Rights    []byte `msgpack:"rights"`
+	// Ends has those that end by themselves. From level 11 on.
+	Ends []expiryRecord `msgpack:"ends,omitempty"`
+}
+
+// expiryRecord says when a permission or role of a grant expires.
+type expiryRecord struct {
+	Number number `msgpack:"number"`
+	Until  int64  `msgpack:"until"`
+}
+
+type groupRecord struct {
+	Name        string `msgpack:"name"`
+	Description string `msgpack:"description"`
+}
+
+type membershipRecord struct {
+	Member string `msgpack:"member"`
+	Group  string `msgpack:"group"`
+	Until  int64  `msgpack:"until,omitempty"` // from level 11 on
+}
+
+type closedRecord struct {
+	URI string `msgpack:"uri"`
+}
+
+type stoppedRecord struct {
+	Principal string `msgpack:"principal"`
+}
+
+func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
+	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
+	if level < base.LevelOfScopes {
+		r.Deletions, r.DeletedGroups = p.deletions.record(), slices.Collect(p.deletedGroups())
+	}
+	if p.IsBuiltIn() {
+		r.NextNumber = storedBuiltIns
+	}
+	w.Record(codec.RecordProject, &r)
+	if level >= base.LevelOfScopes {
+		writeDeletions(w, p)
+	}
+	if !p.IsBuiltIn() {
+		writeCatalogue(w, p)
+		writeResources(w, p)
+	}
+	for _, cursor := range p.cursors {
+		w.Record(codec.RecordCursor, &cursor)
+	}
+	for principal := range p.Stopped("") {
+		w.Record(codec.RecordStopped, &stoppedRecord{principal})
+	}
+	for principal := range p.grants.Principals("") {
+		for uri, value := range p.grants.Held(principal, "") {
+			w.Buffer.Reset()
+			w.Encoded(codec.RecordGrant, appendGrantRecord(w.Buffer.AvailableBuffer(), principal, uri, value, expiryRecords(w, p, principal, uri)))
+			if w.Err != nil {
+				return
+			}
+		}
+	}
+	if p.groups != nil {
+		for m := range p.groups.memberships.Grants(index.Grant{}) {
+			r := membershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
+			w.Buffer.Reset()
+			w.Encoded(codec.RecordMembership, appendMembershipRecord(w.Buffer.AvailableBuffer(), r))
+		}
+	}
+}
+
+func expiryRecords(w *codec.RecordWriter, p *Project, principal, uri string) (all []expiryRecord) {
+	for n, until := range p.expiries.OfGrant(principal, uri) {
+		all = append(all, expiryRecord{n, until})
+	}
+	return all
+}
+
+func writeCatalogue(w *codec.RecordWriter, p *Project) {
+	for x := range p.Permissions("") {
+		w.Record(codec.RecordPermission, &permissionRecord{x.ID, x.Name, x.Description, x.number, x.Sensitive})
+	}
+	for r := range p.Roles("") {
+		w.Record(codec.RecordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, ConditionTexts(r)})
+	}
+	for g := range p.Groups("") {
+		w.Buffer.Reset()
+		w.Encoded(codec.RecordGroup, appendGroupRecord(w.Buffer.AvailableBuffer(), groupRecord{g.Name, g.Description}))
+	}
+	for uri := range p.ClosedBelow("/", "") {
+		w.Record(codec.RecordClosed, &closedRecord{uri})
+	}
+}
+
+// WriteOrganisation writes an organisation, its providers and its projects.
+func WriteOrganisation(w *codec.RecordWriter, o *Organisation, level uint32) {
+	r := organisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, RateLimitsRecord(o.rateLimits)}
+	if o.quotas != (Quotas{}) {
+		r.Quotas = &o.quotas
+	}
+	w.Record(codec.RecordOrganisation, &r)
+	for _, p := range o.providers {
+		writeProvider(w, p)
+	}
+	for p := range o.Projects("") {
+		writeProject(w, p, level)
+	}
+}

@@ -1,0 +1,123 @@
+package project
+
+import (
+	"unsafe"
+
+	"github.com/remit-io/remit/fsm/internal/codec"
+)
+
+// Nearly all records of a large snapshot are grants, memberships, groups and roles. So they are read, and mostly written,
+// without reflection, in the form that msgpack gives their structs. TestFastRecords_Long compares the two.
+//
+// A reader returns false for every other form, which codec.Decode reads or rejects. The texts of its record are the bytes of data, so
+// whoever keeps one has to clone it.
+
+const (
+	untilField  = "\xa5until\xd3"
+	expiryStart = "\x82\xa6number\xce"
+)
+
+func unpackerOf(data []byte) *codec.Unpacker {
+	return codec.NewUnpacker(unsafe.String(unsafe.SliceData(data), len(data)))
+}
+
+// mapOf returns the header of a map with so many fields, or with one more.
+func mapOf(fields byte, more bool) byte {
+	if more {
+		fields++
+	}
+	return 0x80 | fields
+}
+
+func appendGrantRecord(data []byte, principal, uri, items string, ends []expiryRecord) []byte {
+	w := codec.Packer(append(data, mapOf(3, len(ends) > 0)))
+	w.Text("\xa9principal", principal)
+	w.Text("\xa3uri", uri)
+	w.Bytes("\xa6rights", items)
+	if len(ends) > 0 {
+		w.List("\xa4ends", len(ends), false)
+	}
+	for _, end := range ends {
+		w.Number32(expiryStart, uint32(end.Number))
+		w.Number(untilField, uint64(end.Until))
+	}
+	return w
+}
+
+func readGrantRecord(data []byte) (g grantRecord, ok bool) {
+	r := unpackerOf(data)
+	header := r.Next()
+	g.Principal = r.Text("\xa9principal")
+	g.URI = r.Text("\xa3uri")
+	items := r.Bytes("\xa6rights")
+	g.Rights = unsafe.Slice(unsafe.StringData(items), len(items))
+	if header == mapOf(3, true) {
+		n, _ := r.List("\xa4ends", len(expiryStart))
+		for range n {
+			g.Ends = append(g.Ends, expiryRecord{number(r.Number32(expiryStart)), int64(r.Number(untilField))})
+		}
+	}
+	return g, r.Done() && header == mapOf(3, len(g.Ends) > 0)
+}
+
+func appendMembershipRecord(data []byte, m membershipRecord) []byte {
+	w := codec.Packer(append(data, mapOf(2, m.Until != 0)))
+	w.Text("\xa6member", m.Member)
+	w.Text("\xa5group", m.Group)
+	if m.Until != 0 {
+		w.Number(untilField, uint64(m.Until))
+	}
+	return w
+}
+
+func readMembershipRecord(data []byte) (m membershipRecord, ok bool) {
+	r := unpackerOf(data)
+	header := r.Next()
+	m.Member = r.Text("\xa6member")
+	m.Group = r.Text("\xa5group")
+	if header == mapOf(2, true) {
+		m.Until = int64(r.Number(untilField))
+	}
+	return m, r.Done() && header == mapOf(2, m.Until != 0)
+}
+
+// readRoleRecord reads a role without conditions.
+func readRoleRecord(data []byte) (role roleRecord, ok bool) {
+	r := unpackerOf(data)
+	header := r.Next()
+	role.ID = r.ID("\xa2id")
+	role.Name = r.Text("\xa4name")
+	role.Description = r.Text("\xabdescription")
+	role.Number = number(r.Number32("\xa6number\xce"))
+	role.Permissions = readNumbers(r, "\xabpermissions")
+	if header == mapOf(5, true) {
+		role.Includes = readNumbers(r, "\xa8includes")
+	}
+	return role, r.Done() && header == mapOf(5, len(role.Includes) > 0)
+}
+
+func readNumbers(r *codec.Unpacker, field string) []number {
+	n, ok := r.List(field, 5)
+	if !ok {
+		return nil
+	}
+	numbers := make([]number, n)
+	for i := range numbers {
+		numbers[i] = number(r.Number32("\xce"))
+	}
+	return numbers
+}
+
+func appendGroupRecord(data []byte, g groupRecord) []byte {
+	w := codec.Packer(data)
+	w.Text("\x82\xa4name", g.Name)
+	w.Text("\xabdescription", g.Description)
+	return w
+}
+
+func readGroupRecord(data []byte) (g groupRecord, ok bool) {
+	r := unpackerOf(data)
+	g.Name = r.Text("\x82\xa4name")
+	g.Description = r.Text("\xabdescription")
+	return g, r.Done()
+}

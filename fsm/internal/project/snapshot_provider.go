@@ -1,0 +1,97 @@
+package project
+
+import (
+	"fmt"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/index"
+)
+
+// In a snapshot, the providers follow their organisation. Each has its users and groups behind it, and then their memberships.
+
+func writeProvider(w *codec.RecordWriter, p *Provider) {
+	w.Record(codec.RecordProvider, &p.ProviderSettings)
+	for _, isGroup := range [...]bool{false, true} {
+		for e := range p.Pushed(isGroup, 0) {
+			w.Record(codec.RecordProvisioned, e)
+		}
+	}
+	for m := range p.memberships.Grants(index.Grant{}) {
+		w.Record(codec.RecordProvisionedMembership, &membershipRecord{Member: m.Principal, Group: m.Pattern})
+	}
+}
+
+func (b *Loader) addProvider(settings *ProviderSettings) error {
+	b.finishProvider()
+	if b.level < base.LevelOfPeople || b.organisation == nil || b.project != nil || len(b.organisation.providers) == MaxProviders {
+		return fmt.Errorf("provider %q is misplaced, or the level does not support providers", base.Excerpt(settings.Name))
+	}
+	if err := ValidateSettings(settings); err != nil {
+		return err
+	}
+	b.provider, b.memberships = NewProvider(b.organisation.ID, *settings), new(index.Loader)
+	for _, key := range ProviderKeys(b.provider) {
+		if b.providerKeys[key] {
+			return fmt.Errorf("provider %q has the same name or audience as another provider", settings.Name)
+		}
+	}
+	return nil
+}
+
+func (b *Loader) addProvisioned(e *Pushed) error {
+	if b.provider == nil || b.provider.SCIMKey == (ID{}) {
+		return fmt.Errorf("%q does not follow a provider that uses SCIM", base.Excerpt(e.Name))
+	}
+	if _, ok := b.provider.PushedWithID(e.IsGroup, e.ID); ok {
+		return fmt.Errorf("%q has a duplicate ID", base.Excerpt(e.Name))
+	}
+	if err := ValidatePushed(b.provider, e, b.level); err != nil {
+		return err
+	}
+	if e.Becoming != nil && b.provider.renaming != nil {
+		return fmt.Errorf("%q is renamed together with another entry", base.Excerpt(e.Name))
+	}
+	ReplacePushed(b.provider, nil, e)
+	return nil
+}
+
+func (b *Loader) addProvisionedMembership(r *membershipRecord) error {
+	isProvisioned := func(principal string) bool {
+		e, ok := b.provider.PushedAs(principal)
+		return ok && b.provider.Principal(e) == principal
+	}
+	if b.provider == nil || IsGroup(r.Member) || !IsGroup(r.Group) || !isProvisioned(r.Member) || !isProvisioned(r.Group) || r.Until != 0 {
+		return fmt.Errorf("invalid or misplaced membership of %q in %q", base.Excerpt(r.Member), base.Excerpt(r.Group))
+	}
+	return b.loadMembership(r)
+}
+
+func (b *Loader) finishProvider() {
+	if p := b.provider; p != nil {
+		p.memberships, b.provider = b.memberships.Index(), nil
+		b.organisation.replaceProvider(nil, p)
+		for _, key := range ProviderKeys(p) {
+			b.providerKeys[key] = true
+		}
+	}
+}
+
+func digestProvider(d base.Digest, p *Provider) {
+	d.Add("provider", []byte(p.Name), []byte(p.String()), []byte(p.ClientSecret), []byte(p.CLIClientSecret))
+	for _, isGroup := range [...]bool{false, true} {
+		for e := range p.Pushed(isGroup, 0) {
+			d.Add("pushed", e.ID[:], []byte(p.Principal(e)), []byte(e.Name), []byte(e.ExternalID), []byte(e.Attributes),
+				base.Number64(e.Created), base.Number64(e.Updated), base.Number64(e.Version))
+		}
+	}
+	if r := p.renaming; r != nil {
+		d.Add("renaming", r.ID[:], fmt.Appendf(nil, "%+q %+q %+q %t", r.Becoming.Name, r.Becoming.ExternalID, r.Becoming.Attributes, r.Becoming.Deactivated))
+	}
+	for principal := range p.deactivated.From("") {
+		d.Add("deactivated", []byte(principal))
+	}
+	for m := range p.memberships.Grants(index.Grant{}) {
+		d.Add("member", []byte(m.Principal), []byte(m.Pattern))
+	}
+}

@@ -1,0 +1,121 @@
+package project
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/index"
+)
+
+// StoredGrantsOf yields the grants of a principal, of its groups and of everyone as they are stored, starting after the given one. Unlike
+// GrantsOf and Giving, it ignores stops, conditions and closed resources. Like AllGrants, it skips many grants that do not concern the
+// canonical URI below, and yields empty ones.
+func (p *Project) StoredGrantsOf(principal, below string, after index.Grant) iter.Seq[Source] {
+	return func(yield func(Source) bool) {
+		h := p.storedHolders(principal)
+		for i, holder := range h.all {
+			if after.Principal != "" && holder.name != after.Principal {
+				continue
+			}
+			for g := range p.AllGrants(holder.name, below, after.Pattern) {
+				if !yield(Source{Grant: g, Groups: h.path(i)}) {
+					return
+				}
+			}
+			after = index.Grant{}
+		}
+	}
+}
+
+// StoredHolders returns the principals whose grants StoredGrantsOf yields, each with its Source.Groups.
+func (p *Project) StoredHolders(principal string) map[string][]string {
+	h, all := p.storedHolders(principal), map[string][]string{}
+	for i, holder := range slices.Backward(h.all) {
+		all[holder.name] = h.path(i)
+	}
+	return all
+}
+
+// storedHolders returns a principal, its groups, and everyone last. Of several paths to a group it takes the one that expires last, so that
+// SourceEnd is when the principal really leaves it.
+func (p *Project) storedHolders(principal string) *holders {
+	h := &holders{all: []holder{{principal, -1}}}
+	places, expiries := map[string]int{principal: 0}, []int64{0}
+	for queue := []int{0}; len(queue) > 0 && p.budget.Spend(MembershipSteps); queue = queue[1:] {
+		from := queue[0]
+		member := h.all[from].name
+		for group := range p.GroupsOf(member, "") {
+			if !p.budget.Spend(1) {
+				break
+			}
+			expiry := earlier(expiries[from], p.MembershipEnd(member, group))
+			switch at, isKnown := places[group]; {
+			case !isKnown:
+				places[group], queue = len(h.all), append(queue, len(h.all))
+				h.all, expiries = append(h.all, holder{group, from}), append(expiries, expiry)
+			case IsLater(expiry, expiries[at]):
+				h.all[at].member, expiries[at], queue = from, expiry, append(queue, at)
+			}
+		}
+	}
+	if !IsGroup(principal) {
+		h.all = append(h.all, holder{base.Everyone, 0})
+	}
+	return h
+}
+
+// IsProvisioned reports whether a principal is a user or a group of an identity provider.
+func (p *Project) IsProvisioned(principal string) bool { return p.providers.Of(principal) != nil }
+
+// Deactivated yields the users that their identity provider has deactivated, in order, starting after the given one.
+func (p *Project) Deactivated(after string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		byPrincipal := func(a, b *Provider) int { return strings.Compare(a.Person(""), b.Person("")) }
+		for _, provider := range slices.SortedFunc(slices.Values(p.providers.all()), byPrincipal) {
+			for principal := range provider.deactivated.After(after) {
+				if !p.budget.Spend(1) || !yield(principal) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// StoredGrant returns a grant as it is stored, with only the permissions and roles that have the wanted permission, whatever their
+// conditions are. Without a permission it returns all of it, even a role that has no permissions.
+func (p *Project) StoredGrant(principal, pattern string, wanted *Permission) Grant {
+	g := p.Grant(principal, pattern)
+	if wanted != nil {
+		rules := p.evaluator(&AnyCondition)
+		g.Permissions = slices.DeleteFunc(g.Permissions, func(p *Permission) bool { return !rules.ItemGives(p.number, wanted.target()) })
+		g.Roles = slices.DeleteFunc(g.Roles, func(r *Role) bool { return !rules.ItemGives(r.number, wanted.target()) })
+	}
+	return g
+}
+
+// GrantItem reports whether a stored grant has a permission or role, which may be deleted but kept, and when that expires.
+func (p *Project) GrantItem(principal, pattern string, id ID) (exists bool, until int64) {
+	value, _ := p.grantsOf(principal).Get(principal, pattern)
+	n, known := p.numberOfID(id)
+	if !known || !slices.Contains(packed.Set(value).Numbers(), n) {
+		return false, 0
+	}
+	return true, p.expiries.Of(GrantExpiry(principal, pattern, n))
+}
+
+// numberOfID returns the number of a permission or role that exists or is kept.
+func (p *Project) numberOfID(id ID) (number, bool) {
+	if role, ok := p.roles.ByID(id); ok {
+		return role.number, true
+	}
+	if permission, ok := p.permissions.ByID(id); ok {
+		return permission.number, true
+	}
+	if all := p.deletions.withID(id); len(all) > 0 {
+		return all[0].Number, true
+	}
+	return 0, false
+}

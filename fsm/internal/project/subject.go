@@ -1,0 +1,280 @@
+package project
+
+import (
+	"iter"
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+)
+
+// MaxSubjectGroups limits the groups that a call can name beside a principal.
+const MaxSubjectGroups = 1000
+
+// A Subject is who a request is about.
+type Subject struct {
+	Principal string
+	// Groups are groups that the principal is in besides those that the project knows, such as those of a directory.
+	// All have GroupPrefix. Otherwise whoever creates a directory group named alice would have what alice has.
+	Groups []string
+	// WithoutGroups asks only about what the principal itself was granted, whatever groups it is in.
+	WithoutGroups bool
+	// Actor acts for the principal, such as an agent: both have to be allowed then. It is in none of the groups above.
+	Actor string
+	// Values are what the request says about itself, for roles with conditions.
+	Values map[string]string
+	// OnConditions counts what roles with conditions give as if they were met.
+	OnConditions bool
+	// WithoutEveryone leaves out what everyone was granted. So a list of holders has everyone once, and not with each of them.
+	WithoutEveryone bool
+	// Parents are links that the request adds to the stored ones.
+	Parents *RequestLinks
+
+	actsFor string // the user, if Principal is an actor
+}
+
+// user returns what conditions call the principal. It is empty for an anonymous request.
+func (s *Subject) user() string {
+	user := s.actsFor
+	if user == "" {
+		user = s.Principal
+	}
+	if user == base.Everyone {
+		return ""
+	}
+	return user
+}
+
+// Apart returns the principal alone, and who acts for it, as subjects of their own.
+func (s *Subject) Apart() (principal, actor Subject) {
+	principal = *s
+	principal.Actor = ""
+	return principal, s.acting()
+}
+
+// acting returns who acts for the subject.
+func (s *Subject) acting() Subject {
+	return Subject{
+		Principal: s.Actor, actsFor: s.Principal, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone, Parents: s.Parents,
+	}
+}
+
+// equal ignores Parents, which nothing that a Checker keeps depends on.
+func (s *Subject) equal(other *Subject) bool {
+	return s.Principal == other.Principal && s.Actor == other.Actor && s.actsFor == other.actsFor && s.OnConditions == other.OnConditions &&
+		s.WithoutGroups == other.WithoutGroups && s.WithoutEveryone == other.WithoutEveryone &&
+		slices.Equal(s.Groups, other.Groups) && maps.Equal(s.Values, other.Values)
+}
+
+// Validate fails if the names cannot be those of a principal and its groups.
+func (s *Subject) Validate() error { return base.OrNil(s.validate()) }
+
+func (s *Subject) validate() *Error {
+	if s.Principal != base.Everyone { // which asks about somebody without an account
+		if err := base.ValidatePrincipal(s.Principal, base.MaxLevel); err != nil {
+			return err
+		}
+	}
+	if s.Actor != "" {
+		if err := base.ValidatePrincipal(s.Actor, base.MaxLevel); err != nil {
+			return err
+		}
+		if IsGroup(s.Actor) {
+			return base.GroupNotActing.With(s.Actor)
+		}
+	}
+	if err := validateValues(s.Values); err != nil {
+		return err
+	}
+	if len(s.Groups) > MaxSubjectGroups {
+		return base.TooManyAsserted.With(len(s.Groups), MaxSubjectGroups)
+	}
+	for _, group := range s.Groups {
+		if err := ValidateGroup(group, base.MaxLevel); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A holder is the principal of a subject, or a group that it is in.
+type holder struct {
+	name string
+	// member is the place of the holder that is a member of this group. It is -1 for the principal, and for groups that
+	// the caller named.
+	member int
+}
+
+// holders lists what a subject's permissions can come from: first its principal, then its groups, the nearest first.
+// It finds groups as they are asked for.
+type holders struct {
+	project  *Project
+	who      Subject
+	all      []holder
+	expanded int            // of all, whose own groups are in the list
+	places   map[string]int // by name, made when the list is long
+	space    [8]holder      // for all, without another allocation
+}
+
+// maxScanned is up to which length a search through the list is quicker than a map.
+const maxScanned = 32
+
+func (p *Project) holders(who Subject) *holders {
+	h := &holders{project: p, who: who}
+	h.all = append(h.space[:0], holder{who.Principal, -1})
+	if p.isStopped(&who) {
+		h.all = nil
+		return h
+	}
+	if who.WithoutGroups {
+		h.expanded = 1
+		return h
+	}
+	for _, group := range who.Groups {
+		h.add(group, -1)
+	}
+	return h
+}
+
+// Holders yields what a subject's permissions can come from: its principal, and then its groups, the nearest first.
+func (p *Project) Holders(who Subject) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		p.holders(who).each(func(_ int, name string) bool { return yield(name) })
+	}
+}
+
+// each yields the holders with their places. It looks for groups only as far as it is read.
+func (h *holders) each(yield func(place int, name string) bool) {
+	for i := 0; ; i++ {
+		if name, ok := h.at(i); !ok || !yield(i, name) {
+			return
+		}
+	}
+}
+
+// isInGroups reports whether the subject is in any group, so that holders has more than the principal.
+func (p *Project) isInGroups(who *Subject) bool {
+	if provisioned := p.directoryOf(who.Principal); provisioned != nil && provisioned.Has(who.Principal) {
+		return true
+	}
+	return len(who.Groups) > 0 || p.toEveryone || p.groups != nil && p.groups.memberships.Has(who.Principal)
+}
+
+// at returns the holder at a place, if there are so many.
+func (h *holders) at(i int) (name string, ok bool) {
+	for i >= len(h.all) {
+		if h.expanded >= len(h.all) || !h.expand(math.MaxInt) {
+			return "", false
+		}
+	}
+	return h.all[i].name, true
+}
+
+// expand adds the groups of the next holder. It is not ok if there are more than so many holders then.
+func (h *holders) expand(most int) (ok bool) {
+	if !h.project.budget.Spend(MembershipSteps) {
+		return false
+	}
+	p, member := h.project, h.all[h.expanded].name
+	if p.members != nil || p.directoryOf(member) != nil {
+		return h.expandBy(p.aboveIn(&h.who)(member), most)
+	}
+	// This is the same for stored groups alone. It is inlined, whereas each call of an iterator would allocate several times.
+	for group := range p.ownGroupsOf(member, "") {
+		if !h.addNext(group, most) {
+			return false
+		}
+	}
+	if p.toEveryone && !h.who.WithoutEveryone && !IsGroup(member) && !h.addNext(base.Everyone, most) {
+		return false
+	}
+	h.expanded++
+	return true
+}
+
+func (h *holders) expandBy(groups iter.Seq[string], most int) (ok bool) {
+	for group := range groups {
+		if !h.addNext(group, most) {
+			return false
+		}
+	}
+	h.expanded++
+	return true
+}
+
+// addNext adds a group of the holder that is being expanded.
+func (h *holders) addNext(group string, most int) (ok bool) {
+	if ok = len(h.all) <= most && h.project.budget.Spend(1); ok {
+		h.add(group, h.expanded)
+	}
+	return ok
+}
+
+// MembershipSteps is the cost of finding the groups of a principal.
+const MembershipSteps = 4
+
+func (h *holders) add(group string, member int) {
+	if len(h.all) < maxScanned {
+		if slices.ContainsFunc(h.all, func(other holder) bool { return other.name == group }) {
+			return
+		}
+	} else {
+		h.placeAll()
+		if _, listed := h.places[group]; listed {
+			return
+		}
+		h.places[group] = len(h.all)
+	}
+	h.all = append(h.all, holder{group, member})
+}
+
+// placeAll makes the map of places.
+func (h *holders) placeAll() {
+	if h.places == nil {
+		h.places = make(map[string]int, 2*len(h.all))
+		for i, other := range h.all {
+			h.places[other.name] = i
+		}
+	}
+}
+
+// path returns the groups through which the subject has what the holder at a place has, the nearest to it first.
+func (h *holders) path(i int) (groups []string) {
+	for ; i > 0; i = h.all[i].member {
+		groups = append(groups, h.all[i].name)
+	}
+	slices.Reverse(groups)
+	return groups
+}
+
+// aboveIn returns what yields the groups whose grants a member has directly: its own and then, unless the request leaves it out,
+// everyone. Groups are not in that, since their members are.
+func (p *Project) aboveIn(who *Subject) func(member string) iter.Seq[string] {
+	if !p.toEveryone || who.WithoutEveryone {
+		return func(member string) iter.Seq[string] { return p.GroupsOf(member, "") }
+	}
+	return func(member string) iter.Seq[string] {
+		return func(yield func(string) bool) {
+			for group := range p.GroupsOf(member, "") {
+				if !yield(group) {
+					return
+				}
+			}
+			if !IsGroup(member) {
+				yield(base.Everyone)
+			}
+		}
+	}
+}
+
+// ValidateGrantee fails if nothing can be granted to a principal.
+func ValidateGrantee(p *Project, principal string, level uint32) *Error {
+	if principal != base.Everyone || level < base.LevelOfEveryone {
+		return base.ValidatePrincipal(principal, level)
+	}
+	if p.IsBuiltIn() {
+		return base.EveryoneInBuiltIn.With(base.BuiltInProject)
+	}
+	return nil
+}
