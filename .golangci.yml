@@ -28,7 +28,7 @@ linters:
           allow: [$gostd, github.com/remit-io/remit/fsm, github.com/remit-io/remit/index$, github.com/remit-io/remit/scripts/framework/testsize,
                   github.com/tidwall/btree, github.com/vmihailenco/msgpack, golang.org/x/text/unicode/norm, google.golang.org/protobuf/encoding/protowire]
         fsm-is-deterministic:
-          files: ["${base-path}/fsm/**", "!$test"]
+          files: ["${base-path}/fsm/**", "!$test", "!**/*test/*.go"]
           deny:
             - {pkg: time, desc: put the time into the command}
             - {pkg: math/rand, desc: put random bytes into the command}
@@ -53,22 +53,22 @@ linters:
         # The layers of fsm, from the top. Each may import only the later ones. The other packages below fsm import none of them.
 
         fsm-root:
-          files: ["${base-path}/fsm/*/**", "!$test"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go"]
           deny: [{pkg: github.com/remit-io/remit/fsm$, desc: it is a higher layer}]
         fsm-preview:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/fsm/internal/preview/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/preview/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/preview, desc: it is a higher layer}]
         fsm-journal:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/fsm/internal/{preview,journal}/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/journal, desc: it is a higher layer}]
         fsm-project:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/fsm/internal/{preview,journal,project}/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/project, desc: it is a higher layer}]
         fsm-eval:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/fsm/internal/{preview,journal,project,eval}/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,eval}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/eval, desc: it is a higher layer}]
         fsm-base:
-          files: ["${base-path}/fsm/*/**", "!$test", "!**/fsm/internal/{preview,journal,project,eval,base}/**"]
+          files: ["${base-path}/fsm/*/**", "!$test", "!**/*test/*.go", "!**/fsm/internal/{preview,journal,project,eval,base}/**"]
           deny: [{pkg: github.com/remit-io/remit/fsm/internal/base, desc: it is a higher layer}]
 
         # Siblings
@@ -126,6 +126,8 @@ linters:
             - {pkg: github.com/remit-io/remit/cluster/clustertest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/cmd/remit/internal/clitest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/cmd/remit/internal/eventtest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/fsm/internal/basetest, desc: only tests may import it}
+            - {pkg: github.com/remit-io/remit/fsm/internal/fsmtest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/server/signin/signintest, desc: only tests may import it}
             - {pkg: github.com/remit-io/remit/scripts, desc: only tests may import it}
 

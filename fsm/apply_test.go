@@ -8,6 +8,9 @@ import (
 	"slices"
 	"sync"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // TestSuccesses applies each command and checks the result.
@@ -196,7 +199,9 @@ func TestInit(t *testing.T) {
 		t.Errorf("the state is %+v", s)
 	}
 	k, owned, ok := s.Key([32]byte{4})
-	if want := (Key{rootID, "root", [32]byte{4}, m.scope.Organisation, BuiltInProject, remitID, 1, false, RateLimits{}, 0, ""}); !ok || *k != want {
+	if want := (Key{
+		ID: rootID, Name: "root", Hash: [32]byte{4}, Organisation: m.scope.Organisation, Project: BuiltInProject, ProjectID: remitID, Created: 1,
+	}); !ok || *k != want {
 		t.Errorf("the root key is %+v", k)
 	}
 	if _, _, ok := s.Key([32]byte{5}); ok {
@@ -241,77 +246,6 @@ func TestInOneBatch(t *testing.T) {
 	if got := m.store.Revision(); got != m.index {
 		t.Errorf("the revision is %d, want %d", got, m.index)
 	}
-}
-
-// TestNumbersRunOut: numbers are never reused, even when a project has used all of them.
-func TestNumbersRunOut(t *testing.T) {
-	m := newFixture(t)
-	b := newBatch(m.store.State())
-	_, p, err := b.project(m.scope)
-	if err != nil {
-		t.Fatal(err)
-	}
-	p.nextNumber = 1<<31 - 2
-	m.store.publish(b.finish(m.index))
-	m.must(&PutPermission{m.scope, ID{30}, "last.but.one", "", nil})
-	m.must(&PutRole{m.scope, ID{31}, "last", "", []ID{{30}}, nil})
-	m.must(&PutGrant{m.scope, "u", "/a", nil, []ID{{31}}})
-	before := content(t, m.store.State())
-	for _, body := range []Body{&PutPermission{m.scope, ID{32}, "one.more", "", nil}, &PutRole{m.scope, ID{33}, "one more", "", nil, nil}} {
-		if r := m.apply(body)[0]; r.Err == nil || r.Err.Code != CodeResourceExhausted {
-			t.Errorf("%T came to %+v", body, r)
-		}
-	}
-	if !bytes.Equal(before, content(t, m.store.State())) {
-		t.Error("the refused commands changed the state")
-	}
-	m.restart()
-	if !m.allows("u", "/a", "last.but.one") || m.allows("u", "/a", "doc.read") {
-		t.Error("the last numbers do not work")
-	}
-}
-
-// TestManyNames: names are found with and without the cache, and never under an old name.
-func TestManyNames(t *testing.T) {
-	m := newMachine(t)
-	look := func(n int) {
-		t.Helper()
-		for _, i := range []int{0, 1, n / 2, n - 1} {
-			name := fmt.Sprint("p", i)
-			if p, ok := m.project().Permission(name); !ok || p.Name != name {
-				t.Fatalf("of %d permissions, %q finds %+v", n, name, p)
-			}
-		}
-		for _, name := range []string{fmt.Sprint("p", n), "p", ""} {
-			if p, ok := m.project().Permission(name); ok {
-				t.Fatalf("of %d permissions, %q finds %+v", n, name, p)
-			}
-		}
-	}
-	put := func(from, to int) {
-		var bodies []Body
-		for i := from; i < to; i++ {
-			bodies = append(bodies, &PutPermission{m.scope, ID{1, byte(i >> 8), byte(i)}, fmt.Sprint("p", i), "", nil})
-		}
-		m.apply(bodies...)
-	}
-	put(0, 3)
-	look(3)
-	put(3, maxCachedNames)
-	look(maxCachedNames)
-	put(maxCachedNames, maxCachedNames+1)
-	look(maxCachedNames + 1)
-	m.must(&DeletePermission{m.scope, ID{1, maxCachedNames >> 8, maxCachedNames & 0xff}})
-	look(maxCachedNames)
-	m.must(&UpdatePermission{m.scope, ID{1, 0, 7}, "renamed", "", nil})
-	if _, ok := m.project().Permission("p7"); ok {
-		t.Error("a name finds what had it before")
-	}
-	if p, ok := m.project().Permission("renamed"); !ok || p.Name != "renamed" {
-		t.Errorf("the new name finds %+v", p)
-	}
-	m.restart()
-	look(maxCachedNames)
 }
 
 // TestTryBesideApply: checks and Try may run at any time, while commands are applied.
@@ -385,9 +319,9 @@ func TestPublishedCataloguesStay_Long(t *testing.T) {
 			t.Fatalf("the state of revision %d has changed since", k.state.Revision)
 		}
 		o, _ := k.state.Organisation(m.scope.Organisation)
-		project, _ := o.Project("production")
-		for p := range project.Permissions("") {
-			if byID, ok := project.ViewOf(project).PermissionTable().ByID(p.ID); !ok || byID != p {
+		production := project.ViewOf(base.Must(o.Project("production")))
+		for p := range production.Permissions("") {
+			if byID, ok := production.PermissionTable().ByID(p.ID); !ok || byID != p {
 				t.Fatalf("permission %q is not found by its id", p.Name)
 			}
 		}

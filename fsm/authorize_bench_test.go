@@ -37,7 +37,7 @@ func keyed(b *testing.B) (s *State, hashes [][32]byte, byHash map[[32]byte]ID, h
 		}
 		note(c.Organisation, c.Key, c.KeyHash)
 		for j := range benchKeys/100 - 1 {
-			k := &CreateKey{Scope{c.Organisation, c.BuiltIn}, benchID(5+byte(i), j), "k", benchHash(5+byte(i), j), roleOwner, false, ""}
+			k := &CreateKey{Scope{Organisation: c.Organisation, Project: c.BuiltIn}, benchID(5+byte(i), j), "k", benchHash(5+byte(i), j), roleOwner, false, ""}
 			apply(k)
 			note(c.Organisation, k.ID, k.Hash)
 		}
@@ -120,7 +120,7 @@ func BenchmarkAuthorization(b *testing.B) {
 		})
 	})
 	// This includes decoding the grant and publishing the state.
-	scope := Scope{benchID(1, 0), benchID(3, 0)}
+	scope := Scope{Organisation: benchID(1, 0), Project: benchID(3, 0)}
 	m := &machine{t: b, store: newStore(b), scope: scope, index: 1}
 	m.store.publish(s)
 	m.must(&PutPermission{scope, readID, "doc.read", "", nil})

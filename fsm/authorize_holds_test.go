@@ -16,7 +16,7 @@ func TestRevokedBefore(t *testing.T) {
 	admin := ID{47}
 	revoke := &Revoke{builtInScope, KeyPrincipal(admin), own(), nil, []ID{roleOwner}}
 	grant := by(admin, &PutGrant{builtInScope, "friend", own(), nil, []ID{roleOwner}}, [2]string{"principal.assignment.create", own("principal", "friend")})
-	write := by(admin, &PutPermission{Scope{ID{1}, ID{2}}, newID, "doc.print", "", nil}, [2]string{"permission.create", own()})
+	write := by(admin, &PutPermission{productionScope, newID, "doc.print", "", nil}, [2]string{"permission.create", own()})
 	key := by(admin, newKey(builtInScope, newID, roleOwner))
 	for name, c := range map[string]struct {
 		expiries *Command

@@ -110,16 +110,16 @@ func TestWhoRemovesOwners(t *testing.T) {
 			if c.caller == (ID{}) {
 				command = byCluster(body)
 			}
-			if c.refused.problem != nil {
+			if c.refused.Problem != "" {
 				m.refuses(command, c.refused)
 				continue
 			}
 			m := build()
-			before := m.organisation().owners
+			before := ownerCount(m.organisation())
 			m.mustBy(command)
 			for range 2 {
-				if m.organisation().owners != before-1 {
-					t.Errorf("%T by %x leaves %d owners of %d", body, c.caller[:1], m.organisation().owners, before)
+				if ownerCount(m.organisation()) != before-1 {
+					t.Errorf("%T by %x leaves %d owners of %d", body, c.caller[:1], ownerCount(m.organisation()), before)
 				}
 				m.restart()
 			}
@@ -150,7 +150,7 @@ func TestWhoRemovesOwners(t *testing.T) {
 	// A sender who has just lost ownership cannot use it any more.
 	m = build()
 	results := m.play(byCluster(ownerRemovals(owner)[0]), by(owner, ownerRemovals(second)[0]))
-	if results[0].Err != nil || !missingOwner(own()).is(results[1].Err) {
+	if results[0].Err != nil || !missingOwner(own()).Is(results[1].Err) {
 		t.Errorf("in one batch: %v, %v", results[0].Err, results[1].Err)
 	}
 }

@@ -2,10 +2,15 @@ package fsm
 
 import (
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
 )
 
@@ -109,7 +114,7 @@ func TestLiftingBeforeAndAfterTheUpgrade(t *testing.T) {
 		m := newTeamFixture(t, base.LevelOfLifting-1)
 		command := by(teamKey, l.prepare(m, editorID))
 		before := m.store.State()
-		if _, err := before.Try(command); !missing("role.get", own("role")).is(err) {
+		if _, err := before.Try(command); !missing("role.get", own("role")).Is(err) {
 			t.Errorf("%s: the trial comes to %v", l.name, err)
 		}
 		m.mustBy(command)
@@ -222,7 +227,7 @@ func TestErrorsHideWhatTheCallerMayNotRead(t *testing.T) {
 		}, [][2]string{{"principal.list", own()}}},
 		"conditions": {func(m *machine) Body {
 			*m = *newTeamFixture(t, base.LevelOfComparisons-1)
-			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{[]ID{viewerID}}})
+			m.must(&PutRole{m.scope, newID, "secret", "", nil, &IncludedRoles{Roles: []ID{viewerID}}})
 			return &SetConditions{m.scope, viewerID, []string{"a = 1"}}
 		}, [][2]string{{"role.get", own("role", newID.String())}}},
 		"move too deep": {func(m *machine) Body {
@@ -240,6 +245,71 @@ func TestErrorsHideWhatTheCallerMayNotRead(t *testing.T) {
 		}
 		if err := m.play(command)[0].Err; err == nil || !strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s, by a caller who may read it: %v", name, err)
+		}
+	}
+}
+
+// To give a role a permission that it had on the conditions of an included role lifts a restriction.
+func TestBypassingIncludedConditions(t *testing.T) {
+	m := newTeamFixture(t, MaxLevel)
+	editor := &IncludedRoles{Roles: []ID{editorID}}
+	m.must(&PutPermission{m.scope, writeID, "doc.write", "", new(true)})
+	m.must(&SetConditions{m.scope, editorID, []string{"author is principal"}})
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, editor})
+	conditional := &UpdateRole{m.scope, newID, "", "described", nil, editor}
+	if m.mustBy(by(teamKey, conditional)).Changes[0].Escalation {
+		t.Error("a new description is an escalation")
+	}
+	for _, includes := range []*IncludedRoles{editor, {}} {
+		before, bypass := m.store.State(), &UpdateRole{m.scope, newID, "", "", []ID{writeID}, includes}
+		m.refuses(by(teamKey, bypass), missing("permission.get", own("permission", "doc.write")))
+		if !m.must(bypass).Changes[0].Escalation {
+			t.Errorf("with %v, it is no escalation", includes)
+		}
+		if lifted := m.store.State().LiftedSince(before).Restrictions; len(lifted) != 1 || lifted[0].Name != "chief" {
+			t.Errorf("with %v, a restore lifts %v", includes, lifted)
+		}
+		if m.must(conditional); len(m.store.State().LiftedSince(before).Restrictions) > 0 {
+			t.Error("a restore of the same roles lifts something")
+		}
+	}
+}
+
+// TestInheritanceAgreesWithEvaluator compares the walk by which apply finds what an opened resource inherits with a scan of all grants.
+func TestInheritanceAgreesWithEvaluator(t *testing.T) {
+	for seed := range uint64(30) {
+		r := rand.New(rand.NewPCG(seed, 5))
+		path := func(segments ...string) (uri string) {
+			for range 1 + r.IntN(4) {
+				uri += "/" + pick(r, segments)
+			}
+			return uri
+		}
+		p := projectOf(t, func(scope Scope, apply func(...Body)) {
+			for i := range 25 { // each grant has a permission of its own, to tell it by
+				id, pattern := ID{1, byte(i)}, "/"
+				if i > 0 {
+					pattern = path("a", "b", "*")
+				}
+				apply(&PutPermission{scope, id, fmt.Sprint("p", i), "", nil}, &PutGrant{scope, fmt.Sprint("u", i), pattern, []ID{id}, nil})
+			}
+			for range 5 {
+				apply(&CloseResource{Scope: scope, URI: path("a", "b")})
+			}
+		})
+		for uri := range p.ClosedBelow("/", "") {
+			var want []number
+			for g := range project.ViewOf(p).GrantIndex().Grants(index.Grant{}) {
+				if project.ViewOf(p).ClosedSet().Stops(g.Pattern, uri) {
+					want = append(want, packed.Set(g.Value).Numbers()...)
+				}
+			}
+			slices.Sort(want)
+			found := inheritance{project: &project.Draft{View: project.ViewOf(p), Builder: project.ViewOf(p).GrantIndex().Build()}}
+			found.add(uri, p.ClosedAbove(eval.Parent(uri)))
+			if got := found.result().Numbers; !slices.Equal(got, want) {
+				t.Errorf("seed %d: %s inherits %v, by the evaluator %v", seed, uri, got, want)
+			}
 		}
 	}
 }

@@ -13,7 +13,7 @@ import (
 func TestAuthorize(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	put := &PutPermission{m.scope, newID, "doc.print", "", nil}
-	elsewhere := Scope{m.scope.Organisation, ID{77}}
+	elsewhere := Scope{Organisation: m.scope.Organisation, Project: ID{77}}
 	for _, c := range []struct {
 		command *Command
 		want    refusal
@@ -21,23 +21,23 @@ func TestAuthorize(t *testing.T) {
 		{by(newID, put), because(base.KeyInvalid)},
 		{by(invalidKey, put), because(base.KeyInvalid)},
 		{by(deletedKey, put), because(base.KeyInvalid)},
-		{by(deletedKey, &PutPermission{Scope{m.scope.Organisation, ID{60}}, newID, "doc.print", "", nil}), because(base.KeyInvalid)},
+		{by(deletedKey, &PutPermission{Scope{Organisation: m.scope.Organisation, Project: ID{60}}, newID, "doc.print", "", nil}), because(base.KeyInvalid)},
 		{by(ID{0, 1}, put), because(base.KeyInvalid)},
 
 		// The key belongs to another project. It does not matter whether the named project exists.
 		{by(appKey, &PutPermission{builtInScope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
 		{by(appKey, &PutPermission{elsewhere, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
 		{by(appKey, &PutGrant{acmeScope, "u", "/", []ID{readID}, nil}), because(base.KeyOfOtherProject)},
-		{by(appKey, &PutPermission{Scope{ID{77}, m.scope.Project}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(appKey, &PutPermission{Scope{Organisation: ID{77}, Project: m.scope.Project}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
 		{by(rootID, &PutPermission{acmeScope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
-		{by(rootID, &PutPermission{Scope{ID{77}, ID{78}}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
+		{by(rootID, &PutPermission{Scope{Organisation: ID{77}, Project: ID{78}}, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject)},
 		{by(acmeKey, put), because(base.KeyOfOtherProject)},
 		{by(acmeKey, &DeletePermission{m.scope, readID}), because(base.KeyOfOtherProject)},
 		{by(acmeKey, &InvalidateKey{builtInScope, editorKey}), because(base.KeyOfOtherProject)},
 		{by(appKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
 		{by(acmeKey, &UpdateOrganisation{m.scope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
 		{by(rootID, &UpdateOrganisation{acmeScope.Organisation, "mine"}), because(base.KeyOfOtherProject)},
-		{by(appKey, &CreateProject{Scope{m.scope.Organisation, newID}, "mine"}), because(base.KeyOfOtherProject)},
+		{by(appKey, &CreateProject{Scope{Organisation: m.scope.Organisation, Project: newID}, "mine"}), because(base.KeyOfOtherProject)},
 		{by(appKey, &DeleteProject{builtInScope}), because(base.KeyOfOtherProject)},
 		{by(appKey, newKey(builtInScope, newID, ID{})), because(base.KeyOfOtherProject)},
 		{by(acmeKey, &Sweep{m.scope, 1, true}), because(base.KeyOfOtherProject)},

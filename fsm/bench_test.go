@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +13,7 @@ import (
 	"time"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/index"
 )
 
@@ -84,13 +84,13 @@ func oneWild(r *rand.Rand, i, n int) (principal, uri string) {
 const benchRoles = 8
 
 func populate(n int, grant grantPattern) *population {
-	p := &population{grants: n, grant: grant, scope: Scope{ID{1}, ID{2}}}
+	p := &population{grants: n, grant: grant, scope: productionScope}
 	apply := func(b *batch, body Body) {
 		if r := b.apply(&Command{Body: body}, 0); r.Err != nil {
 			panic(r.Err)
 		}
 	}
-	before := heapBytes()
+	before := basetest.HeapBytes()
 	b := newBatch(&State{})
 	apply(b, &Init{Cluster: ID{9}, CreateOrganisation: CreateOrganisation{
 		Organisation: p.scope.Organisation, Name: BootstrapOrganisation, BuiltIn: remitID, Project: p.scope.Project, ProjectName: "production", Key: rootID, KeyName: "root",
@@ -110,7 +110,7 @@ func populate(n int, grant grantPattern) *population {
 		}
 	})
 	p.state = b.finish(uint64(n))
-	p.bytesPerGrant = float64(heapBytes()-before) / float64(n)
+	p.bytesPerGrant = float64(basetest.HeapBytes()-before) / float64(n)
 	return p
 }
 
@@ -154,14 +154,6 @@ func (p *population) prepare() {
 		elsewhere := fmt.Sprintf("/project/%d/documents/%d/comments", r.IntN(p.grants/100), 100_000+r.IntN(100_000))
 		p.denied = append(p.denied, question{strings.Clone(keys[i].principal), elsewhere, benchPermission(i%benchRoles, r.IntN(10))})
 	}
-}
-
-func heapBytes() uint64 {
-	runtime.GC()
-	runtime.GC()
-	var m runtime.MemStats
-	runtime.ReadMemStats(&m)
-	return m.HeapAlloc
 }
 
 // Each population is built when a benchmark first needs it. Benchmarks that write come before those

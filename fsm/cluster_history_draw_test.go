@@ -123,7 +123,7 @@ func (h *clusterHistory) draw(model *clusterModel) clusterOperation {
 	switch n := h.r.IntN(100); {
 	case n < 40:
 		p := h.project(o)
-		h.scope = Scope{o.id, p.id}
+		h.scope = Scope{Organisation: o.id, Project: p.id}
 		if builtIn := o.named("remit"); builtIn != nil && p.name != "remit" && h.r.IntN(12) == 0 {
 			return h.actOnOneName(model, o, builtIn, p)
 		}
@@ -250,7 +250,7 @@ func (h *clusterHistory) drawBuiltIn(model *clusterModel, o *organisationModel, 
 	if builtIn == nil {
 		builtIn = &projectModel{h.id(), "remit", newRightsModel()}
 	}
-	scope := Scope{o.id, builtIn.id}
+	scope := Scope{Organisation: o.id, Project: builtIn.id}
 	uri := h.managementURI(model, o)
 	principal := "u"
 	if keys := sorted(model.keys); h.r.IntN(4) > 0 {
@@ -292,10 +292,10 @@ func (h *clusterHistory) drawProject(model *clusterModel, o *organisationModel, 
 	if builtIn := o.named("remit"); builtIn != nil && h.r.IntN(3) == 0 {
 		p = builtIn
 	}
-	scope := Scope{o.id, p.id}
+	scope := Scope{Organisation: o.id, Project: p.id}
 	switch n := h.r.IntN(24); {
 	case n < 6:
-		c := &CreateProject{Scope{o.id, h.id()}, pick(h.r, append(projectNames, "remit", "Beta"))}
+		c := &CreateProject{Scope{Organisation: o.id, Project: h.id()}, pick(h.r, append(projectNames, "remit", "Beta"))}
 		if h.current && o.projects[p.id] != nil && h.r.IntN(20) == 0 { // the id of a deleted project is never used again
 			c.Project = p.id
 		}
@@ -308,13 +308,13 @@ func (h *clusterHistory) drawProject(model *clusterModel, o *organisationModel, 
 		if h.r.IntN(2) == 0 {
 			h.grantInBulk(model, o, p)
 		}
-		again := &CreateProject{Scope{o.id, h.id()}, p.name} // too early if many grants are left
+		again := &CreateProject{Scope{Organisation: o.id, Project: h.id()}, p.name} // too early if many grants are left
 		h.queue = append(h.queue, deletion, sentByCluster(again, func(model *clusterModel) Code { return model.createProject(again) }))
 		if builtIn := o.named("remit"); builtIn != nil {
 			for range 6 { // nor may anybody grant on it, and only those who could otherwise are told why
 				e := h.envelope(model, o)
 				e.Requires = nil
-				late := &PutGrant{Scope{o.id, builtIn.id}, "u", rootOf(o.id) + "/project/" + p.name, []ID{model.permissionIDs["audit.get"]}, nil}
+				late := &PutGrant{Scope{Organisation: o.id, Project: builtIn.id}, "u", rootOf(o.id) + "/project/" + p.name, []ID{model.permissionIDs["audit.get"]}, nil}
 				h.queue = append(h.queue, inProject(sentBy(e), projectOperation{late, nil}, late.Scope))
 			}
 		}
@@ -343,7 +343,7 @@ func (h *clusterHistory) drawProject(model *clusterModel, o *organisationModel, 
 	default:
 		c := &InvalidateKey{scope, pick(h.r, sorted(model.keys)).id}
 		if k := model.keys[c.ID]; h.r.IntN(4) > 0 {
-			c.Scope = Scope{k.organisation, k.project}
+			c.Scope = Scope{Organisation: k.organisation, Project: k.project}
 		}
 		return send(c, &c.Scope, func(model *clusterModel, e *Envelope) Code { return model.invalidateKey(e, c) })
 	}
@@ -359,7 +359,7 @@ func (h *clusterHistory) grantInBulk(model *clusterModel, o *organisationModel, 
 	}
 	principals, id := 1+h.r.IntN(2), h.id()
 	for i := range 1000 + h.r.IntN(100) {
-		scope, principal := Scope{o.id, builtIn.id}, fmt.Sprintf("bulk %d of %s", i%principals, id)
+		scope, principal := Scope{Organisation: o.id, Project: builtIn.id}, fmt.Sprintf("bulk %d of %s", i%principals, id)
 		c := &PutGrant{scope, principal, fmt.Sprintf("%s/project/%s/~/%d", rootOf(o.id), p.name, i), []ID{model.permissionIDs["role.get"]}, nil}
 		h.queue = append(h.queue, sentByCluster(c, func(model *clusterModel) Code {
 			o, p, ok := model.project(scope)

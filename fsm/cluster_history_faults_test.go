@@ -44,7 +44,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 	}
 	owners := func(m *machine) (n int) {
 		for o := range m.store.State().Organisations(ID{}) {
-			n += o.owners
+			n += ownerCount(o)
 		}
 		return n
 	}
@@ -52,7 +52,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 	// allowed carries out these commands even if they were refused for this reason.
 	allowed := func(these func(m *machine, c *Command) bool, want refusal) func(m *machine, c *Command, r Result) Result {
 		return func(m *machine, c *Command, r Result) Result {
-			if want.is(r.Err) && these(m, c) {
+			if want.Is(r.Err) && these(m, c) {
 				return m.play(byCluster(c.Body))[0]
 			}
 			return r
@@ -70,7 +70,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
 				switch c.Body.(type) {
 				case *PutRole, *UpdateRole:
-					if because(base.PermissionMissing, "role.update").is(r.Err) && len(c.Envelope.Requires) == 0 {
+					if because(base.PermissionMissing, "role.update").Is(r.Err) && len(c.Envelope.Requires) == 0 {
 						return m.play(byCluster(c.Body))[0]
 					}
 				}
@@ -94,7 +94,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a permission's new name not judged": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if u, ok := c.Body.(*UpdatePermission); ok && asksNothing(c) && missing("permission.update", ManagementURI(u.Organisation, "permission", u.Name)).is(r.Err) {
+				if u, ok := c.Body.(*UpdatePermission); ok && asksNothing(c) && missing("permission.update", ManagementURI(u.Organisation, "permission", u.Name)).Is(r.Err) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -160,9 +160,9 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a deletion revealed to those who may not grant": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if g, ok := c.Body.(*PutGrant); ok && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).is(r.Err) {
+				if g, ok := c.Body.(*PutGrant); ok && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).Is(r.Err) {
 					o, _ := m.store.State().Organisation(g.Organisation)
-					for _, uri := range o.deletedProjects {
+					for _, uri := range deletedProjects(o) {
 						if uri == g.URI {
 							return failed(base.ResourceBeingDeleted.With(""))
 						}
@@ -173,7 +173,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a principal who holds more than he may": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(base.TooManyGrants).is(r.Err) {
+				if because(base.TooManyGrants).Is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -181,7 +181,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a key that acts on other projects": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(base.KeyOfOtherProject).is(r.Err) {
+				if because(base.KeyOfOtherProject).Is(r.Err) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -189,7 +189,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a grant of what the caller does not hold": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if g, ok := c.Body.(*PutGrant); ok && isBuiltIn(m, g.Scope) && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).is(r.Err) {
+				if g, ok := c.Body.(*PutGrant); ok && isBuiltIn(m, g.Scope) && len(c.Envelope.Requires) == 0 && because(base.PermissionMissing).Is(r.Err) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -197,7 +197,8 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a key with a role that its maker does not hold": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if k, ok := c.Body.(*CreateKey); ok && k.Role != (ID{}) && len(c.Envelope.Requires) == 0 && (because(base.PermissionMissing).is(r.Err) || because(base.RoleMissing).is(r.Err)) {
+				if k, ok := c.Body.(*CreateKey); ok && k.Role != (ID{}) && len(c.Envelope.Requires) == 0 &&
+					(because(base.PermissionMissing).Is(r.Err) || because(base.RoleMissing).Is(r.Err)) {
 					return m.play(byCluster(c.Body))[0]
 				}
 				return r
@@ -205,7 +206,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"grants outside the organisation": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(base.OutsideOrganisation).is(r.Err) {
+				if because(base.OutsideOrganisation).Is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -213,12 +214,12 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"the last owner removed": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if !because(base.LastOwner).is(r.Err) {
+				if !because(base.LastOwner).Is(r.Err) {
 					return r
 				}
 				b := newBatch(m.store.State())
 				o, _ := b.organisationDraft(base.Must(scopeOf(c.Body)).Organisation)
-				o.owners++ // so that one more can go
+				o.CountOwners(1) // so that one more can go
 				m.store.publish(b.finish(m.index))
 				return m.play(byCluster(c.Body))[0]
 			})
@@ -260,7 +261,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"the last operator removed": func() testedState {
 			return oneByOne(nil, func(m *machine, c *Command, r Result) Result {
-				if because(base.LastOperator).is(r.Err) {
+				if because(base.LastOperator).Is(r.Err) {
 					r.Err = nil
 				}
 				return r
@@ -314,7 +315,7 @@ func TestClusterHistoriesFindFaults_Long(t *testing.T) {
 			return oneByOne(func(m *machine, c *Command) *Command {
 				if d, ok := c.Body.(*DeleteProject); ok {
 					if o, ok := m.store.State().Organisation(d.Organisation); ok {
-						if name, ok := o.names.Get(base.MapKey(d.Project)); ok {
+						if name := project.ProjectNameOf(o, d.Project); name != "" {
 							uri, builtIn := ManagementURI(o.ID, "project", name), base.Must(o.Project(BuiltInProject))
 							kept[uri] = nil
 							for pattern, principal := range project.ViewOf(builtIn).GrantIndex().Within(uri) {

@@ -16,7 +16,7 @@ func (h *clusterHistory) addKeyWith(scope Scope, operator bool, uri string, perm
 // actOnOwners adds a key with every permission but without the owner role. It tries to make an
 // owner, or to remove one. The key may be an operator.
 func (h *clusterHistory) actOnOwners(model *clusterModel, o *organisationModel, builtIn *projectModel) clusterOperation {
-	scope, root := Scope{o.id, builtIn.id}, rootOf(o.id)
+	scope, root := Scope{Organisation: o.id, Project: builtIn.id}, rootOf(o.id)
 	owner := []ID{model.roleIDs["owner"]}
 	sender := h.addKeyWith(scope, h.r.IntN(3) == 0, root, idsOf(builtIn.rights.permissions))
 	victim := &CreateKey{scope, h.id(), "victim", h.hash(), owner[0], h.r.IntN(2) == 0, ""}
@@ -44,7 +44,7 @@ func (h *clusterHistory) actOnOneName(model *clusterModel, o *organisationModel,
 	for _, name := range []string{"permission.get", "permission.update", "permission.delete"} {
 		all = append(all, model.permissionIDs[name])
 	}
-	sender := h.addKeyWith(Scope{o.id, builtIn.id}, false, rootOf(o.id)+"/permission/"+pick(h.r, modelPermissions), all)
+	sender := h.addKeyWith(Scope{Organisation: o.id, Project: builtIn.id}, false, rootOf(o.id)+"/permission/"+pick(h.r, modelPermissions), all)
 	send, scope := sentBy(sender), h.scope
 	some := append(idsOf(p.rights.permissions), h.id())
 	for range 3 {

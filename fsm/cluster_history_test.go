@@ -171,7 +171,7 @@ func compareWithModel(s *State, model *clusterModel, h *clusterHistory, v tested
 func stateRows(s *State, model *clusterModel) []string {
 	var all []string
 	for o := range s.Organisations(ID{}) {
-		all = append(all, fmt.Sprintf("%s is %s, of %d owners", o.ID, o.Name, o.owners))
+		all = append(all, fmt.Sprintf("%s is %s, of %d owners", o.ID, o.Name, ownerCount(o)))
 		for p := range o.Projects("") {
 			for k := range p.Keys("") {
 				all = append(all, fmt.Sprintf("%s %s key %s invalidated %v operator %v", o.ID, p.Name, k.ID, k.Invalidated, s.IsOperator(k.ID)))
@@ -179,7 +179,7 @@ func stateRows(s *State, model *clusterModel) []string {
 			for _, row := range rows(p) {
 				principal, _, _ := strings.Cut(row, " on ")
 				if id, ok := ParseID(strings.TrimPrefix(principal, "key:")); ok && p.Name == "remit" {
-					if _, _, ok := model.project(Scope{o.ID, model.keys[id].project}); !ok {
+					if _, _, ok := model.project(Scope{Organisation: o.ID, Project: model.keys[id].project}); !ok {
 						continue
 					}
 				}

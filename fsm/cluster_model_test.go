@@ -133,7 +133,7 @@ func (model *clusterModel) project(s Scope) (*organisationModel, *projectModel, 
 }
 
 func (model *clusterModel) isValid(key *keyModel) bool {
-	_, _, ok := model.project(Scope{key.organisation, key.project})
+	_, _, ok := model.project(Scope{Organisation: key.organisation, Project: key.project})
 	return ok && !key.invalidated
 }
 
@@ -170,7 +170,7 @@ func (model *clusterModel) authorize(e *Envelope, within *Scope) Code {
 		return CodeUnauthenticated
 	}
 	if within != nil {
-		_, p, _ := model.project(Scope{key.organisation, key.project})
+		_, p, _ := model.project(Scope{Organisation: key.organisation, Project: key.project})
 		if key.organisation != within.Organisation || p.name != "remit" && key.project != within.Project {
 			return CodePermissionDenied
 		}

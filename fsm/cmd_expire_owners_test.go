@@ -26,7 +26,7 @@ func TestOwnersForGood(t *testing.T) {
 		"both end":                   {[]*Command{expiring(60, newKey(builtInScope, other, roleOwner)), expiring(50, ownership(other))}, 1},
 		"a key that has ended":       {[]*Command{expiring(50, newKey(builtInScope, other, roleOwner)), byCluster(&EndAccess{builtInScope, 50})}, 1},
 		"a role that has ended":      {[]*Command{byCluster(newKey(builtInScope, other, roleOwner)), expiring(50, ownership(other)), byCluster(&EndAccess{builtInScope, 50})}, 1},
-		"a key of another project":   {[]*Command{byCluster(newKey(Scope{ID{1}, ID{2}}, other, roleOwner))}, 1},
+		"a key of another project":   {[]*Command{byCluster(newKey(productionScope, other, roleOwner))}, 1},
 		"another role that ends":     {[]*Command{byCluster(newKey(builtInScope, other, roleOwner)), expiring(50, &PutGrant{builtInScope, principal, own(), nil, []ID{roleViewer}})}, 2},
 		"a role that ends no more":   {[]*Command{byCluster(newKey(builtInScope, other, roleOwner)), expiring(50, ownership(other)), byCluster(&PutGrant{builtInScope, principal, own(), nil, []ID{roleOwner}})}, 2},
 		"a role elsewhere that ends": {[]*Command{byCluster(newKey(builtInScope, other, roleOwner)), expiring(50, &PutGrant{builtInScope, principal, own("x"), nil, []ID{roleOwner}})}, 2},
@@ -38,8 +38,8 @@ func TestOwnersForGood(t *testing.T) {
 				m.mustBy(command)
 			}
 			for range 2 {
-				if m.organisation().owners != c.owners {
-					t.Errorf("there are %d owners, want %d", m.organisation().owners, c.owners)
+				if ownerCount(m.organisation()) != c.owners {
+					t.Errorf("there are %d owners, want %d", ownerCount(m.organisation()), c.owners)
 				}
 				m.checkExpiries()
 				m.restart()

@@ -54,7 +54,7 @@ func (h *expiryHistory) draw() clusterOperation {
 	}
 	o := pick(h.r, sorted(h.model.organisations))
 	p := h.clusterHistory.project(o)
-	scope := Scope{o.id, p.id}
+	scope := Scope{Organisation: o.id, Project: p.id}
 	h.projectHistory.scope = scope
 	if h.r.IntN(3) == 0 {
 		return inProject(sentBy(Envelope{}), h.nextOfGroups(), scope)
@@ -66,7 +66,7 @@ func (h *expiryHistory) draw() clusterOperation {
 func (h *expiryHistory) next() clusterOperation {
 	if len(h.queue) == 0 && h.r.IntN(6) == 0 {
 		o := pick(h.r, sorted(h.model.organisations))
-		c := &EndAccess{Scope{o.id, pick(h.r, sorted(o.projects)).id}, h.clock()}
+		c := &EndAccess{Scope{Organisation: o.id, Project: pick(h.r, sorted(o.projects)).id}, h.clock()}
 		if scopes := slices.Collect(h.store.State().EndingBy(project.MaxExpiry)); len(scopes) > 0 && h.r.IntN(4) > 0 {
 			c.Scope = pick(h.r, scopes)
 		}
@@ -112,7 +112,7 @@ func (h *expiryHistory) restore() error {
 	h.model.level = level
 	for _, o := range h.model.organisations {
 		for _, p := range o.projects {
-			h.model.expire(Scope{o.id, p.id}, now)
+			h.model.expire(Scope{Organisation: o.id, Project: p.id}, now)
 		}
 	}
 	h.total.restored++
@@ -189,7 +189,7 @@ func (h *expiryHistory) compare(v testedState) error {
 	}
 	h.total.listed += len(want)
 	for _, o := range h.model.organisations {
-		if got, want := base.Must(s.Organisation(o.id)).owners, len(h.model.lastingOwners(o)); got != want || want == 0 {
+		if got, want := ownerCount(base.Must(s.Organisation(o.id))), len(h.model.lastingOwners(o)); got != want || want == 0 {
 			return fmt.Errorf("%d owners last, want %d", got, want)
 		}
 	}

@@ -52,16 +52,16 @@ func TestDeletionsRemoveExpiries(t *testing.T) {
 		left   string
 	}{
 		"nothing":                     {nil, all},
-		"a permission":                {[]Body{&DeletePermission{Scope{ID{1}, ID{2}}, readID}}, without(all, "doc.read")},
-		"a role":                      {[]Body{&DeleteRole{Scope{ID{1}, ID{2}}, editorID}}, without(all, "editor")},
-		"all of a grant":              {[]Body{&DeleteRole{Scope{ID{1}, ID{2}}, viewerID}}, without(all, "viewer on /a")},
-		"a group":                     {[]Body{&DeleteGroup{Scope{ID{1}, ID{2}}, "group:a", false}}, without(all, "group:a")},
-		"a member that is a group":    {[]Body{&DeleteGroup{Scope{ID{1}, ID{2}}, "group:b", false}}, without(all, "group:b")},
-		"a group and its role":        {[]Body{&DeleteGroup{Scope{ID{1}, ID{2}}, "group:a", false}, &DeleteRole{Scope{ID{1}, ID{2}}, viewerID}}, without(all, "group:a")},
-		"a project":                   {[]Body{&DeleteProject{Scope{ID{1}, ID{2}}}}, without(builtIn, "production", "key:2c")},
-		"a project, and one after it": {[]Body{&DeleteProject{Scope{ID{1}, ID{2}}}, &CreateProject{Scope{ID{1}, ID{84}}, "production"}}, without(builtIn, "production", "key:2c")},
-		"a key":                       {[]Body{&InvalidateKey{Scope{ID{1}, ID{2}}, ID{90}}}, without(all, "key 90")},
-		"a key that has rights":       {[]Body{&InvalidateKey{Scope{ID{1}, ID{2}}, appKey}}, without(all, "key:2c")},
+		"a permission":                {[]Body{&DeletePermission{productionScope, readID}}, without(all, "doc.read")},
+		"a role":                      {[]Body{&DeleteRole{productionScope, editorID}}, without(all, "editor")},
+		"all of a grant":              {[]Body{&DeleteRole{productionScope, viewerID}}, without(all, "viewer on /a")},
+		"a group":                     {[]Body{&DeleteGroup{productionScope, "group:a", false}}, without(all, "group:a")},
+		"a member that is a group":    {[]Body{&DeleteGroup{productionScope, "group:b", false}}, without(all, "group:b")},
+		"a group and its role":        {[]Body{&DeleteGroup{productionScope, "group:a", false}, &DeleteRole{productionScope, viewerID}}, without(all, "group:a")},
+		"a project":                   {[]Body{&DeleteProject{productionScope}}, without(builtIn, "production", "key:2c")},
+		"a project, and one after it": {[]Body{&DeleteProject{productionScope}, &CreateProject{Scope{Organisation: ID{1}, Project: ID{84}}, "production"}}, without(builtIn, "production", "key:2c")},
+		"a key":                       {[]Body{&InvalidateKey{productionScope, ID{90}}}, without(all, "key 90")},
+		"a key that has rights":       {[]Body{&InvalidateKey{productionScope, appKey}}, without(all, "key:2c")},
 	} {
 		for _, batch := range []int{1, 100} {
 			for _, restarts := range []bool{false, true} {
@@ -111,7 +111,7 @@ func TestDeletionsRemoveExpiries(t *testing.T) {
 	}
 	m.checkExpiries()
 	m.apply(&CreateOrganisation{ID{80}, "brief", ID{81}, ID{82}, "default", ID{83}, "k", hashOf(ID{83})},
-		&DeleteOrganisation{ID{80}}, &CreateProject{Scope{ID{1}, ID{84}}, "brief"}, &DeleteProject{Scope{ID{1}, ID{84}}})
+		&DeleteOrganisation{ID{80}}, &CreateProject{Scope{Organisation: ID{1}, Project: ID{84}}, "brief"}, &DeleteProject{Scope{Organisation: ID{1}, Project: ID{84}}})
 	m.checkExpiries()
 }
 
@@ -281,37 +281,39 @@ func TestRestoreOfExpiries(t *testing.T) {
 
 // TestCraftedExpiries: expiries that no command can have led to are rejected.
 func TestCraftedExpiries(t *testing.T) {
-	base := func(key int64) []rawRecord {
+	valid := func(key int64) []rawRecord {
 		return []rawRecord{
 			raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, codec.RecordKey, &keyRecord{ID: ID{4}, Name: "k", Organisation: ID{2}, Project: "p", ProjectID: ID{3}, Until: key}),
-			raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}), raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
-			raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8}), raw(t, codec.RecordPermission, &permissionRecord{ID{5}, "a", "", 0, false}),
-			raw(t, codec.RecordGroup, &groupRecord{"group:a", ""}),
+			raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{2}, Name: "o"}),
+			raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{6}, Name: BuiltInProject}),
+			raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "p", NextNumber: 8}),
+			raw(t, codec.RecordPermission, &project.PermissionRecord{ID: ID{5}, Name: "a", Number: 0}),
+			raw(t, codec.RecordGroup, &project.GroupRecord{Name: "group:a"}),
 		}
 	}
-	grant := func(expiries ...expiryRecord) rawRecord {
-		return raw(t, codec.RecordGrant, &grantRecord{"u", "/a", []byte("\x00\x03"), expiries})
+	grant := func(expiries ...project.ExpiryRecord) rawRecord {
+		return raw(t, codec.RecordGrant, &project.GrantRecord{Principal: "u", URI: "/a", Rights: []byte("\x00\x03"), Ends: expiries})
 	}
 	member := func(until int64) rawRecord {
-		return raw(t, codec.RecordMembership, &membershipRecord{"u", "group:a", until})
+		return raw(t, codec.RecordMembership, &project.MembershipRecord{Member: "u", Group: "group:a", Until: until})
 	}
 	for name, c := range map[string]struct {
 		key    int64
 		record rawRecord
 		wrong  string
 	}{
-		"all well":              {50, grant(expiryRecord{0, 50}, expiryRecord{3, 40}), ""},
+		"all well":              {50, grant(project.ExpiryRecord{Number: 0, Until: 50}, project.ExpiryRecord{Number: 3, Until: 40}), ""},
 		"a membership":          {project.MaxExpiry, member(50), ""},
 		"a key too late":        {project.MaxExpiry + 1, member(0), "invalid expiry time 253402300800000"},
 		"a key too early":       {-1, member(0), "invalid expiry time -1"},
 		"a membership too late": {0, member(project.MaxExpiry + 1), "invalid expiry time 253402300800000"},
-		"a grant too early":     {0, grant(expiryRecord{0, -1}), "invalid expiry time -1"},
-		"no end":                {0, grant(expiryRecord{0, 0}), "number 0 in"},
-		"twice":                 {0, grant(expiryRecord{3, 50}, expiryRecord{3, 50}), "number 3 in"},
-		"out of order":          {0, grant(expiryRecord{3, 50}, expiryRecord{0, 50}), "number 0 in"},
-		"not granted":           {0, grant(expiryRecord{1, 50}), "number 1 in"},
+		"a grant too early":     {0, grant(project.ExpiryRecord{Number: 0, Until: -1}), "invalid expiry time -1"},
+		"no end":                {0, grant(project.ExpiryRecord{Number: 0, Until: 0}), "number 0 in"},
+		"twice":                 {0, grant(project.ExpiryRecord{Number: 3, Until: 50}, project.ExpiryRecord{Number: 3, Until: 50}), "number 3 in"},
+		"out of order":          {0, grant(project.ExpiryRecord{Number: 3, Until: 50}, project.ExpiryRecord{Number: 0, Until: 50}), "number 0 in"},
+		"not granted":           {0, grant(project.ExpiryRecord{Number: 1, Until: 50}), "number 1 in"},
 	} {
-		records := append(base(c.key), c.record)
+		records := append(valid(c.key), c.record)
 		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, MaxLevel, records...)))
 		if (err != nil) != (c.wrong != "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
 			t.Errorf("%s: %v, want %q", name, err, c.wrong)
@@ -328,7 +330,7 @@ func TestExpiryInSeveralProjects(t *testing.T) {
 	var projects []ID
 	var commands []*Command
 	for i, grants := range []int{1, base.MaxExpiredAtOnce, 1} {
-		scope := Scope{m.scope.Organisation, ID{0x70, byte(i)}}
+		scope := Scope{Organisation: m.scope.Organisation, Project: ID{0x70, byte(i)}}
 		projects = append(projects, scope.Project)
 		m.apply(&CreateProject{scope, fmt.Sprint("p", i)}, &PutPermission{scope, ID{0x71, byte(i)}, "read", "", nil})
 		for j := range grants {

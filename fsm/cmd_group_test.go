@@ -89,8 +89,8 @@ func TestLastGroupDeleted(t *testing.T) {
 		}
 		m.group("group:c", "u")
 		m.must(&Sweep{m.scope, 1000, false})
-		if deleted := slices.Collect(m.project().deletedGroups()); len(deleted) != 1 {
-			t.Errorf("%q are still being deleted", deleted)
+		if n := deletedGroupCount(m.project()); n != 1 {
+			t.Errorf("%d groups are still being deleted", n)
 		}
 	}
 }
@@ -147,7 +147,7 @@ func TestGroupLimits_Long(t *testing.T) {
 	m.refuses(byCluster(&RemoveMembers{m.scope, "group:0", nil}), because(base.MembersNotNamed, 0, MaxCallMembers))
 	m.refuses(byCluster(&PutGroup{m.scope, "eng", ""}), because(base.GroupNameWrong, "eng", GroupPrefix))
 	m.refuses(byCluster(&PutGroup{m.scope, "group:", ""}), because(base.GroupNameWrong, "group:", GroupPrefix))
-	m.refuses(byCluster(&PutGroup{Scope{m.scope.Organisation, remitID}, "group:eng", ""}), because(base.GroupsInBuiltIn, BuiltInProject))
+	m.refuses(byCluster(&PutGroup{Scope{Organisation: m.scope.Organisation, Project: remitID}, "group:eng", ""}), because(base.GroupsInBuiltIn, BuiltInProject))
 
 	var bodies []Body
 	for i := range MaxMemberships {
@@ -161,11 +161,11 @@ func TestGroupLimits_Long(t *testing.T) {
 		t.Error("a group that has nothing gives something")
 	}
 	_, err := m.project().CheckUsing(Subject{Principal: "u", Groups: append(asserted, "group:0")}, []string{"/"}, []string{"doc.read"}, nil)
-	if !because(base.TooManyAsserted, MaxSubjectGroups+1, MaxSubjectGroups).is(err.(*Error)) {
+	if !because(base.TooManyAsserted, MaxSubjectGroups+1, MaxSubjectGroups).Is(err.(*Error)) {
 		t.Errorf("too many groups: %v", err)
 	}
 	_, err = m.project().CheckUsing(Subject{Principal: "u", Groups: []string{"usr_1"}}, []string{"/"}, []string{"doc.read"}, nil)
-	if !because(base.GroupNameWrong, "usr_1", GroupPrefix).is(err.(*Error)) {
+	if !because(base.GroupNameWrong, "usr_1", GroupPrefix).Is(err.(*Error)) {
 		t.Errorf("a user in place of a group: %v", err)
 	}
 }
@@ -205,7 +205,7 @@ func TestMembershipEscalates(t *testing.T) {
 // TestRolesInRoles: what a role gets, those that include it get too, until it is deleted. The limits are those of level 17.
 func TestRolesInRoles(t *testing.T) {
 	m := newFixtureAt(t, base.LevelOfScopes-1)
-	in := func(roles ...ID) *IncludedRoles { return &IncludedRoles{roles} }
+	in := func(roles ...ID) *IncludedRoles { return &IncludedRoles{Roles: roles} }
 	owner, boss := ID{30}, ID{31}
 	m.must(&PutRole{m.scope, owner, "owner", "", []ID{shareID}, in(editorID)})
 	m.must(&PutRole{m.scope, boss, "boss", "", nil, in(owner, viewerID)})

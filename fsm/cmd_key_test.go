@@ -23,7 +23,7 @@ func TestCreateKey(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	c := newKey(builtInScope, newID, roleViewer)
 	got := m.mustBy(by(rootID, c)).Key
-	want := Key{newID, c.Name, c.Hash, builtInScope.Organisation, BuiltInProject, remitID, 1, false, RateLimits{}, 0, ""}
+	want := Key{ID: newID, Name: c.Name, Hash: c.Hash, Organisation: builtInScope.Organisation, Project: BuiltInProject, ProjectID: remitID, Created: 1}
 	if got == nil || *got != want {
 		t.Errorf("it answers %+v, want %+v", got, want)
 	}
@@ -70,9 +70,9 @@ func TestCreateKeyErrors(t *testing.T) {
 		command *Command
 		want    refusal
 	}{
-		{byCluster(newKey(Scope{ID{1}, ID{77}}, newID, ID{})), because(base.ProjectNotFound)},
-		{byCluster(newKey(Scope{ID{77}, remitID}, newID, ID{})), because(base.OrganisationNotFound)},
-		{byCluster(newKey(Scope{ID{1}, ID{60}}, newID, ID{})), because(base.ProjectNotFound)}, // deleted
+		{byCluster(newKey(Scope{Organisation: ID{1}, Project: ID{77}}, newID, ID{})), because(base.ProjectNotFound)},
+		{byCluster(newKey(Scope{Organisation: ID{77}, Project: remitID}, newID, ID{})), because(base.OrganisationNotFound)},
+		{byCluster(newKey(Scope{Organisation: ID{1}, Project: ID{60}}, newID, ID{})), because(base.ProjectNotFound)}, // deleted
 		{byCluster(newKey(builtInScope, newID, newID)), because(base.RoleNotFound, newID)},
 		{byCluster(newKey(builtInScope, newID, editorID)), because(base.RoleNotFound, editorID)}, // of another project
 		{byCluster(newKey(m.scope, newID, editorID)), because(base.RoleNotFound, editorID)},
@@ -157,8 +157,8 @@ func TestInvalidateKey(t *testing.T) {
 		{&InvalidateKey{builtInScope, acmeKey}, because(base.KeyNotFound, acmeKey)},
 		{&InvalidateKey{acmeBuiltIn, viewerKey}, because(base.KeyNotFound, viewerKey)},
 		{&InvalidateKey{builtInScope, deletedKey}, because(base.KeyNotFound, deletedKey)},
-		{&InvalidateKey{Scope{ID{1}, ID{60}}, deletedKey}, because(base.ProjectNotFound, ID{60})},
-		{&InvalidateKey{Scope{ID{77}, remitID}, viewerKey}, because(base.OrganisationNotFound, ID{77})},
+		{&InvalidateKey{Scope{Organisation: ID{1}, Project: ID{60}}, deletedKey}, because(base.ProjectNotFound, ID{60})},
+		{&InvalidateKey{Scope{Organisation: ID{77}, Project: remitID}, viewerKey}, because(base.OrganisationNotFound, ID{77})},
 	} {
 		m.refuses(byCluster(c.body), c.want)
 	}
@@ -237,14 +237,14 @@ func TestLastOwner(t *testing.T) {
 	m.must(&InvalidateKey{builtInScope, rootID})
 	m.restart()
 	m.refuses(byCluster(&InvalidateKey{builtInScope, viewerKey}), last)
-	if m.organisation().owners != 1 {
-		t.Errorf("there are %d owners", m.organisation().owners)
+	if ownerCount(m.organisation()) != 1 {
+		t.Errorf("there are %d owners", ownerCount(m.organisation()))
 	}
 
 	// Two owners are removed in one batch: the second one stays.
 	m.must(newKey(builtInScope, ID{94}, roleOwner))
 	results := m.play(byCluster(&InvalidateKey{builtInScope, ID{94}}), byCluster(revoke(viewerKey)))
-	if results[0].Err != nil || !last.is(results[1].Err) {
+	if results[0].Err != nil || !last.Is(results[1].Err) {
 		t.Errorf("in one batch: %v, %v", results[0].Err, results[1].Err)
 	}
 	// Each organisation needs an owner of its own.

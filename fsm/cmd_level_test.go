@@ -146,7 +146,7 @@ func TestCheckpoint(t *testing.T) {
 func TestCheckpointIsNotKept(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	m.refuses(by(editorKey, &Checkpoint{}), because(base.OperatorRequired))
-	if _, err := checkpointBy(m, m.index); !because(base.CheckpointNotKept).is(err) {
+	if _, err := checkpointBy(m, m.index); !because(base.CheckpointNotKept).Is(err) {
 		t.Errorf("of a command that is no checkpoint: %v", err)
 	}
 	if _, err := checkpointBy(m, m.index+1); codeOf(err) != CodeUnavailable || m.store.waiting() != 0 {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
@@ -60,7 +61,7 @@ func linkedTenants(b *testing.B, tenants int) *machine {
 	}
 	next := newBatch(m.store.State())
 	_, p, _ := next.project(m.scope)
-	p.links = loader.Links()
+	*field[*eval.Links](p.Project, "links") = loader.Links()
 	m.store.publish(next.finish(m.index))
 	return m
 }
@@ -72,10 +73,10 @@ func BenchmarkCheckThroughLinks(b *testing.B) {
 	if testing.Short() {
 		tenants = 10
 	}
-	before := heapBytes()
+	before := basetest.HeapBytes()
 	p := linkedTenants(b, tenants).project()
 	b.Logf("%d links; the project takes %d MiB of heap, and its links count as %d bytes each",
-		p.LinkCount(), (heapBytes()-before)>>20, project.ViewOf(p).LinkIndex().Bytes(project.EstimateAt(MaxLevel))/int64(p.LinkCount()))
+		p.LinkCount(), (basetest.HeapBytes()-before)>>20, project.ViewOf(p).LinkIndex().Bytes(project.EstimateAt(MaxLevel))/int64(p.LinkCount()))
 	for kind, name := range []string{"direct grant", "denial with five groups"} {
 		r, permissions := rand.New(rand.NewPCG(1, 2)), []string{"doc.read"}
 		requests := make([][2]string, 1<<16)

@@ -166,8 +166,9 @@ func TestRemovingAndMovingManyLongResources(t *testing.T) {
 	}
 	m.restart()
 	p := m.project()
-	if moved := len(slices.Collect(p.NamedResources("/new", ""))); p.LinkCount() != 1 || p.displayNames.Len() != 400 || moved != 400 {
-		t.Errorf("%d links and %d names remain, and %d have moved", p.LinkCount(), p.displayNames.Len(), moved)
+	names := field[base.OrderedMap[string]](p, "displayNames").Len()
+	if moved := len(slices.Collect(p.NamedResources("/new", ""))); p.LinkCount() != 1 || names != 400 || moved != 400 {
+		t.Errorf("%d links and %d names remain, and %d have moved", p.LinkCount(), names, moved)
 	}
 }
 

@@ -10,7 +10,7 @@ import (
 // the command is applied.
 func TestAdminPermissionsDoNotFollowARename(t *testing.T) {
 	caller := ID{47}
-	rename := byCluster(&UpdatePermission{Scope{ID{1}, ID{2}}, readID, "doc.open", "", nil})
+	rename := byCluster(&UpdatePermission{productionScope, readID, "doc.open", "", nil})
 	for _, c := range []struct {
 		right string
 		body  func(scope Scope) Body
@@ -38,7 +38,7 @@ func TestAdminPermissionsDoNotFollowARename(t *testing.T) {
 			want := missing(c.right, own("permission", "doc.open"))
 			if how == "one batch" {
 				results := m.play(rename, late)
-				if results[0].Err != nil || !want.is(results[1].Err) {
+				if results[0].Err != nil || !want.Is(results[1].Err) {
 					t.Errorf("%T: %v, %v", late.Body, results[0].Err, results[1].Err)
 				}
 				continue

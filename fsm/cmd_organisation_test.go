@@ -18,12 +18,14 @@ func TestCreateOrganisation(t *testing.T) {
 	if r.Organisation == nil || r.Organisation.ID != c.Organisation || r.Organisation.Name != c.Name || r.Organisation.Created != 77 || r.Organisation.Updated != 77 {
 		t.Errorf("it answers %+v", r.Organisation)
 	}
-	if want := (Key{c.Key, "first key", c.KeyHash, c.Organisation, BuiltInProject, c.BuiltIn, 77, false, RateLimits{}, 0, ""}); r.Key == nil || *r.Key != want {
+	if want := (Key{
+		ID: c.Key, Name: "first key", Hash: c.KeyHash, Organisation: c.Organisation, Project: BuiltInProject, ProjectID: c.BuiltIn, Created: 77,
+	}); r.Key == nil || *r.Key != want {
 		t.Errorf("it answers %+v", r.Key)
 	}
 	for range 2 {
 		o, ok := m.store.State().Organisation(c.Organisation)
-		if !ok || o.Name != c.Name || o.owners != 1 {
+		if !ok || o.Name != c.Name || ownerCount(o) != 1 {
 			t.Fatalf("there is %+v", o)
 		}
 		var projects []string
@@ -41,7 +43,7 @@ func TestCreateOrganisation(t *testing.T) {
 	}
 	// The new owner has admin permissions in the new organisation only. The operator who created it has none
 	// there.
-	scope := Scope{c.Organisation, c.Project}
+	scope := Scope{Organisation: c.Organisation, Project: c.Project}
 	m.mustBy(by(c.Key, &PutPermission{scope, ID{84}, "doc.read", "", nil}, [2]string{"permission.create", ManagementURI(c.Organisation)}))
 	m.refuses(by(c.Key, &PutPermission{m.scope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject))
 	m.refuses(by(rootID, &PutPermission{scope, newID, "doc.print", "", nil}), because(base.KeyOfOtherProject))
@@ -77,14 +79,14 @@ func TestOrganisationErrors(t *testing.T) {
 		{&UpdateOrganisation{m.scope.Organisation, "a\tb"}, because(base.NameInvisible, "U+0009")},
 		{&DeleteOrganisation{ID{77}}, because(base.OrganisationNotFound, ID{77})},
 		{&DeleteOrganisation{m.scope.Organisation}, because(base.HasOperatorKey)},
-		{&CreateProject{Scope{ID{77}, newID}, "new"}, because(base.OrganisationNotFound)},
-		{&CreateProject{Scope{m.scope.Organisation, newID}, "remit"}, because(base.ProjectNameReserved, "remit")},
-		{&CreateProject{Scope{m.scope.Organisation, newID}, "production"}, because(base.ProjectExists, "production")},
-		{&CreateProject{Scope{m.scope.Organisation, m.scope.Project}, "new"}, because(base.ProjectIDTaken, m.scope.Project)},
-		{&CreateProject{Scope{m.scope.Organisation, remitID}, "new"}, because(base.ProjectIDTaken, remitID)},
-		{&DeleteProject{Scope{m.scope.Organisation, newID}}, because(base.ProjectNotFound, newID)},
-		{&DeleteProject{Scope{ID{77}, m.scope.Project}}, because(base.OrganisationNotFound)},
-		{&DeleteProject{Scope{m.scope.Organisation, acmeScope.Project}}, because(base.ProjectNotFound)},
+		{&CreateProject{Scope{Organisation: ID{77}, Project: newID}, "new"}, because(base.OrganisationNotFound)},
+		{&CreateProject{Scope{Organisation: m.scope.Organisation, Project: newID}, "remit"}, because(base.ProjectNameReserved, "remit")},
+		{&CreateProject{Scope{Organisation: m.scope.Organisation, Project: newID}, "production"}, because(base.ProjectExists, "production")},
+		{&CreateProject{Scope{Organisation: m.scope.Organisation, Project: m.scope.Project}, "new"}, because(base.ProjectIDTaken, m.scope.Project)},
+		{&CreateProject{Scope{Organisation: m.scope.Organisation, Project: remitID}, "new"}, because(base.ProjectIDTaken, remitID)},
+		{&DeleteProject{Scope{Organisation: m.scope.Organisation, Project: newID}}, because(base.ProjectNotFound, newID)},
+		{&DeleteProject{Scope{Organisation: ID{77}, Project: m.scope.Project}}, because(base.OrganisationNotFound)},
+		{&DeleteProject{Scope{Organisation: m.scope.Organisation, Project: acmeScope.Project}}, because(base.ProjectNotFound)},
 		{&DeleteProject{builtInScope}, because(base.ProjectBuiltIn, "remit")},
 	} {
 		m.refuses(byCluster(c.body), c.want)
@@ -97,47 +99,6 @@ func TestOrganisationErrors(t *testing.T) {
 	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.Name = "" })}), because(base.NameEmpty, "organisation name"))
 	empty.refuses(byCluster(&Init{Cluster: ID{7}, CreateOrganisation: *with(func(c *CreateOrganisation) { c.KeyName = "" })}), because(base.NameEmpty, "key name"))
 	empty.refuses(by(ID{83}, &Init{Cluster: ID{7}, CreateOrganisation: *with(func(*CreateOrganisation) {})}), because(base.KeyInvalid))
-}
-
-// TestProjectNames: a name fits into a path, and can be written in one way only.
-func TestProjectNames(t *testing.T) {
-	testTexts(t, ValidateProjectName, []string{
-		"a",
-		"0",
-		"staging-2",
-		"a-",
-		"remit2",
-		strings.Repeat("a", 63),
-	}, []textCase{
-		{strings.Repeat("a", 64), because(base.ProjectNameWrong, 63)},
-		{strings.Repeat("ü", 5000), because(base.ProjectNameWrong, 63)},
-		{"", because(base.ProjectNameWrong, 63)},
-		{"-a", because(base.ProjectNameWrong, 63)},
-		{"A", because(base.ProjectNameWrong, 63)},
-		{"a_b", because(base.ProjectNameWrong, 63)},
-		{"a.b", because(base.ProjectNameWrong, 63)},
-		{"..", because(base.ProjectNameWrong, 63)},
-		{"a/b", because(base.ProjectNameWrong, 63)},
-		{"a%2Fb", because(base.ProjectNameWrong, 63)},
-		{"*", because(base.ProjectNameWrong, 63)},
-		{"a\x00", because(base.ProjectNameWrong, 63)},
-		{"a\u200b", because(base.ProjectNameWrong, 63)},
-		{"remit", because(base.ProjectNameReserved)},
-	})
-	testTexts(t, before9(ValidateOrganisationName), []string{
-		"acme",
-		"Bücher & Söhne",
-	}, append([]textCase{
-		{"", because(base.NameEmpty, "organisation name")},
-		{strings.Repeat("x", 257), because(base.NameTooLong, 256)},
-	}, invisibleTexts...))
-	testTexts(t, before9(ValidateKeyName), []string{
-		"ci",
-		"a/b",
-	}, append([]textCase{
-		{"", because(base.NameEmpty, "key name")},
-		{strings.Repeat("x", 257), because(base.NameTooLong, 256)},
-	}, invisibleTexts...))
 }
 
 func TestUpdateOrganisation(t *testing.T) {
@@ -276,7 +237,7 @@ func TestDeletedProjectStaysDeleted(t *testing.T) {
 			} {
 				m.must(body)
 			}
-			again := Scope{m.scope.Organisation, newID}
+			again := Scope{Organisation: m.scope.Organisation, Project: newID}
 			deletion, creation := &DeleteProject{m.scope}, &CreateProject{again, "production"}
 			sweep := func() { m.sweepKeys(3) }
 			switch how {

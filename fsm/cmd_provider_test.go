@@ -40,7 +40,9 @@ func (m *machine) push(id byte, name string, members ...ID) *Push {
 func (m *machine) as(principal string, groups []string, body Body, requires ...[2]string) *Command {
 	m.t.Helper()
 	p, _ := m.store.State().FindProvider(m.scope.Organisation, principal)
-	caller, err := m.store.State().Admit(&Person{m.scope.Organisation, principal, p.Fingerprint, "Anna Berg", groups, false, 1000}, 1)
+	caller, err := m.store.State().Admit(&Person{
+		Organisation: m.scope.Organisation, Principal: principal, Fingerprint: p.Fingerprint, Name: "Anna Berg", Groups: groups, Until: 1000,
+	}, 1)
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -196,7 +198,7 @@ func TestPeopleInTheLog(t *testing.T) {
 		{m.as("partner/anna", editors, body), by(rootID, &Stop{builtInScope, "partner/anna", false}), because(base.PersonStopped)},
 		{m.as("partner/ben", editors, body), by(rootID, m.provider("partner", func(s *ProviderSettings) { s.GroupsClaim = "roles" })), because(base.TokenInvalid)},
 	} {
-		if results := m.play(test.savePending, test.command); results[0].Err != nil || !test.want.is(results[1].Err) {
+		if results := m.play(test.savePending, test.command); results[0].Err != nil || !test.want.Is(results[1].Err) {
 			t.Errorf("after %+v: %v, %v, want %v", test.savePending.Body, results[0].Err, results[1].Err, test.want)
 		}
 	}
@@ -287,7 +289,7 @@ func TestNoWayAroundDeactivation(t *testing.T) {
 		}
 	}
 	p, _ := m.store.State().FindProvider(m.scope.Organisation, "corp")
-	if _, err := m.store.State().Admit(&Person{m.scope.Organisation, "corp/ben", p.Fingerprint, "", nil, false, 1000}, 1); err == nil {
+	if _, err := m.store.State().Admit(&Person{Organisation: m.scope.Organisation, Principal: "corp/ben", Fingerprint: p.Fingerprint, Until: 1000}, 1); err == nil {
 		t.Error("who was stopped before he was pushed gets in")
 	}
 
@@ -364,7 +366,7 @@ func TestHistoriesOfProviders_Long(t *testing.T) {
 		}
 		scopes := map[string]Scope{}
 		addProject := func(name string) {
-			scopes[name] = Scope{org, ID{70, name[1]}}
+			scopes[name] = Scope{Organisation: org, Project: ID{70, name[1]}}
 			for _, body := range []Body{
 				&CreateProject{scopes[name], name}, &PutPermission{scopes[name], readID, "read", "", nil},
 				&PutGroup{scopes[name], "group:own", ""}, &PutGrant{scopes[name], "group:own", "/own", []ID{readID}, nil},
@@ -455,7 +457,7 @@ func TestHistoriesOfProviders_Long(t *testing.T) {
 		}
 		o := base.Must(other.State().Organisation(org))
 		for p := range o.Projects("") {
-			if !slices.Equal(p.providers.all(), project.ProvidersOf(o)) {
+			if !slices.Equal(providersIn(p), project.ProvidersOf(o)) {
 				t.Fatalf("seed %d: project %s has other providers than its organisation", seed, p.Name)
 			}
 		}

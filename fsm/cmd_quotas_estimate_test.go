@@ -43,7 +43,7 @@ func TestEstimateFollowsLevel(t *testing.T) {
 
 	batched := full()
 	results := batched.apply(grant(batched, 20), raise, grant(batched, 20))
-	if results[0].Err == nil || results[0].Err.problem != base.BytesQuotaExceeded || results[2].Err != nil {
+	if !because(base.BytesQuotaExceeded).Is(results[0].Err) || results[2].Err != nil {
 		t.Errorf("a grant fails with %v before the level rises, and with %v afterwards", results[0].Err, results[2].Err)
 	}
 	if batched.restart(); usage(batched) != usage(single) {
@@ -62,7 +62,7 @@ func TestEstimateFollowsLevel(t *testing.T) {
 // TestRoleGrowth checks that the quota is tested with what a role then takes, on both sides of MaxComposedRoles.
 func TestRoleGrowth(t *testing.T) {
 	m := newMachine(t)
-	includes := &IncludedRoles{[]ID{m.must(&PutRole{m.scope, ID{3}, "viewer", "", nil, nil}).Role.ID}}
+	includes := &IncludedRoles{Roles: []ID{m.must(&PutRole{m.scope, ID{3}, "viewer", "", nil, nil}).Role.ID}}
 	role := func(i int, includes *IncludedRoles) Body {
 		return &PutScopedRole{m.scope, ID{4, byte(i), byte(i >> 8)}, fmt.Sprintf("r@/ws/%03d", i), "", nil, includes}
 	}

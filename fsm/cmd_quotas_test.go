@@ -14,9 +14,12 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
+var defaultQuotas = new(Organisation).Quotas()
+
 // recount returns an organisation's usage by counting everything again.
 func recount(o *Organisation) Usage {
-	u := Usage{Bytes: organisationBytes}
+	const organisationBytes, projectBytes, cursorBytes, expiriesBytes, deletionIndexBytes = 500, 1100, 288, 400, 250
+	u, estimate := Usage{Bytes: organisationBytes}, estimateOf(o)
 	for _, p := range o.Providers() {
 		again, memberships := NewProvider(o.ID, p.ProviderSettings), index.Loader{}
 		for _, isGroup := range []bool{false, true} {
@@ -24,10 +27,10 @@ func recount(o *Organisation) Usage {
 				project.ReplacePushed(again, nil, e)
 			}
 		}
-		for m := range p.memberships.Grants(index.Grant{}) {
+		for m := range field[index.Index](p, "memberships").Grants(index.Grant{}) {
 			memberships.Add(m.Principal, m.Pattern, m.Value)
 		}
-		again.memberships = memberships.Index()
+		*field[index.Index](again, "memberships") = memberships.Index()
 		u = project.AddUsage(u, project.ProviderUsage(again))
 	}
 	for p := range o.Projects("") {
@@ -43,17 +46,23 @@ func recount(o *Organisation) Usage {
 			for x := range p.Permissions("") {
 				u.Bytes += project.BytesOf(x)
 			}
+			keyBytes := func(name string) int64 {
+				if !p.UsesScopes() {
+					return 0
+				}
+				return project.ByScope.KeyBytes(name)
+			}
 			composed, includes := 0, 0
 			for r := range p.Roles("") {
-				u.Bytes += r.bytes() + project.ViewOf(p).RoleTable().order.KeyBytes(r.Name)
+				u.Bytes += project.BytesOf(r) + keyBytes(r.Name)
 				composed, includes = composed+min(len(project.RuleOf(r).Includes), 1), includes+len(project.RuleOf(r).Includes)
 			}
 			u.Bytes += inclusionBytes(composed, includes) + deletionIndexBytes*int64(max(0, project.ViewOf(p).KeptDeletions().Len()-base.MaxDeletions))
 			for g := range p.Groups("") {
-				u.Bytes += project.BytesOf(g) + project.ViewOf(p).RoleTable().order.KeyBytes(g.Name)
+				u.Bytes += project.BytesOf(g) + keyBytes(g.Name)
 			}
 			if project.ViewOf(p).KeptDeletions() != nil {
-				for _, d := range project.ViewOf(p).KeptDeletions().all() {
+				for _, d := range keptDeletions(p) {
 					if u.Bytes += 32; d.Role != nil {
 						u.Bytes += 64 + 5*int64(len(d.Role.Own)+len(d.Role.Includes)) + project.TextBytes(d.Role.Scope)
 						for _, condition := range d.Role.Conditions {
@@ -74,7 +83,7 @@ func recount(o *Organisation) Usage {
 		for l := range p.LinksFrom("/", Link{}) {
 			links.Add(l.Child, l.Parent, "")
 		}
-		u.Bytes += new(links.Index()).BytesBy(o.estimate)
+		u.Bytes += new(links.Index()).BytesBy(estimate)
 		for principal := range p.Stopped("") {
 			u.Bytes += 100 + int64(len(principal)+len(principal)/8)
 		}
@@ -85,8 +94,8 @@ func recount(o *Organisation) Usage {
 			}
 		}
 		all := []*index.Index{project.ViewOf(p).GrantIndex()}
-		if p.groups != nil {
-			all = append(all, &p.groups.memberships)
+		if memberships := project.ViewOf(p).Memberships(); memberships != nil {
+			all = append(all, memberships)
 		}
 		for _, x := range all {
 			var counted index.Loader
@@ -95,18 +104,29 @@ func recount(o *Organisation) Usage {
 				counted.Add(a.Principal, a.Pattern, a.Value)
 			}
 			again := counted.Index()
-			u.Bytes += again.BytesBy(o.estimate)
+			u.Bytes += again.BytesBy(estimate)
 		}
 	}
 	return u
+}
+
+func estimateOf(o *Organisation) index.Estimate { return *field[index.Estimate](o, "estimate") }
+
+// inclusionBytes is what roles count for including others: their flattened lists, and in a project with too many for that, the index.
+func inclusionBytes(composed, includes int) int64 {
+	flattened := 5 * MaxRolePermissions * int64(min(composed, MaxComposedRoles))
+	if composed > MaxComposedRoles {
+		return max(flattened, 30*int64(composed+includes))
+	}
+	return flattened
 }
 
 // checkUsage fails if the usage is not what recount returns.
 func checkUsage(s *State) error {
 	bytes := int64(s.upload.bytes())
 	for o := range s.Organisations(ID{}) {
-		if o.estimate != project.EstimateAt(s.Level) {
-			return fmt.Errorf("organisation %s has the estimate %d at level %d", o.ID, o.estimate, s.Level)
+		if estimateOf(o) != project.EstimateAt(s.Level) {
+			return fmt.Errorf("organisation %s has the estimate %d at level %d", o.ID, estimateOf(o), s.Level)
 		}
 		if got, want := o.Usage(), recount(o); got != want {
 			return fmt.Errorf("organisation %s is said to use %+v, and uses %+v", o.ID, got, want)
@@ -148,7 +168,7 @@ func withQuotas(s *State, organisation ID, q Quotas) *State {
 	if err != nil {
 		panic(err)
 	}
-	o.quotas = q
+	o.SetQuotas(q)
 	return b.finish(s.Revision)
 }
 
@@ -156,7 +176,7 @@ func withQuotas(s *State, organisation ID, q Quotas) *State {
 // need nothing more work with any quotas.
 func TestQuotas(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	doomed := Scope{m.scope.Organisation, ID{61}}
+	doomed := Scope{Organisation: m.scope.Organisation, Project: ID{61}}
 	m.must(&CreateProject{doomed, "doomed"})
 	m.must(&PutGrant{m.scope, "usr_3", "/a", []ID{readID}, nil})
 	m.must(&PutPermission{m.scope, ID{70}, "doc.old", "", nil})
@@ -189,7 +209,7 @@ func TestQuotas(t *testing.T) {
 		{"create a key", newKey(m.scope, newID, ID{}), "bytes of memory, valid keys"},
 		{"create a key with a role", newKey(m.scope, newID, roleViewer), "bytes of memory, grants, valid keys"},
 		{"invalidate a key", &InvalidateKey{builtInScope, editorKey}, ""},
-		{"create a project", &CreateProject{Scope{m.scope.Organisation, newID}, "new"}, "bytes of memory, projects"},
+		{"create a project", &CreateProject{Scope{Organisation: m.scope.Organisation, Project: newID}, "new"}, "bytes of memory, projects"},
 		{"delete a project", &DeleteProject{doomed}, ""},
 		{"rename the organisation", &UpdateOrganisation{m.scope.Organisation, strings.Repeat("n", MaxNameBytes)}, ""},
 		{"sweep", &Sweep{m.scope, 1000, true}, ""},
@@ -211,9 +231,9 @@ func TestQuotas(t *testing.T) {
 			if got := strings.Join(grown(before, after), ", "); got != c.grows {
 				t.Fatalf("it makes %q grow, want %q", got, c.grows)
 			}
-			at(Quotas{1, 1, 1, 1}, 2).must(c.body) // quotas do not apply before their level
+			at(Quotas{Grants: 1, Bytes: 1, Keys: 1, Projects: 1}, 2).must(c.body) // quotas do not apply before their level
 			if c.grows == "" {
-				at(Quotas{1, 1, 1, 1}, 3).must(c.body)
+				at(Quotas{Grants: 1, Bytes: 1, Keys: 1, Projects: 1}, 3).must(c.body)
 				return
 			}
 			for _, name := range grown(before, after) {
@@ -232,20 +252,20 @@ func TestQuotas(t *testing.T) {
 
 func TestSetQuotas(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	if got := m.organisation().Quotas(); got != (Quotas{10_000_000, 4 << 30, 100_000, 10_000}) {
+	if got := m.organisation().Quotas(); got != (Quotas{Grants: 10_000_000, Bytes: 4 << 30, Keys: 100_000, Projects: 10_000}) {
 		t.Errorf("the default is %+v", got)
 	}
 	acme := acmeScope.Organisation
 	set := by(rootID, &SetQuotas{acme, Quotas{Keys: 2, Bytes: 1}}) // less than it has
 	set.Envelope.Time = 77
 	r := m.mustBy(set)
-	want := Quotas{10_000_000, 1, 2, 10_000}
+	want := Quotas{Grants: 10_000_000, Bytes: 1, Keys: 2, Projects: 10_000}
 	for range 2 {
 		o := base.Must(m.store.State().Organisation(acme))
 		if o.Quotas() != want || r.Organisation.Quotas() != want || r.Organisation.Usage() != recount(o) || r.Organisation.ID != acme || o.Updated != 77 {
 			t.Errorf("%+v, answered %+v", o, r.Organisation)
 		}
-		m.refuses(byCluster(&CreateProject{Scope{acme, newID}, "new"}), because(base.BytesQuotaExceeded, 1))
+		m.refuses(byCluster(&CreateProject{Scope{Organisation: acme, Project: newID}, "new"}), because(base.BytesQuotaExceeded, 1))
 		m.restart()
 	}
 	before := m.store.State().Digest()
@@ -262,7 +282,7 @@ func TestSetQuotas(t *testing.T) {
 func TestDeletionsGiveBack(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	all, before := m.store.State().Bytes(), m.organisation().Usage()
-	scope := Scope{m.scope.Organisation, ID{61}}
+	scope := Scope{Organisation: m.scope.Organisation, Project: ID{61}}
 	for _, body := range []Body{
 		&CreateProject{scope, "large"}, &PutPermission{scope, readID, "doc.read", "", nil}, newKey(scope, newID, ID{}), &PutGrant{scope, "u", "/", []ID{readID}, nil},
 	} {
@@ -332,7 +352,7 @@ func TestQuotasInHistories_Long(t *testing.T) {
 			o := pick(r, sorted(model.organisations)).id
 			usage := base.Must(before.Organisation(o)).Usage()
 			near := func(n int64, by int) int64 { return max(1, n+int64(r.IntN(by)-by/3)) }
-			quotas := Quotas{near(usage.Grants, 3), near(usage.Bytes, 600), near(usage.Keys, 3), near(usage.Projects, 3)}
+			quotas := Quotas{Grants: near(usage.Grants, 3), Bytes: near(usage.Bytes, 600), Keys: near(usage.Keys, 3), Projects: near(usage.Projects, 3)}
 			tight := newBatch(withQuotas(before, o, quotas))
 
 			s.apply(model)

@@ -26,9 +26,9 @@ func TestRateLimits(t *testing.T) {
 	m.must(&SetRateLimits{Limits: DefaultRateLimits})
 	applied(DefaultRateLimits)
 	m.must(&SetRateLimits{Organisation: m.scope.Organisation, Limits: RateLimits{Checks: 5, Management: 6}})
-	applied(RateLimits{5, 6, DefaultRateLimits.Bulk})
+	applied(RateLimits{Checks: 5, Management: 6, Bulk: DefaultRateLimits.Bulk})
 	m.must(&SetRateLimits{Key: key.ID, Limits: RateLimits{Checks: Unlimited, Bulk: 7}})
-	applied(RateLimits{Unlimited, 6, 7})
+	applied(RateLimits{Checks: Unlimited, Management: 6, Bulk: 7})
 	if set, _, err := m.store.State().RateLimitsFor(ID{}, key.ID); err != nil || set != (RateLimits{Checks: Unlimited, Bulk: 7}) {
 		t.Errorf("%+v are set for the key: %v", set, err)
 	}

@@ -24,7 +24,7 @@ func TestRemovePrincipal(t *testing.T) {
 	}{{viewerKey, base.PermissionMissing}, {appKey, base.PermissionMissing}, {editorKey, nil}} {
 		before := m.store.State()
 		r := m.play(by(c.key, &RemovePrincipal{m.scope, "usr_1"}))[0]
-		if c.want != nil && (r.Err == nil || r.Err.problem != c.want || !slices.Equal(content(t, before), content(t, m.store.State()))) {
+		if c.want != nil && (!because(c.want).Is(r.Err) || !slices.Equal(content(t, before), content(t, m.store.State()))) {
 			t.Errorf("key %v: %+v", c.key, r)
 		}
 		if c.want == nil && (r.Err != nil || r.Removed != 3 || r.More) {
@@ -72,7 +72,7 @@ func TestRemoveAndMoveResource(t *testing.T) {
 		from, to string
 		want     *base.Problem
 	}{{"/a", "/a/b", base.MoveIntoItself}, {"/a/b", "/a", base.MoveIntoItself}, {"/", "/x", base.ResourceIsRoot}, {"/a", "/x/*", base.UriWrong}, {"/a*", "/x", base.UriWrong}} {
-		if r := m.apply(&MoveResource{m.scope, c.from, c.to})[0]; r.Err == nil || r.Err.problem != c.want {
+		if r := m.apply(&MoveResource{m.scope, c.from, c.to})[0]; !because(c.want).Is(r.Err) {
 			t.Errorf("%s to %s: %v", c.from, c.to, r.Err)
 		}
 	}
@@ -98,15 +98,16 @@ func TestRemoveAndMoveResource(t *testing.T) {
 // Whoever names a wrong resource hears of it. The project can also be gone by the time that the command is applied.
 func TestWrongRemovals(t *testing.T) {
 	m := newFixture(t)
-	gone := Scope{m.scope.Organisation, newID}
+	gone := Scope{Organisation: m.scope.Organisation, Project: newID}
 	for _, c := range []struct {
 		body Body
 		want *base.Problem
 	}{
 		{&RemovePrincipal{gone, "anna"}, base.ProjectNotFound}, {&RemoveResource{gone, "/a"}, base.ProjectNotFound}, {&MoveResource{gone, "/a", "/b"}, base.ProjectNotFound},
-		{&RemoveResource{m.scope, "a"}, base.UriWrong}, {&RemoveResource{m.scope, "/"}, base.ResourceIsRoot}, {&RemoveResource{Scope{m.scope.Organisation, m.builtIn().ID}, "/a"}, base.ResourcesInBuiltIn},
+		{&RemoveResource{m.scope, "a"}, base.UriWrong}, {&RemoveResource{m.scope, "/"}, base.ResourceIsRoot},
+		{&RemoveResource{Scope{Organisation: m.scope.Organisation, Project: m.builtIn().ID}, "/a"}, base.ResourcesInBuiltIn},
 	} {
-		if r := m.apply(c.body)[0]; r.Err == nil || r.Err.problem != c.want {
+		if r := m.apply(c.body)[0]; !because(c.want).Is(r.Err) {
 			t.Errorf("%T%+v: %v", c.body, c.body, r.Err)
 		}
 	}

@@ -28,7 +28,7 @@ func TestConditionsInTheLog(t *testing.T) {
 	} {
 		m.must(c.between)
 		before := content(t, m.store.State())
-		if r := m.play(transaction(rootID, part(&PutPermission{m.scope, ID{98}, "part.of", "", nil}), part(c.require), part(grant)))[0]; r.Err == nil || r.Err.problem != c.refusal {
+		if r := m.play(transaction(rootID, part(&PutPermission{m.scope, ID{98}, "part.of", "", nil}), part(c.require), part(grant)))[0]; !because(c.refusal).Is(r.Err) {
 			t.Errorf("after %+v, it comes to %v", c.between, r.Err)
 		}
 		if _, exists := m.project().Permission("part.of"); exists || len(content(t, m.store.State())) < len(before) {

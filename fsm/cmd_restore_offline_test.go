@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/basetest"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // goldenSnapshots returns the states of all levels, by the name of their file.
@@ -20,11 +22,7 @@ func goldenSnapshots(t *testing.T) map[string]*State {
 	}
 	all := map[string]*State{}
 	for _, file := range files {
-		text, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if all[filepath.Base(file)], err = ReadSnapshot(bytes.NewReader(undump(t, text))); err != nil {
+		if all[filepath.Base(file)], err = ReadSnapshot(bytes.NewReader(basetest.ReadDump(t, file))); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -56,7 +54,7 @@ func TestStartCluster(t *testing.T) {
 		restored := m.store.State().AfterRestore(backup, c.Time)
 		for was := range restored.Organisations(ID{}) {
 			for p := range was.Projects("") {
-				if is := s.projectIn(Scope{was.ID, p.ID}); !p.IsBuiltIn() && !bytes.Equal(projectRecords(p), projectRecords(is)) {
+				if is := s.projectIn(Scope{Organisation: was.ID, Project: p.ID}); !p.IsBuiltIn() && !bytes.Equal(projectRecords(p), projectRecords(is)) {
 					t.Errorf("%s: project %s differs from that of a restore", name, p.Name)
 				}
 			}
@@ -71,9 +69,6 @@ func TestStartCluster(t *testing.T) {
 		if epochs[backup.Epoch] != 0 || epochs[c.FirstEpoch] != 1 || epochs[c.Epoch] < 2 {
 			t.Errorf("%s: beyond the backup's, the history has these entries by epoch: %v", name, epochs)
 		}
-		if name == "snapshot_of_level_17.hex" { // the index of the backup's history is taken over
-			checkHistoryIndex(t, started, 2)
-		}
 
 		c.Cluster, c.FirstEpoch, c.Epoch, c.Key = ID{0xf1}, ID{0xf2}, ID{0xf3}, ID{0xf4}
 		if again, err := s.StartCluster(c); err != nil || len(again.operators) != len(s.operators) {
@@ -84,12 +79,11 @@ func TestStartCluster(t *testing.T) {
 
 // projectRecords returns what a snapshot has of a project.
 func projectRecords(p *Project) []byte {
-	o := &Organisation{}
-	o.projects, o.names = o.projects.Copy(), o.names.Copy()
-	o.add(p)
+	o := project.EditOrganisation(&Organisation{})
+	o.AddProject(p)
 	s := &State{Level: MaxLevel}
 	s.organisations = s.organisations.Copy()
-	s.organisations.Tree.Set("", o)
+	s.organisations.Tree.Set("", &o.Organisation)
 	var b bytes.Buffer
 	_ = s.WriteSnapshot(&b) // a buffer takes everything
 	return b.Bytes()
@@ -99,11 +93,11 @@ func projectRecords(p *Project) []byte {
 func TestRoomForIndex(t *testing.T) {
 	m := newFixture(t)
 	for part := range 4 {
-		many := &ChangeGrants{Scope: m.scope, Rights: []SharedRights{{Permissions: []ID{writtenPermission}}}}
+		many := &ChangeGrants{Scope: m.scope, Rights: []SharedRights{{Permissions: []ID{newID}}}}
 		for i := range 500 {
 			many.Grants = append(many.Grants, GrantChange{Principal: fmt.Sprint("u", part), URI: fmt.Sprintf("/%01000d", i)})
 		}
-		m.apply(&PutPermission{Scope: m.scope, ID: writtenPermission, Name: "written"})
+		m.apply(&PutPermission{Scope: m.scope, ID: newID, Name: "written"})
 		m.must(many)
 	}
 	data, most := snapshotOf(t, m.store.State()), uint64(0)

@@ -44,7 +44,7 @@ func TestRestoreKeepsStopsAndDeactivations(t *testing.T) {
 			m.must(&Stop{m.scope, "corp/dora2", false})
 		}, "stop corp/dora"},
 		"stopped in a project that was created again": {func(m *machine) {
-			again := Scope{m.scope.Organisation, ID{80}}
+			again := Scope{Organisation: m.scope.Organisation, Project: ID{80}}
 			m.must(&DeleteProject{m.scope})
 			m.must(&CreateProject{again, "production"})
 			m.must(&Stop{again, "corp/dora", false})
@@ -74,7 +74,7 @@ func TestRestoreKeepsStopsAndDeactivations(t *testing.T) {
 }
 
 func TestRestoreOfAnotherClusterKeepsStops(t *testing.T) {
-	other := &machine{t: t, store: newStore(t), scope: Scope{ID{81}, ID{82}}}
+	other := &machine{t: t, store: newStore(t), scope: Scope{Organisation: ID{81}, Project: ID{82}}}
 	other.must(&Init{ID{19}, ID{18}, [32]byte{17}, MaxLevel, nil, *machineInit(other.scope)})
 	other.must(newKey(other.scope, ID{83}, ID{}))
 	m := newMachine(t)
@@ -87,7 +87,7 @@ func TestRestoreOfAnotherClusterKeepsStops(t *testing.T) {
 
 func TestRestoreNamesWhatItLifts(t *testing.T) {
 	m := newTeamFixture(t, MaxLevel)
-	staging := Scope{m.scope.Organisation, ID{80}}
+	staging := Scope{Organisation: m.scope.Organisation, Project: ID{80}}
 	m.must(&CreateProject{staging, "staging"})
 	m.must(m.provider("corp", withSCIM))
 	m.must(m.provider("partner"))

@@ -37,9 +37,9 @@ func backupOf(t testing.TB, level uint32) (*State, []byte) {
 	source := newMachineAt(t, level)
 	source.must(&PutPermission{source.scope, newID, "doc.print", "", nil})
 	source.must(&PutGrant{source.scope, "usr_7", "/printers", []ID{newID}, nil})
-	source.must(&CreateProject{Scope{source.scope.Organisation, ID{61}}, "beta"})
+	source.must(&CreateProject{Scope{Organisation: source.scope.Organisation, Project: ID{61}}, "beta"})
 	source.grantMany("u", base.MaxRemovedAtOnce+2, func(i int) string { return ManagementURI(source.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
-	source.must(&DeleteProject{Scope{source.scope.Organisation, ID{61}}}) // something to sweep
+	source.must(&DeleteProject{Scope{Organisation: source.scope.Organisation, Project: ID{61}}}) // something to sweep
 	if level >= base.LevelOfClusters {
 		source.mustBy(sent(rootID, ID{0xf1}, 1, &PutPermission{source.scope, readID, "doc.read", "", nil}))
 		source.mustBy(by(rootID, &BeginRestore{ID{0xf2}, 10}))
@@ -121,7 +121,7 @@ func TestRestoreKeepsStops(t *testing.T) {
 		second := ID{0x77}
 		all := []*Command{
 			by(rootID, &Stop{Scope: m.scope, Principal: "agent:late"}),
-			by(rootID, &CreateKey{Scope: builtInScope, ID: second, Name: "second", Hash: [32]byte{0x77}, Role: builtInID("role", RoleOwner), Operator: true}),
+			by(rootID, &CreateKey{Scope: builtInScope, ID: second, Name: "second", Hash: [32]byte{0x77}, Role: builtInRoleID(RoleOwner), Operator: true}),
 			by(second, &Stop{Scope: builtInScope, Principal: KeyPrincipal(rootID)}),
 		}
 		all = append(all, restoreOf(second, data, MaxChunkBytes)...)
@@ -205,7 +205,7 @@ func TestChunks(t *testing.T) {
 	stays := func(c *Command, want refusal) {
 		t.Helper()
 		before := m.store.State()
-		if r := m.play(c)[0]; !want.is(r.Err) || before.upload != m.store.State().upload {
+		if r := m.play(c)[0]; !want.Is(r.Err) || before.upload != m.store.State().upload {
 			t.Errorf("%+v came to %+v", c.Body, r)
 		}
 	}
@@ -247,13 +247,13 @@ func TestEarlyCommit(t *testing.T) {
 		before := m.store.State()
 		want := because(base.BackupIncomplete, arrived, 10)
 		commit := &CommitRestore{ID: backupID, Epoch: newEpoch}
-		if _, err := before.Try(by(rootID, commit)); !want.is(err) {
+		if _, err := before.Try(by(rootID, commit)); !want.Is(err) {
 			t.Errorf("an operator's comes to %v before the log, want %v", err, want)
 		}
 		if before.upload == nil {
 			t.Error("to ask changed something")
 		}
-		if r := m.play(byCluster(commit))[0]; !want.is(r.Err) {
+		if r := m.play(byCluster(commit))[0]; !want.Is(r.Err) {
 			t.Errorf("the cluster's came to %+v, want %v", r, want)
 		}
 		if _, _, _, ok := m.store.State().Restoring(); ok {
@@ -307,7 +307,7 @@ func TestCommitFails(t *testing.T) {
 		if _, err := m.store.State().Try(commit); err != nil {
 			t.Errorf("%s: it is refused before the log, where it would not end: %v", name, err)
 		}
-		if r := m.play(commit)[0]; !c.want.is(r.Err) {
+		if r := m.play(commit)[0]; !c.want.Is(r.Err) {
 			t.Errorf("%s: it came to %+v", name, r)
 		}
 		if _, _, _, ok := m.store.State().Restoring(); ok {

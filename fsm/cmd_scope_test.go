@@ -17,7 +17,7 @@ func newTenants(t testing.TB) *machine {
 	m := newFixture(t)
 	for scope, role := range map[string]ID{"/ws/1": reviewer1, "/ws/10": reviewer2} {
 		group := "group:eng@" + scope
-		m.must(&PutScopedRole{m.scope, role, "reviewer@" + scope, "", []ID{shareID}, &IncludedRoles{[]ID{viewerID}}})
+		m.must(&PutScopedRole{m.scope, role, "reviewer@" + scope, "", []ID{shareID}, &IncludedRoles{Roles: []ID{viewerID}}})
 		m.must(&PutScopedGroup{m.scope, group, ""})
 		m.must(&AddMembers{m.scope, group, []string{"anna", "ben"}})
 		m.must(&PutGrant{m.scope, group, scope + "/docs", nil, []ID{role}})
@@ -31,7 +31,7 @@ func TestScopeRules(t *testing.T) {
 	m.must(&PutGroup{m.scope, "group:staff", ""})
 	m.must(&PutGroup{m.scope, "group:sub@/ws/1/team", ""})
 	m.must(&PutGrant{m.scope, "carl", "/ws/1/drafts/7", nil, []ID{reviewer1}})
-	with := func(id ID) *IncludedRoles { return &IncludedRoles{[]ID{id}} }
+	with := func(id ID) *IncludedRoles { return &IncludedRoles{Roles: []ID{id}} }
 	for _, c := range []struct {
 		body Body
 		want *base.Problem // nil if it succeeds
@@ -96,7 +96,7 @@ func TestMoveLooksAheadForScopes(t *testing.T) {
 	}
 	m.must(bulk)
 	m.must(&PutGrant{m.scope, "carl", "/ws/1/big/last", nil, []ID{reviewer1}})
-	if _, err := m.store.State().Try(byCluster(&MoveResource{m.scope, "/ws/1/big", "/ws/10/big"})); !because(base.GrantOutsideScope).is(err) {
+	if _, err := m.store.State().Try(byCluster(&MoveResource{m.scope, "/ws/1/big", "/ws/10/big"})); !because(base.GrantOutsideScope).Is(err) {
 		t.Errorf("the first part comes to %v", err)
 	}
 }
@@ -156,8 +156,14 @@ func TestListsByScope(t *testing.T) {
 			t.Errorf("in %q after %q are %q, want %s", c[0], c[1], got, c[2])
 		}
 	}
-	if g, ok := m.project().Group(project.ByScope.key("group:eng@/ws/1")); ok {
-		t.Errorf("its key finds %s", g.Name)
+	keys := project.ViewOf(m.project()).GroupRecords().Tree.Keys()
+	if !slices.ContainsFunc(keys, func(key string) bool { return !IsGroup(key) }) {
+		t.Errorf("no group is stored under the key of a scope: %q", keys)
+	}
+	for _, key := range keys {
+		if g, ok := m.project().Group(key); ok && g.Name != key {
+			t.Errorf("its key finds %s", g.Name)
+		}
 	}
 }
 
@@ -217,7 +223,7 @@ func TestGroupsHaveNoLimitFromLevel18(t *testing.T) {
 	}
 	m.apply(bodies...)
 	oneMore := &PutGroup{m.scope, "group:more", ""}
-	if r := m.apply(oneMore)[0]; !because(base.TooManyGroups).is(r.Err) {
+	if r := m.apply(oneMore)[0]; !because(base.TooManyGroups).Is(r.Err) {
 		t.Errorf("at level 17, it comes to %v", r.Err)
 	}
 	m.must(&PutGroup{m.scope, "group:0", "an existing one can change"})

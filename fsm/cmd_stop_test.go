@@ -11,7 +11,7 @@ func TestStop(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	m.must(&SetQuotas{Organisation: m.scope.Organisation, Quotas: Quotas{Grants: 1, Bytes: 1, Keys: 100, Projects: 7}})
 	m.must(&Stop{m.scope, "agent:greedy", false}) // which has used up the quotas
-	m.must(&SetQuotas{Organisation: m.scope.Organisation, Quotas: Quotas{Unmetered, Unmetered, Unmetered, Unmetered}})
+	m.must(&SetQuotas{Organisation: m.scope.Organisation, Quotas: Quotas{Grants: Unmetered, Bytes: Unmetered, Keys: Unmetered, Projects: Unmetered}})
 
 	second := newKey(builtInScope, ID{96}, roleOwner)
 	second.Operator = true

@@ -114,7 +114,7 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 	if removed := before - left(); removed != base.MaxRemovedAtOnce {
 		t.Errorf("the deletion removed %d grants", removed)
 	}
-	again := &CreateProject{Scope{m.scope.Organisation, newID}, "production"}
+	again := &CreateProject{Scope{Organisation: m.scope.Organisation, Project: newID}, "production"}
 	for _, limit := range []int{-1 << 40, 0, 2, 999} {
 		m.restart()
 		if !m.store.State().IsSweeping(builtInScope) {
@@ -130,12 +130,12 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 	// Other commands work meanwhile.
 	m.must(&PutGrant{builtInScope, "u", own("project", "production-2"), []ID{permissionID("role.get")}, nil})
 	m.must(&PutGrant{builtInScope, "u", own("project") + "/*", []ID{permissionID("role.get")}, nil})
-	m.must(&CreateProject{Scope{m.scope.Organisation, ID{98}}, "production-2"})
+	m.must(&CreateProject{Scope{Organisation: m.scope.Organisation, Project: ID{98}}, "production-2"})
 	// A second project is deleted before the first is swept.
 	m.grantMany("v", 1500, func(i int) string { return fmt.Sprint(own("project", "production-2"), "/resource/", i) })
-	m.must(&DeleteProject{Scope{m.scope.Organisation, ID{98}}})
-	if len(m.organisation().deletedProjects) != 2 {
-		t.Errorf("%+v are ending", m.organisation().deletedProjects)
+	m.must(&DeleteProject{Scope{Organisation: m.scope.Organisation, Project: ID{98}}})
+	if len(deletedProjects(m.organisation())) != 2 {
+		t.Errorf("%+v are ending", deletedProjects(m.organisation()))
 	}
 	now := left()
 	m.must(&Sweep{builtInScope, 1 << 40, false})
@@ -151,8 +151,8 @@ func TestGrantsOnDeletedProject_Long(t *testing.T) {
 			t.Fatal("the sweep does not end")
 		}
 	}
-	if len(m.organisation().deletedProjects) != 0 {
-		t.Errorf("%+v are ending", m.organisation().deletedProjects)
+	if len(deletedProjects(m.organisation())) != 0 {
+		t.Errorf("%+v are ending", deletedProjects(m.organisation()))
 	}
 	m.must(again)
 	if o := m.organisation(); o.Holds("u", "role.get", uri+"/resource/1") != true || o.Holds("v", "role.get", own("project", "production-2", "resource", "1")) {
@@ -192,8 +192,8 @@ func TestGrantsOfInvalidKey(t *testing.T) {
 		if n := held(); n != 0 || project.ViewOf(m.builtIn()).GrantIndex().Len() != others {
 			t.Errorf("%s: %d grants are left, and %d of others, who had %d", how, n, project.ViewOf(m.builtIn()).GrantIndex().Len()-n, others)
 		}
-		if m.store.State().IsSweeping(builtInScope) || len(m.organisation().deletedProjects) > 0 {
-			t.Errorf("%s: something is left to be swept: %q", how, m.organisation().deletedProjects)
+		if m.store.State().IsSweeping(builtInScope) || len(deletedProjects(m.organisation())) > 0 {
+			t.Errorf("%s: something is left to be swept: %q", how, deletedProjects(m.organisation()))
 		}
 		m.refuses(by(appKey, &Sweep{m.scope, 1, true}), because(base.KeyInvalid))
 		before := content(t, m.store.State())
@@ -286,7 +286,7 @@ func TestSweepKeysIsBounded(t *testing.T) {
 func TestSweepKeysStartsAgain(t *testing.T) {
 	m := newFixtureWithKeys(t)
 	m.sweepKeys(100)
-	second := Scope{m.scope.Organisation, ID{61}}
+	second := Scope{Organisation: m.scope.Organisation, Project: ID{61}}
 	m.must(&CreateProject{second, "second"})
 	m.putKeys(m.scope, 10)
 	m.putKeys(second, 10)
@@ -353,8 +353,8 @@ func TestRestoreInAnySweep_Long(t *testing.T) {
 			if !slices.Equal(slices.Collect(a.Sweeping()), slices.Collect(b.Sweeping())) || a.SweepingKeys() != b.SweepingKeys() {
 				t.Fatalf("step %d: what is to be swept differs", step)
 			}
-			if x, y := straight.organisation(), restored.organisation(); x.owners != y.owners || !slices.Equal(x.deletedProjects, y.deletedProjects) {
-				t.Fatalf("step %d: %d owners and %d", step, x.owners, y.owners)
+			if x, y := straight.organisation(), restored.organisation(); ownerCount(x) != ownerCount(y) || !slices.Equal(deletedProjects(x), deletedProjects(y)) {
+				t.Fatalf("step %d: %d owners and %d", step, ownerCount(x), ownerCount(y))
 			}
 		}
 	}

@@ -60,9 +60,9 @@ func TestRandomTransactions_Long(t *testing.T) {
 				continue
 			}
 			var r Result
-			for m, r = checkTransaction(t, m.store.State(), c); r.Err != nil && (r.Err.part > 0 || r.Err.problem == base.NamesTaken) && len(all.Parts) > 1; {
+			for m, r = checkTransaction(t, m.store.State(), c); r.Err != nil && (partOf(r.Err) > 0 || because(base.NamesTaken).Is(r.Err)) && len(all.Parts) > 1; {
 				refused++
-				wrong := max(r.Err.part, 1)
+				wrong := max(partOf(r.Err), 1)
 				all.Parts = slices.Delete(all.Parts, wrong-1, wrong) // so that most are made in the end
 				m, r = checkTransaction(t, m.store.State(), c)
 			}

@@ -13,7 +13,6 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/base"
-	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // transaction returns a transaction of a key.
@@ -48,7 +47,7 @@ func oneByOne(s *State, c *Command) (*State, []Result) {
 // checkTransaction applies a transaction to a state. It has to do the same as its parts one by one or, if one of them fails, nothing.
 func checkTransaction(t testing.TB, before *State, c *Command) (*machine, Result) {
 	t.Helper()
-	m := &machine{t: t, store: newStore(t), scope: Scope{ID{1}, ID{2}}, index: before.Revision}
+	m := &machine{t: t, store: newStore(t), scope: productionScope, index: before.Revision}
 	m.store.publish(before)
 	digest, records := before.Backup().Digest(), content(t, before)
 	_, tried := before.Try(c)
@@ -58,8 +57,8 @@ func checkTransaction(t testing.TB, before *State, c *Command) (*machine, Result
 
 	if last := len(each) - 1; last >= 0 && each[last].Err != nil {
 		refused := *each[last].Err
-		if refused.part = last + 1; last == 0 && refused.problem == base.KeyInvalid {
-			refused.part = 0 // that says nothing of the part
+		if base.SetPart(&refused, last+1); last == 0 && because(base.KeyInvalid).Is(&refused) {
+			base.SetPart(&refused, 0) // that says nothing of the part
 		}
 		for i, one := range each[:last] {
 			if refused.Code == CodeNotFound && one.existedBefore(c.Body.(*Transaction).Parts[i].Body) {
@@ -115,7 +114,7 @@ func checkEntry(t testing.TB, s *State, c *Command, changes []Change) {
 	n := 0
 	for e := range entries {
 		got := e.Read()
-		if len(got.Changes) > 0 || len(got.noOps)+len(got.hidden)+len(got.Causes) == 0 { // the others are only for undo
+		if len(got.Changes) > 0 || noOpCount(got)+hiddenCount(got)+len(got.Causes) == 0 { // the others are only for undo
 			n++
 		}
 		if got.Revision != s.Revision || got.Call != KindTransaction || got.Key != c.Envelope.Key || len(got.Changes) != len(changes) {
@@ -186,7 +185,7 @@ func TestTransaction(t *testing.T) {
 			if len(c.parts) == 0 {
 				m := &machine{t: t, store: newStore(t), scope: m.scope, index: state.Revision}
 				m.store.publish(state)
-				if r := m.play(command)[0]; (r.Err != nil) != (c.want.problem != nil) || r.Err != nil && !c.want.is(r.Err) {
+				if r := m.play(command)[0]; (r.Err != nil) != (c.want.Problem != "") || r.Err != nil && !c.want.Is(r.Err) {
 					t.Errorf("it comes to %v, want %v", r.Err, c.want)
 				}
 				return
@@ -195,7 +194,7 @@ func TestTransaction(t *testing.T) {
 			switch {
 			case c.place == 0 && r.Err != nil:
 				t.Errorf("it is refused: %v", r.Err)
-			case c.place != 0 && (!c.want.is(r.Err) || r.Err.part != c.place):
+			case c.place != 0 && (!c.want.Is(r.Err) || partOf(r.Err) != c.place):
 				t.Errorf("it comes to %v, want %v of part %d", r.Err, c.want, c.place)
 			}
 		})
@@ -218,10 +217,10 @@ func TestPartsOfTransactions(t *testing.T) {
 		}
 		for _, key := range []ID{rootID, {}} {
 			c := transaction(key, grant, part(body))
-			if _, err := m.store.State().Try(c); !because(base.PartUnsupported, kind).is(err) || err.(*Error).part != 2 {
+			if _, err := m.store.State().Try(c); !because(base.PartUnsupported, kind).Is(err) || partOf(err.(*Error)) != 2 {
 				t.Errorf("a %T in a transaction comes to %v", body, err)
 			}
-			if _, err := c.Encode(); !because(base.PartUnsupported, kind).is(err) {
+			if _, err := c.Encode(); !because(base.PartUnsupported, kind).Is(err) {
 				t.Errorf("a %T in a transaction is encoded: %v", body, err)
 			}
 		}
@@ -239,13 +238,6 @@ func TestNothingOfLevel10BeforeIt(t *testing.T) {
 		ending := part(&PutGrant{m.scope, "usr_9", "/a", []ID{readID}, nil})
 		ending.Envelope.Until = 70
 		m.refuses(transaction(rootID, ending), because(base.LevelTooLow, level+1, level))
-	}
-	// One revision has one deletion there.
-	for level, wrong := range map[uint32]bool{9: true, 10: false} {
-		twice := &deletionsRecord{ID{1}, []project.Deletion{{Revision: 5, Number: 2, ID: ID{2}}, {Revision: 5, Number: 4, ID: ID{3}}}}
-		if err := project.NewLoader(level, false).loadDeletions(&Project{nextNumber: 9}, twice); (err != nil) != wrong {
-			t.Errorf("level %d: two deletions of one revision: %v", level, err)
-		}
 	}
 }
 
@@ -274,7 +266,7 @@ func TestRepeatedTransaction(t *testing.T) {
 // TestLargeTransaction_Long: the history takes no entry that a snapshot could not hold. The name of the project stands at each change.
 func TestLargeTransaction_Long(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	project := Scope{m.scope.Organisation, ID{70}}
+	project := Scope{Organisation: m.scope.Organisation, Project: ID{70}}
 	m.must(&CreateProject{project, strings.Repeat("p", MaxProjectNameBytes)})
 	members := make([]string, MaxCallMembers)
 	for i := range members {
@@ -298,7 +290,7 @@ func TestLargeTransaction_Long(t *testing.T) {
 			_, err = many.Add(byCluster(&RemoveMembers{project, "group:00", members}))
 		}
 	}
-	if !because(base.HistoryEntryTooLarge, base.MaxEntryBytes).is(err) {
+	if !because(base.HistoryEntryTooLarge, base.MaxEntryBytes).Is(err) {
 		t.Errorf("%d changes can be tried together: %v", len(many.Changes()), err)
 	}
 	m.mustBy(transaction(rootID, parts[:most]...))

@@ -10,7 +10,7 @@ import (
 // What was deleted comes back wherever it was, in the same transaction too, and only once.
 func TestUndelete(t *testing.T) {
 	m := newFixture(t)
-	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{[]ID{editorID}}})
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&PutGrant{m.scope, "usr_4", "/d", []ID{writeID}, nil})
 	editor, write := &UndeleteRole{m.scope, editorID, "editor", "Edits"}, &UndeletePermission{m.scope, writeID, "doc.write", "", true}
@@ -107,34 +107,10 @@ func TestUndeleteOfATakenID(t *testing.T) {
 	m.refuses(byCluster(&UndeleteRole{m.scope, viewerID, "viewer", ""}), because(base.DeletionNotKept))
 }
 
-// A damaged snapshot must not give a role what it cannot have had.
-func TestDeletedRolesOfSnapshots(t *testing.T) {
-	for _, c := range []struct {
-		level uint32
-		of    number
-		role  *project.DeletedRole
-		want  bool
-	}{
-		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{0, 4}, []number{5}, nil, ""}, true},
-		{base.LevelOfTransactions - 1, 3, &project.DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 2, &project.DeletedRole{[]number{0, 4}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{4, 0}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{0, 20}, nil, nil, ""}, false}, // somebody could get that number later
-		{base.LevelOfTransactions, 3, &project.DeletedRole{[]number{5}, nil, nil, ""}, false},
-		{base.LevelOfTransactions, 3, &project.DeletedRole{nil, []number{4}, nil, ""}, false},
-		{base.LevelOfScopes, 3, &project.DeletedRole{nil, nil, nil, "/ws/1"}, false}, // the project has no scopes
-	} {
-		d := &deletionsRecord{ID{1}, []project.Deletion{{Revision: 5, Number: c.of, ID: ID{2}, Role: c.role}}}
-		if err := project.NewLoader(c.level, false).loadDeletions(&Project{nextNumber: 10}, d); (err == nil) != c.want {
-			t.Errorf("at level %d, number %d with %v: %v", c.level, c.of, *c.role, err)
-		}
-	}
-}
-
 // A role that comes back must not give without conditions what has got some since.
 func TestUndeleteIntoConditions(t *testing.T) {
 	m := newFixtureAt(t, base.LevelOfComparisons-1)
-	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{[]ID{editorID}}})
+	m.must(&PutRole{m.scope, newID, "chief", "", nil, &IncludedRoles{Roles: []ID{editorID}}})
 	m.must(&PutGrant{m.scope, "usr_3", "/c", nil, []ID{newID}})
 	m.must(&DeleteRole{m.scope, newID})
 	m.must(&SetConditions{m.scope, editorID, []string{"amount <= 500"}})

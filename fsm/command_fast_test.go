@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/vmihailenco/msgpack/v5"
+
+	"github.com/remit-io/remit/fsm/internal/basetest"
 )
 
 // TestFastCommands_Long compares the fast form of random commands with what msgpack makes of them.
@@ -23,8 +25,8 @@ func TestFastCommands_Long(t *testing.T) {
 		}
 		return all
 	}
-	for range sized(30, 200) {
-		grant := PutGrant{Scope{randomID(r), randomID(r)}, text(), text(), ids(), ids()}
+	for range basetest.Sized(30, 200) {
+		grant := PutGrant{Scope{Organisation: randomID(r), Project: randomID(r)}, text(), text(), ids(), ids()}
 		c := &Command{Envelope{randomID(r), randomID(r), text(), text(), r.Int64() - r.Int64(), nil, r.Uint64N(2) * r.Uint64(), text(), text(), r.Int64N(2) * r.Int64(), []string{"", text()}[r.IntN(2)], nil, nil, false}, &grant}
 		if r.IntN(2) == 0 {
 			c.Body = (*Revoke)(&grant)
@@ -86,7 +88,7 @@ func TestFastEnvelopes(t *testing.T) {
 func BenchmarkCommand(b *testing.B) {
 	c := &Command{
 		Envelope{ID{1}, ID{2}, KeyPrincipal(ID{2}), "127.0.0.1:41234", 1766353200000, []Requirement{{"grant.create", ManagementURI(ID{3}), []string{"/project/production"}}}, 77, "", "", 0, "", nil, nil, false},
-		&PutGrant{Scope{ID{3}, ID{4}}, "usr_123", "/folder/12/document/1234567", []ID{{5}}, nil},
+		&PutGrant{Scope{Organisation: ID{3}, Project: ID{4}}, "usr_123", "/folder/12/document/1234567", []ID{{5}}, nil},
 	}
 	data, _ := c.Encode()
 	b.Run("encode", func(b *testing.B) {

@@ -40,7 +40,7 @@ func TestEveryKindNeedsItsLevel(t *testing.T) {
 		first.Level = level - 1
 		m := &machine{t: t, store: newStore(t)}
 		m.must(&first)
-		if r := m.apply(body)[0]; r.Err == nil || r.Err.problem != base.LevelTooLow {
+		if r := m.apply(body)[0]; !because(base.LevelTooLow).Is(r.Err) {
 			t.Errorf("%s is of level %d, but at level %d it comes to %v: see batch.requireLevel", name, level, level-1, r.Err)
 		}
 	}

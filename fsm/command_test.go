@@ -32,11 +32,11 @@ func TestCommandSize(t *testing.T) {
 	}
 	c := Command{Envelope{Request: ID{1}, Key: ID{2}, Caller: "key:2", Peer: "10.0.0.1:5", Time: 3}, &PutPermission{Description: fits.Description + "x"}}
 	_, err := c.Encode()
-	if !because(base.CommandTooLarge, 1048577, 1048576).is(err) {
+	if !because(base.CommandTooLarge, 1048577, 1048576).Is(err) {
 		t.Errorf("a command of a byte more: %v", err)
 	}
 	c.Body = &PutGrant{Permissions: make([]ID, 100_000)}
-	if _, err := c.Encode(); !because(base.CommandTooLarge).is(err) {
+	if _, err := c.Encode(); !because(base.CommandTooLarge).Is(err) {
 		t.Errorf("a grant of 100,000 permissions: %v", err)
 	}
 }
@@ -103,7 +103,7 @@ func allocated(f func()) uint64 {
 // TestLaterVersions: data of a later version stops this one and says to upgrade. Damaged data does
 // not say so.
 func TestLaterVersions(t *testing.T) {
-	good := encode(t, &PutGrant{Scope{ID{1}, ID{2}}, "u", "/a", []ID{{3}}, nil})
+	good := encode(t, &PutGrant{productionScope, "u", "/a", []ID{{3}}, nil})
 	with := func(change func(data []byte) []byte) []byte {
 		return seal(change(bytes.Clone(good[:len(good)-checksumBytes])))
 	}
@@ -140,7 +140,7 @@ func TestLaterVersions(t *testing.T) {
 
 // TestDamagedCommands: a flipped bit never makes another command.
 func TestDamagedCommands(t *testing.T) {
-	good := encode(t, &PutGrant{Scope{ID{1}, ID{2}}, "usr_alice", "/a", []ID{{3}}, nil})
+	good := encode(t, &PutGrant{productionScope, "usr_alice", "/a", []ID{{3}}, nil})
 	for i := range good {
 		for bit := range 8 {
 			data := bytes.Clone(good)
@@ -159,7 +159,7 @@ func TestEnvelopeComesBack(t *testing.T) {
 			Request: ID{1}, Key: ID{2}, Caller: "key:2", Peer: "[::1]:7601", Time: 1 << 41,
 			Requires: []Requirement{{"role.create", "/organisation/o", nil}, {"permission.get", "/organisation/o/permission/", []string{"a", "b"}}},
 		},
-		&PutRole{Scope{ID{3}, ID{4}}, ID{5}, "r", "d", []ID{{6}, {7}}, nil},
+		&PutRole{Scope{Organisation: ID{3}, Project: ID{4}}, ID{5}, "r", "d", []ID{{6}, {7}}, nil},
 	}
 	data, err := want.Encode()
 	if err != nil {

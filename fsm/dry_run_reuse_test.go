@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"reflect"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/basetest"
 )
 
 // prepare hands a dry run to the store, as a leader does. It returns the changes of the dry run, or nil if that fails.
@@ -90,7 +92,7 @@ func TestPreparedGrants(t *testing.T) {
 func TestRandomPreparedGrants(t *testing.T) {
 	t.Parallel()
 	reused := 0
-	for seed := range sized[uint64](5, 200) {
+	for seed := range basetest.Sized[uint64](5, 200) {
 		leader, draw := projectCommands(t, seed)
 		follower := newMachine(t)
 		draw = withExpiries(seed, draw)

@@ -2,14 +2,14 @@ package fsm
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // Records of newFixture.
@@ -91,25 +91,27 @@ func (m *machine) holds(principal, uri string) string {
 
 // Keys and organisations of newFixtureWithKeys.
 var (
-	builtInScope = Scope{ID{1}, remitID}
+	builtInScope = Scope{Organisation: ID{1}, Project: remitID}
 	editorKey    = ID{41} // of project remit, with the role editor on the organisation
 	viewerKey    = ID{42}
 	emptyKey     = ID{43} // of project remit, without any rights
 	appKey       = ID{44} // of production, which may do anything on /organisation/{org}/project/production
 	invalidKey   = ID{45}
 	deletedKey   = ID{46} // of a project that was deleted
-	acmeScope    = Scope{ID{50}, ID{52}}
-	acmeBuiltIn  = Scope{ID{50}, ID{51}}
+	acmeScope    = Scope{Organisation: ID{50}, Project: ID{52}}
+	acmeBuiltIn  = Scope{Organisation: ID{50}, Project: ID{51}}
 	acmeKey      = ID{53} // owns acme
-	roleOwner    = builtInID("role", RoleOwner)
-	roleEditor   = builtInID("role", RoleEditor)
-	roleViewer   = builtInID("role", RoleViewer)
+	roleOwner    = builtInRoleID(RoleOwner)
+	roleEditor   = builtInRoleID(RoleEditor)
+	roleViewer   = builtInRoleID(RoleViewer)
 )
 
 // own returns a URI in the first organisation.
 func own(segments ...string) string { return ManagementURI(builtInScope.Organisation, segments...) }
 
-func permissionID(name string) ID { return builtInID("permission", name) }
+func permissionID(name string) ID { return base.Must(project.Management.Permissions.Named(name)).ID }
+
+func builtInRoleID(name string) ID { return base.Must(project.Management.Roles.Named(name)).ID }
 
 func hashOf(key ID) [32]byte { return [32]byte{key[0], key[1], key[2], 31: 1} }
 
@@ -121,7 +123,7 @@ func newKey(scope Scope, id ID, role ID) *CreateKey {
 // newFixtureWithKeys adds keys of every kind and a second organisation to newFixture.
 func newFixtureWithKeys(t testing.TB) *machine {
 	m := newFixture(t)
-	gone := Scope{m.scope.Organisation, ID{60}}
+	gone := Scope{Organisation: m.scope.Organisation, Project: ID{60}}
 	for _, body := range []Body{
 		newKey(builtInScope, editorKey, roleEditor),
 		newKey(builtInScope, viewerKey, roleViewer),
@@ -140,28 +142,9 @@ func newFixtureWithKeys(t testing.TB) *machine {
 	return m
 }
 
-// A refusal is why something has to be refused: the problem, and values that the error must have.
-type refusal struct {
-	problem *base.Problem
-	values  []string
-}
+type refusal = basetest.Refusal
 
-func because(p *base.Problem, values ...any) refusal {
-	r := refusal{problem: p}
-	for _, v := range values {
-		r.values = append(r.values, fmt.Sprint(v))
-	}
-	return r
-}
-
-func (r refusal) String() string { return fmt.Sprintf("%s %q", r.problem.name, r.values) }
-
-// is reports whether this is the reason of the error.
-func (r refusal) is(err error) bool {
-	var e *Error
-	return errors.As(err, &e) && e != nil && e.problem == r.problem &&
-		!slices.ContainsFunc(r.values, func(v string) bool { return !slices.Contains(e.values, v) })
-}
+var because = basetest.Because
 
 func missingOwner(uri string) refusal { return because(base.RoleMissing, RoleOwner, uri) }
 
@@ -173,15 +156,15 @@ func (m *machine) refuses(c *Command, want refusal) {
 	before := m.store.State()
 	_, asked := before.Try(c)
 	r := m.play(c)[0]
-	if !want.is(r.Err) {
+	if !want.Is(r.Err) {
 		m.t.Errorf("%T%+v of %x comes to %v, want %v", c.Body, c.Body, c.Envelope.Key[:1], r.Err, want)
 		return
 	}
-	if !want.is(asked) {
+	if !want.Is(asked) {
 		m.t.Errorf("%T%+v is refused, and when it is tried it comes to %v", c.Body, c.Body, asked)
 	}
 	if r.Err.Code != CodePermissionDenied { // its message quotes the request unchanged
-		checkMessage(m.t.(*testing.T), r.Err)
+		basetest.CheckMessage(m.t, r.Err)
 	}
 	if r.Changes != nil || r.Permission != nil || r.Role != nil || r.Granted != nil || r.Organisation != nil || r.Project != nil || r.Key != nil {
 		m.t.Errorf("a refusal answers %+v", r)

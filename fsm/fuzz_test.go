@@ -4,12 +4,12 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"reflect"
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
@@ -21,11 +21,7 @@ func goldenFiles(f *testing.F, pattern string) (all [][]byte) {
 		f.Fatalf("no golden files %q: %v", pattern, err)
 	}
 	for _, path := range paths {
-		dump, err := os.ReadFile(path)
-		if err != nil {
-			f.Fatal(err)
-		}
-		all = append(all, undump(f, dump))
+		all = append(all, basetest.ReadDump(f, path))
 	}
 	return all
 }
@@ -53,7 +49,7 @@ func FuzzCommand_Long(f *testing.F) {
 		&CreateOrganisation{newID, "new", ID{90}, ID{91}, "default", ID{92}, "first", [32]byte{92}},
 		&UpdateOrganisation{acmeScope.Organisation, "renamed"},
 		&DeleteOrganisation{acmeScope.Organisation},
-		&CreateProject{Scope{fixture.scope.Organisation, newID}, "staging"},
+		&CreateProject{Scope{Organisation: fixture.scope.Organisation, Project: newID}, "staging"},
 		&DeleteProject{fixture.scope},
 		newKey(builtInScope, newID, roleOwner),
 		&CreateKey{acmeBuiltIn, newID, "k", hashOf(invalidKey), ID{}, true, ""},
@@ -98,8 +94,8 @@ func FuzzCommand_Long(f *testing.F) {
 	granted := *fixture.store.State()
 	granted.history = short // a thousand entries that are alike would take most of the time of each input
 	fixture.store.publish(&granted)
-	fixture.must(&CreateProject{Scope{builtInScope.Organisation, ID{61}}, "beta"})
-	fixture.must(&DeleteProject{Scope{builtInScope.Organisation, ID{61}}})
+	fixture.must(&CreateProject{Scope{Organisation: builtInScope.Organisation, Project: ID{61}}, "beta"})
+	fixture.must(&DeleteProject{Scope{Organisation: builtInScope.Organisation, Project: ID{61}}})
 	fixture.must(&SweepKeys{2})
 	sweeping := fixture.store.State()
 	commands := restoreOf(rootID, backup, MaxChunkBytes)

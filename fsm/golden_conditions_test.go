@@ -15,10 +15,10 @@ func goldenComparisons(round byte) (log []*Command) {
 	set := func(role ID, conditions ...string) Body { return &SetConditions{goldenScope, role, conditions} }
 	for i, body := range []Body{
 		&PutPermission{Scope: goldenScope, ID: permission, Name: fmt.Sprint("draft.read", round), Sensitive: new(true)},
-		put(inner, nil, permission), put(outer, &IncludedRoles{[]ID{inner}}), put(other, nil),
+		put(inner, nil, permission), put(outer, &IncludedRoles{Roles: []ID{inner}}), put(other, nil),
 		set(inner, "a = 1"), set(other, "author = $principal"), set(inner, "author is principal", "reviewer is not principal"),
 		set(outer, "a <= $b", "a is $c", "a is not $d"), set(other, "a!=x", "a not in x,y", "b<5", "b>-1.5"),
-		put(outer, nil, permission), put(outer, &IncludedRoles{[]ID{inner}}, permission), put(outer, &IncludedRoles{[]ID{inner, other}}),
+		put(outer, nil, permission), put(outer, &IncludedRoles{Roles: []ID{inner}}, permission), put(outer, &IncludedRoles{Roles: []ID{inner, other}}),
 		&DeleteRole{goldenScope, inner}, &UndeleteRole{goldenScope, inner, fmt.Sprint("undeleted ", round), ""}, &DeleteRole{goldenScope, other},
 		set(outer, "status is published"), set(outer, "a != $b"), set(outer, "a"),
 	} {

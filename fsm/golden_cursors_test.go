@@ -62,6 +62,7 @@ func TestCursors(t *testing.T) {
 	if old, now := before.projectIn(m.scope).Cursor("outbox"), m.store.State().projectIn(m.scope).Cursor("outbox"); old != "2" || now != "4" {
 		t.Errorf("the cursor was at %q and is at %q", old, now)
 	}
+	const maxCursors = 1000
 	for i := range maxCursors - 2 {
 		m.must(&SetCursor{m.scope, fmt.Sprint(i), "", "1"})
 	}

@@ -3,6 +3,8 @@ package fsm
 import (
 	"slices"
 	"testing"
+
+	"github.com/remit-io/remit/fsm/internal/journal"
 )
 
 // goldenHidden returns commands that use all that level 24 adds to the history, with names of their own for each round.
@@ -74,9 +76,9 @@ func TestHiddenHistoryNeedsLevel24(t *testing.T) {
 		if e.Revision <= start {
 			break
 		}
-		count.noOps, count.hidden = count.noOps+len(slices.Collect(e.NoOps())), count.hidden+len(e.hidden)
+		count.noOps, count.hidden = count.noOps+noOpCount(e), count.hidden+hiddenCount(e)
 		for c := range e.Edits() {
-			if c.undeleted {
+			if journal.IsUndeleted(c) {
 				count.undeleted++
 			}
 			if c.Type == TypeGrant && IsGroup(c.Grant.Principal) && c.Action == Revoked {
@@ -96,11 +98,5 @@ func TestHiddenHistoryNeedsLevel24(t *testing.T) {
 	}
 	if want := (counts{20, 15, 1, 1, 1, 2, 4}); before != (counts{}) || after != want {
 		t.Errorf("the history has %+v before the upgrade and %+v after it, want nothing and %+v", before, after, want)
-	}
-}
-
-func TestRecordHashNeverChanges(t *testing.T) {
-	if got := (Record{TypeGrant, "zoë", "/büro/*", goldenID(3)}).Hash(goldenScope.Project); got != 0xa56557506518b4e {
-		t.Errorf("got %#x", got)
 	}
 }

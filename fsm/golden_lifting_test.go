@@ -52,7 +52,10 @@ func goldenLogOfLevel17(t testing.TB) []*Command {
 		log = append(log, byCluster(&CommitRestore{goldenID(id), sha256.Sum256(backup), goldenID(epoch), 0}))
 	}
 	restore(0x64, 0xe5)
-	rename := goldenRequest(0, &Push{Organisation: goldenScope.Organisation, ID: goldenID(0x71), Fields: &PushedFields{"Anna", "new id of Anna", true, ""}})
+	rename := goldenRequest(0, &Push{
+		Organisation: goldenScope.Organisation, ID: goldenID(0x71),
+		Fields: &PushedFields{Name: "Anna", ExternalID: "new id of Anna", Deactivated: true},
+	})
 	rename.Envelope.Request = ID{0x19, 2}
 	log = append(log, rename, byCluster(&Stop{goldenScope, "corp/new id of Anna", false}))
 	restore(0x65, 0xe6)
@@ -69,7 +72,7 @@ func goldenStateOfLevel17(t testing.TB) *State {
 		m.mustBy(c)
 	}
 	for i, r := range m.play(goldenLiftings(0)...) {
-		if !because(base.PermissionMissing).is(r.Err) {
+		if !because(base.PermissionMissing).Is(r.Err) {
 			t.Fatalf("command %d: %v", i, r.Err)
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/project"
-	"github.com/remit-io/remit/index"
 )
 
 // goldenLog returns the commands of a cluster. From level 2 on, it raises the level on the way and
@@ -24,7 +24,7 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 		goldenCommands["09_revoke"], goldenCommands["04_delete_permission"], goldenCommands["10_sweep"], goldenCommands["07_delete_role"],
 		goldenCommands["11_create_organisation"], goldenCommands["12_update_organisation"],
 		goldenCommands["14_create_project"], goldenCommands["16_create_key"],
-		&CreateKey{Scope{goldenScope.Organisation, goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
 		goldenCommands["15_delete_project"], goldenCommands["17_invalidate_key"], goldenCommands["18_sweep_keys"], goldenCommands["13_delete_organisation"],
 		&PutPermission{goldenScope, goldenID(7), "film:rate", "Bewerten", nil},
 		&PutRole{goldenScope, goldenID(0x17), "critic", "", []ID{goldenID(7), goldenID(2)}, nil},
@@ -60,7 +60,7 @@ func goldenLog(t *testing.T, level uint32) (log []*Command) {
 	for _, body := range []Body{
 		&SetQuotas{goldenScope.Organisation, Quotas{Grants: 1}}, &RaiseLevel{3}, &SetQuotas{goldenScope.Organisation, Quotas{Grants: 1}}, grant,
 		&Revoke{goldenScope, "usr_123", "/", []ID{goldenID(3)}, nil}, goldenCommands["24_set_quotas"],
-		&CreateProject{Scope{goldenSecond.Organisation, goldenID(0x1d)}, "second"},
+		&CreateProject{Scope{Organisation: goldenSecond.Organisation, Project: goldenID(0x1d)}, "second"},
 		&SetQuotas{goldenScope.Organisation, Quotas{Grants: 20_000}}, grant,
 	} {
 		log = append(log, byCluster(body))
@@ -193,7 +193,7 @@ func TestGoldenLogs(t *testing.T) {
 		if level >= base.LevelOfKeptRestrictions {
 			epoch = goldenID(0xe6)
 			if p := base.Must(base.Must(restored.Organisation(goldenScope.Organisation)).ProjectByID(goldenScope.Project)); !p.HasStop("corp/id of Anna") ||
-				!p.providers.HasDeactivated("corp/id of Anna") || !p.IsStopped("agent:payer") {
+				!hasDeactivated(p, "corp/id of Anna") || !p.IsStopped("agent:payer") {
 				t.Errorf("at level %d, a restriction was lifted: %v", level, outcomes)
 			}
 		}
@@ -206,12 +206,17 @@ func TestGoldenLogs(t *testing.T) {
 // everyField has all fields of all records, also those that snapshots may lack.
 func everyField(s *State) (all []string) {
 	add := func(format string, record any) { all = append(all, fmt.Sprintf(format, record)) }
+	omit := func(record any, fields string) { // they would be printed as addresses
+		for path := range strings.FieldsSeq(fields) {
+			private(record, strings.Split(path, ".")...).SetZero()
+		}
+	}
 	for k := range s.keys.ids.From("") {
 		add("key %+v", *k)
 	}
 	for o := range s.organisations.From("") {
 		own := *o
-		own.projects, own.names, own.providers = base.OrderedMap[*Project]{}, base.OrderedMap[string]{}, nil
+		omit(&own, "projects names providers")
 		add("organisation %+v", own)
 		for _, p := range project.ProvidersOf(o) {
 			add("provider %#v", p.ProviderSettings)
@@ -222,13 +227,10 @@ func everyField(s *State) (all []string) {
 		}
 		for p := range o.Projects("") {
 			own := *p
-			own.keys, own.permissions, own.roles = keyList{}, catalogue[*Permission]{}, catalogue[*Role]{}
-			own.grants, own.groups, own.deletions, own.expiries, own.closed, own.stopped = index.Index{}, nil, nil, nil, nil, stops{}
-			own.providers, own.roleIndexes, own.sweep.Scoped = nil, roleIndexes{}, nil
-			own.links, own.displayNames = nil, base.OrderedMap[string]{}
+			omit(&own, "keys permissions roles grants groups deletions expiries closed stopped providers roleIndexes sweep.Scoped links displayNames")
 			add("links %v", slices.Collect(p.LinksTo("/", Link{})))
 			add("display names %v", slices.Collect(p.NamedResources("/", "")))
-			add("sweep %+v", p.sweep.Scoped)
+			add("sweep %+v", sweepOf(p).Sweep.Scoped)
 			add("deletions %v", project.ViewOf(p).KeptDeletions().Len())
 			add("project %+v", own)
 			if p.HasEnds() {

@@ -51,7 +51,7 @@ func goldenStateOfLevel23(t testing.TB) *State {
 
 func TestLongDisplayNamesNeedLevel23(t *testing.T) {
 	s := *goldenStateOfLevel23(t)
-	want := []NamedResource{{"/label/long", goldenLongName}, {"/label/marked", goldenMarkedName}}
+	want := []NamedResource{{URI: "/label/long", Name: goldenLongName}, {URI: "/label/marked", Name: goldenMarkedName}}
 	if got := slices.Collect(s.projectIn(goldenScope).NamedResources("/label", "")); !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}
@@ -78,7 +78,7 @@ func TestLongestDisplayNamesFitIntoHistoryEntries(t *testing.T) {
 		}
 		m.restart()
 	}
-	if n := m.store.State().projectIn(m.scope).displayNames.Len(); n != 0 {
+	if n := len(slices.Collect(m.store.State().projectIn(m.scope).NamedResources("/", ""))); n != 0 {
 		t.Errorf("%d names remain", n)
 	}
 }

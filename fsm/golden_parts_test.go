@@ -53,7 +53,7 @@ func goldenTransaction(until int64) *Transaction {
 		{Body: &PutPermission{goldenScope, goldenID(0x23), "invoice.pay", "", nil}},
 		{Body: &UpdatePermission{goldenScope, goldenID(0x22), "invoice.edit", "", nil}},
 		{Body: &PutRole{goldenScope, goldenID(0x24), "clerk", "", []ID{goldenID(0x21), goldenID(0x22)}, nil}},
-		{Body: &PutRole{goldenScope, goldenID(0x25), "head clerk", "", []ID{goldenID(0x23)}, &IncludedRoles{[]ID{goldenID(0x24)}}}},
+		{Body: &PutRole{goldenScope, goldenID(0x25), "head clerk", "", []ID{goldenID(0x23)}, &IncludedRoles{Roles: []ID{goldenID(0x24)}}}},
 		{Body: &UpdateRole{goldenScope, goldenID(0x24), "", "Bucht", []ID{goldenID(0x21), goldenID(0x22)}, nil}},
 		{Envelope{Requires: rights, Until: until}, &PutGrant{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x21), goldenID(0x23)}, []ID{goldenID(0x24)}}},
 		{Body: &PutGroup{goldenScope, "group:büro", ""}},
@@ -61,7 +61,7 @@ func goldenTransaction(until int64) *Transaction {
 		{Body: &PutGrant{goldenScope, "group:büro", "/invoices/*", nil, []ID{goldenID(0x25)}}},
 		{Body: &RemoveMembers{goldenScope, "group:büro", []string{"zoë@example.com"}}},
 		{Body: &Revoke{goldenScope, "usr_123", "/invoices", []ID{goldenID(0x21)}, nil}},
-		{Envelope{Until: until}, &CreateKey{goldenBuiltIn, goldenID(0x26), "clerk", [32]byte{0x56}, builtInID("role", RoleViewer), false, ""}},
+		{Envelope{Until: until}, &CreateKey{goldenBuiltIn, goldenID(0x26), "clerk", [32]byte{0x56}, builtInRoleID(RoleViewer), false, ""}},
 		{Body: &CreateKey{goldenBuiltIn, goldenID(0x27), "gone", [32]byte{0x57}, ID{}, false, ""}},
 		{Body: &InvalidateKey{goldenBuiltIn, goldenID(0x27)}},
 		{Body: &DeletePermission{goldenScope, goldenID(0x23)}},
@@ -104,7 +104,7 @@ func goldenStateOfLevel10(t testing.TB) *State {
 		}
 	}
 	m.store.publish(b.finish(m.index))
-	if d := project.ViewOf(m.project()).KeptDeletions().all(); len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
+	if d := keptDeletions(m.project()); len(d) < 2 || d[len(d)-1].Revision != d[len(d)-2].Revision {
 		t.Fatalf("the deletions are %+v", d)
 	}
 	return m.store.State()
@@ -140,7 +140,7 @@ func goldenEnds() (commands []*Command) {
 		{goldenEnd, &PutGroup{goldenScope, "group:ends", ""}},
 		{goldenEnd, &AddMembers{goldenScope, "group:ends", []string{"usr_5", "usr_6"}}},
 		{goldenEnd + 1, &AddMembers{goldenScope, "group:ends", []string{"usr_6"}}},
-		{goldenEnd, &CreateKey{goldenBuiltIn, goldenID(0x2a), "ends", [32]byte{0x58}, builtInID("role", RoleViewer), false, ""}},
+		{goldenEnd, &CreateKey{goldenBuiltIn, goldenID(0x2a), "ends", [32]byte{0x58}, builtInRoleID(RoleViewer), false, ""}},
 		{goldenEnd + 1, &CreateKey{goldenBuiltIn, goldenID(0x2b), "ends later", [32]byte{0x59}, ID{}, false, ""}},
 		{goldenEnd - 1, &InvalidateKey{goldenBuiltIn, goldenID(0x2b)}},
 	} {

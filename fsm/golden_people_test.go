@@ -13,14 +13,20 @@ var (
 		RequiredClaims: []string{"hd=example.com"}, SCIMKey: goldenID(0x41), UsersByExternalID: true,
 	}
 	goldenPartner = ProviderSettings{Name: "partner", Issuer: "https://partner.example.com", ClientID: "console", SubjectClaim: "sub", GroupsClaim: "groups"}
-	goldenPerson  = &Person{goldenScope.Organisation, "partner/zoë", fingerprintOf(&goldenPartner), "Zoë", []string{"group:partner/admins"}, false, goldenEnd}
+	goldenPerson  = &Person{
+		Organisation: goldenScope.Organisation, Principal: "partner/zoë", Fingerprint: NewProvider(ID{}, goldenPartner).Fingerprint, Name: "Zoë",
+		Groups: []string{"group:partner/admins"}, Until: goldenEnd,
+	}
 )
 
 // goldenPeople are commands that use all of level 16. The last one is refused.
 func goldenPeople() (commands []*Command) {
 	org := goldenScope.Organisation
 	user := func(id byte, name string, deactivated bool) *Push {
-		return &Push{Organisation: org, ID: goldenID(id), IsNew: true, Fields: &PushedFields{name, "id of " + name, deactivated, `{"title":"Bürokraft"}`}}
+		return &Push{
+			Organisation: org, ID: goldenID(id), IsNew: true,
+			Fields: &PushedFields{Name: name, ExternalID: "id of " + name, Deactivated: deactivated, Attributes: `{"title":"Bürokraft"}`},
+		}
 	}
 	grant := func(principal string) *PutGrant {
 		return &PutGrant{goldenScope, principal, "/people", []ID{goldenID(3)}, nil}
@@ -38,7 +44,9 @@ func goldenPeople() (commands []*Command) {
 	} {
 		c := goldenRequest(0, body)
 		if c.Envelope.Request = (ID{0x17, byte(i)}); body == goldenCommands["08_grant_with_person"] {
-			_, key, _ := project.AdmitPerson((&Organisation{ID: org, providers: providers{NewProvider(org, goldenPartner)}}), goldenPerson, &Project{})
+			o := project.EditOrganisation(&Organisation{ID: org})
+			o.ReplaceProvider(nil, NewProvider(org, goldenPartner))
+			_, key, _ := project.AdmitPerson(&o.Organisation, goldenPerson, &Project{})
 			c.Envelope.Key, c.Envelope.Person = key.ID, goldenPerson
 		}
 		commands = append(commands, c)

@@ -23,8 +23,8 @@ func goldenScopes(round byte) (log []*Command) {
 		&PutRole{goldenScope, standard, "standard " + string('a'+round), "", nil, nil},
 		&PutGrant{goldenScope, uuid, "/uuids/" + uuid, nil, []ID{standard}},
 		&PutGroup{goldenScope, GroupPrefix + uuid, ""}, &AddMembers{goldenScope, GroupPrefix + uuid, []string{uuid}},
-		&PutScopedRole{goldenScope, custom, "prüfer@/ws/1", "Reviews", nil, &IncludedRoles{[]ID{standard}}},
-		&PutScopedRole{goldenScope, gone, "prüfer@/ws/1-b", "", []ID{permission}, &IncludedRoles{[]ID{standard}}},
+		&PutScopedRole{goldenScope, custom, "prüfer@/ws/1", "Reviews", nil, &IncludedRoles{Roles: []ID{standard}}},
+		&PutScopedRole{goldenScope, gone, "prüfer@/ws/1-b", "", []ID{permission}, &IncludedRoles{Roles: []ID{standard}}},
 		&PutScopedGroup{goldenScope, "group:eng@/ws/1", "Engineers"},
 		&PutScopedGroup{goldenScope, "group:eng@/ws/1-b", ""},
 		&AddMembers{goldenScope, "group:eng@/ws/1", []string{"leaver", "stayer"}},
@@ -59,7 +59,7 @@ func goldenTenantKey() []*Command {
 	tenant := ManagementURI(goldenScope.Organisation, "project", "production", "resource", "ws", "3")
 	log := []*Command{
 		byCluster(&CreateKey{goldenScope, key, "tenant", [32]byte{0x60}, ID{}, false, ""}),
-		byCluster(&PutGrant{goldenBuiltIn, KeyPrincipal(key), tenant, nil, []ID{builtInID("role", RoleEditor)}}),
+		byCluster(&PutGrant{goldenBuiltIn, KeyPrincipal(key), tenant, nil, []ID{builtInRoleID(RoleEditor)}}),
 	}
 	for i, body := range []Body{
 		&PutScopedRole{goldenScope, role, "own@/ws/3", "", nil, nil}, &UpdateRole{goldenScope, role, "mine@/ws/3", "", nil, nil},
@@ -95,8 +95,8 @@ func goldenStateOfLevel18(t testing.TB) *State {
 			t.Fatalf("command %d of the tenant's key: %v", i, r.Err)
 		}
 	}
-	if p := m.store.State().projectIn(goldenScope); p.sweep.Scoped == nil || project.ViewOf(p).KeptDeletions().Len() == 0 || !p.hasDeletedGroups() {
-		t.Fatalf("the sweep is %+v, with %d kept deletions", p.sweep, project.ViewOf(p).KeptDeletions().Len())
+	if p := m.store.State().projectIn(goldenScope); sweepOf(p).Sweep.Scoped == nil || project.ViewOf(p).KeptDeletions().Len() == 0 || deletedGroupCount(p) == 0 {
+		t.Fatalf("the sweep is %+v, with %d kept deletions", sweepOf(p).Sweep, project.ViewOf(p).KeptDeletions().Len())
 	}
 	return m.store.State()
 }

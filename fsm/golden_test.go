@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 )
 
 var update = flag.Bool("update", false, "write the golden files that are missing")
@@ -46,9 +47,9 @@ var goldenCommands = map[string]Body{
 	},
 	"12_update_organisation": &UpdateOrganisation{goldenSecond.Organisation, "acme"},
 	"13_delete_organisation": &DeleteOrganisation{goldenID(0x2a)},
-	"14_create_project":      &CreateProject{Scope{goldenScope.Organisation, goldenID(0x0d)}, "staging-2"},
-	"15_delete_project":      &DeleteProject{Scope{goldenScope.Organisation, goldenID(0x0d)}},
-	"16_create_key":          &CreateKey{goldenBuiltIn, goldenID(0x43), "ci", [32]byte{0x4c, 31: 0x4c}, builtInID("role", RoleViewer), true, ""},
+	"14_create_project":      &CreateProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, "staging-2"},
+	"15_delete_project":      &DeleteProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}},
+	"16_create_key":          &CreateKey{goldenBuiltIn, goldenID(0x43), "ci", [32]byte{0x4c, 31: 0x4c}, builtInRoleID(RoleViewer), true, ""},
 	"17_invalidate_key":      &InvalidateKey{goldenBuiltIn, goldenID(0x44)},
 	"18_sweep_keys":          &SweepKeys{500},
 	"01_init_of_level_2": &Init{
@@ -73,9 +74,9 @@ var goldenCommands = map[string]Body{
 	"25_set_history_limits":             &SetHistoryLimits{HistoryLimits{Bytes: 1 << 30, Age: 400 * 24 * 60 * 60 * 1000}},
 	"25_set_history_limits_to_defaults": &SetHistoryLimits{},
 
-	"05_put_role_that_includes_others": &PutRole{goldenScope, goldenID(0x1a), "head of payroll", "", []ID{goldenID(3)}, &IncludedRoles{[]ID{goldenID(0x19)}}},
+	"05_put_role_that_includes_others": &PutRole{goldenScope, goldenID(0x1a), "head of payroll", "", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}},
 	"06_update_role_to_include_none":   &UpdateRole{goldenScope, goldenID(0x1a), "", "", []ID{goldenID(3)}, &IncludedRoles{}},
-	"31_sign_review":                   &SignReview{goldenScope, "/payroll", Review{[32]byte{0x5f, 31: 0xf5}, 41, 2}},
+	"31_sign_review":                   &SignReview{goldenScope, "/payroll", Review{Report: [32]byte{0x5f, 31: 0xf5}, Kept: 41, Removed: 2}},
 	"27_put_group":                     &PutGroup{goldenScope, "group:eng", "Bauen\n"},
 	"28_delete_group":                  &DeleteGroup{goldenScope, "group:eng", false},
 	"29_add_members":                   &AddMembers{goldenScope, "group:eng", []string{"zoë@example.com", "usr_123"}},
@@ -83,7 +84,7 @@ var goldenCommands = map[string]Body{
 
 	"26_set_rate_limits":                    &SetRateLimits{Limits: RateLimits{Checks: 10_000, Management: Unlimited, Bulk: 5}},
 	"26_set_rate_limits_of_an_organisation": &SetRateLimits{goldenSecond.Organisation, ID{}, RateLimits{Bulk: 7}},
-	"26_set_rate_limits_of_a_key":           &SetRateLimits{ID{}, goldenID(0x42), RateLimits{MaxRateLimit, 1, Unlimited}},
+	"26_set_rate_limits_of_a_key":           &SetRateLimits{ID{}, goldenID(0x42), RateLimits{Checks: MaxRateLimit, Management: 1, Bulk: Unlimited}},
 	"01_init_with_rate_limits": &Init{
 		Cluster: goldenID(0xc1), Epoch: goldenID(0xe1), Secret: [32]byte{0x5e, 31: 0x5e}, Level: 6, RateLimits: &DefaultRateLimits,
 		CreateOrganisation: CreateOrganisation{
@@ -115,10 +116,10 @@ var goldenCommands = map[string]Body{
 	"43_stop":                            &Stop{goldenScope, "agent:büro", false},
 	"44_put_provider":                    &PutProvider{goldenScope.Organisation, goldenProvider, true, true},
 	"45_delete_provider":                 &DeleteProvider{goldenScope.Organisation, "gone"},
-	"46_push":                            &Push{goldenScope.Organisation, goldenID(0x74), true, true, &PushedFields{"Büro", "7", false, "{}"}, 0, []ID{goldenID(0x71), goldenID(0x73)}, []ID{goldenID(0x72)}},
+	"46_push":                            &Push{goldenScope.Organisation, goldenID(0x74), true, true, &PushedFields{Name: "Büro", ExternalID: "7", Attributes: "{}"}, 0, []ID{goldenID(0x71), goldenID(0x73)}, []ID{goldenID(0x72)}},
 	"47_delete_pushed":                   &DeletePushed{goldenScope.Organisation, goldenID(0x73), false},
 	"48_remove_principal_from":           &RemovePrincipalFrom{goldenScope, "zoë@example.com", "/büro"},
-	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{[]ID{goldenID(0x19)}}},
+	"49_put_scoped_role":                 &PutScopedRole{goldenScope, goldenID(0x30), "prüfer@/büro", "Reviews", []ID{goldenID(3)}, &IncludedRoles{Roles: []ID{goldenID(0x19)}}},
 	"50_put_scoped_group":                &PutScopedGroup{goldenScope, "group:eng@/büro", "Engineers"},
 	"51_end_access_in_projects":          &EndAccessInProjects{goldenScope.Organisation, []ID{goldenScope.Project, goldenBuiltIn.Project}, goldenEnd},
 	"52_link_resource":                   &LinkResource{goldenScope, "/f/büro", "/f/1", nil},
@@ -145,9 +146,9 @@ var goldenCommands = map[string]Body{
 const goldenEnd = 1_800_000_000_789
 
 var (
-	goldenScope   = Scope{goldenID(0x0a), goldenID(0x0b)}
-	goldenBuiltIn = Scope{goldenID(0x0a), goldenID(0x0c)}
-	goldenSecond  = Scope{goldenID(0x1a), goldenID(0x1b)}
+	goldenScope   = Scope{Organisation: goldenID(0x0a), Project: goldenID(0x0b)}
+	goldenBuiltIn = Scope{Organisation: goldenID(0x0a), Project: goldenID(0x0c)}
+	goldenSecond  = Scope{Organisation: goldenID(0x1a), Project: goldenID(0x1b)}
 )
 
 func goldenID(b byte) ID { return ID{b, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, b} }
@@ -182,26 +183,7 @@ func goldenFile(t testing.TB, name string, data []byte) []byte {
 			t.Fatal(err)
 		}
 	}
-	dump, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return undump(t, dump)
-}
-
-func undump(t testing.TB, dump []byte) []byte {
-	t.Helper()
-	var digits strings.Builder
-	for line := range strings.Lines(string(dump)) {
-		if len(line) > 60 { // offset, 16 bytes, text
-			digits.WriteString(strings.ReplaceAll(line[10:60], " ", ""))
-		}
-	}
-	data, err := hex.DecodeString(digits.String())
-	if err != nil {
-		t.Fatal(err)
-	}
-	return data
+	return basetest.ReadDump(t, path)
 }
 
 func TestGoldenCommands(t *testing.T) {
@@ -286,13 +268,13 @@ func newGoldenState(t testing.TB) *State {
 		goldenCommands["16_create_key"],
 		&CreateKey{goldenBuiltIn, goldenID(0x44), "busy", [32]byte{0x4d}, ID{}, false, ""},
 		&CreateKey{goldenScope, goldenID(0x45), "größe", [32]byte{0x4e}, ID{}, false, ""},
-		&CreateKey{Scope{goldenScope.Organisation, goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
-		&CreateKey{Scope{goldenScope.Organisation, goldenID(0x0d)}, goldenID(0x46), "dead too", [32]byte{0x50}, ID{}, false, ""},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x40), "dead", [32]byte{0x4f}, ID{}, false, ""},
+		&CreateKey{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x0d)}, goldenID(0x46), "dead too", [32]byte{0x50}, ID{}, false, ""},
 	} {
 		m.must(body)
 	}
 	// The deletion of a project leaves two of these grants.
-	viewer := []ID{builtInID("role", RoleViewer)}
+	viewer := []ID{builtInRoleID(RoleViewer)}
 	var bodies []Body
 	for i := range base.MaxRemovedAtOnce + 2 {
 		below := ManagementURI(goldenScope.Organisation, "project", "staging-2", fmt.Sprint(i))
@@ -308,14 +290,14 @@ func newGoldenState(t testing.TB) *State {
 	m.must(goldenCommands["13_delete_organisation"])
 	s := m.store.State()
 	o, _ := s.Organisation(goldenScope.Organisation)
-	if p, _ := o.Project("production"); !p.sweep.Active || !p.sweep.Again || !p.sweep.Roles || p.sweep.Role == 0 || p.sweep.Principal == "" {
-		t.Fatalf("the sweep is at %+v", p.sweep)
+	if at := sweepOf(base.Must(o.Project("production"))).Sweep; !at.Active || !at.Again || !at.Roles || at.Role == 0 || at.Principal == "" {
+		t.Fatalf("the sweep is at %+v", at)
 	}
 	if k := s.keySweep; !k.Active || !k.Again || k.After != goldenID(0x41) {
 		t.Fatalf("the sweep of keys is at %+v", k)
 	}
-	if p, _ := o.Project(BuiltInProject); len(o.deletedProjects) != 1 || len(slices.Collect(p.Principals(""))) != 3 || len(s.operators) != 2 {
-		t.Fatalf("%q are ending, %q hold something, the operators are %v", o.deletedProjects, slices.Collect(p.Principals("")), s.operators)
+	if p, _ := o.Project(BuiltInProject); len(deletedProjects(o)) != 1 || len(slices.Collect(p.Principals(""))) != 3 || len(s.operators) != 2 {
+		t.Fatalf("%q are ending, %q hold something, the operators are %v", deletedProjects(o), slices.Collect(p.Principals("")), s.operators)
 	}
 	return s
 }
@@ -413,8 +395,8 @@ func goldenStateOfLevel7(t testing.TB) *State {
 		}
 	}
 	s := m.store.State()
-	if p := m.project(); p.groups.deleted.names.Len() != 1 || !s.IsSweeping(goldenScope) {
-		t.Fatalf("the groups %q are being deleted", slices.Collect(p.deletedGroups()))
+	if n := deletedGroupCount(m.project()); n != 1 || !s.IsSweeping(goldenScope) {
+		t.Fatalf("%d groups are being deleted", n)
 	}
 	return s
 }
@@ -448,8 +430,9 @@ func goldenChanges() (commands []*Command) {
 		goldenCommands["02_put_sensitive_permission"], goldenCommands["08_grant_with_reason"], goldenCommands["03_update_permission_as_harmless"],
 		&PutRole{goldenScope, goldenID(0x19), "payroll", "", []ID{goldenID(9), goldenID(3)}, nil}, &UpdateRole{goldenScope, goldenID(0x19), "pay", "x", []ID{goldenID(3)}, nil},
 		&Revoke{goldenScope, "user:default/guest", "/payroll", []ID{goldenID(9)}, nil},
-		&CreateKey{goldenBuiltIn, goldenID(0x49), "auditor", [32]byte{0x53}, builtInID("role", RoleAuditor), false, ""}, &InvalidateKey{goldenBuiltIn, goldenID(0x49)},
-		&third, &SetQuotas{third.Organisation, Quotas{1, 2, 3, 4}}, &DeleteOrganisation{third.Organisation}, goldenCommands["25_set_history_limits"],
+		&CreateKey{goldenBuiltIn, goldenID(0x49), "auditor", [32]byte{0x53}, builtInRoleID(RoleAuditor), false, ""}, &InvalidateKey{goldenBuiltIn, goldenID(0x49)},
+		&third, &SetQuotas{third.Organisation, Quotas{Grants: 1, Bytes: 2, Keys: 3, Projects: 4}}, &DeleteOrganisation{third.Organisation},
+		goldenCommands["25_set_history_limits"],
 	} {
 		c := goldenRequest(0xc0+byte(i), body)
 		c.Envelope.Reason, c.Envelope.OnBehalfOf, c.Envelope.Peer = "Vertretung für März", "zoë@example.com", "192.0.2.7:50123"
@@ -464,13 +447,13 @@ func goldenFailures() []*Command {
 	long := request(0xd5, &PutPermission{goldenScope, goldenID(8), "long.ago", "", nil})
 	long.Envelope.Requires = []Requirement{{"role.get", "/other/" + strings.Repeat("é", 1100), []string{""}}}
 	return []*Command{
-		request(0xd1, &DeleteProject{Scope{goldenScope.Organisation, goldenID(0x3d)}}),
+		request(0xd1, &DeleteProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x3d)}}),
 		request(0xd2, &PutRole{goldenScope, goldenID(0x18), "zero\u200bwidth", "", nil, nil}),
 		request(0xd3, &PutGrant{goldenScope, "usr_9", "/a//b", []ID{goldenID(5)}, nil}),
 		request(0xd4, &InvalidateKey{goldenBuiltIn, goldenID(0x4a)}),
 		long,
 		request(0xd6, &SetQuotas{goldenScope.Organisation, Quotas{Keys: -1}}),
-		request(0xd1, &DeleteProject{Scope{goldenScope.Organisation, goldenID(0x3d)}}),
+		request(0xd1, &DeleteProject{Scope{Organisation: goldenScope.Organisation, Project: goldenID(0x3d)}}),
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
@@ -204,7 +205,7 @@ func replayOf(s *State) *replay {
 	for o := range s.Organisations(ID{}) {
 		r.organisations[o.ID] = fmt.Sprint(o.Name, o.OwnQuotas())
 		for known := range o.Projects("") {
-			p := r.project(Scope{o.ID, known.ID})
+			p := r.project(Scope{Organisation: o.ID, Project: known.ID})
 			p.name = known.Name
 			for k := range known.Keys("") {
 				p.keys[k.ID] = fmt.Sprint(k.Name, k.Invalidated, k.Until)
@@ -234,10 +235,16 @@ func replayOf(s *State) *replay {
 			for principal := range known.Principals("") {
 				for a := range known.Grants(principal, "") {
 					for _, x := range a.Permissions {
-						p.grant(Change{Action: Granted, Grant: Grant{a.Principal, a.URI, []*Permission{x}, nil}, Content: Content{Until: known.PermissionEnd(principal, a.URI, x)}})
+						p.grant(Change{
+							Action: Granted, Grant: Grant{Principal: a.Principal, URI: a.URI, Permissions: []*Permission{x}},
+							Content: Content{Until: known.PermissionEnd(principal, a.URI, x)},
+						})
 					}
 					for _, x := range a.Roles {
-						p.grant(Change{Action: Granted, Grant: Grant{a.Principal, a.URI, nil, []*Role{x}}, Content: Content{Until: known.RoleEnd(principal, a.URI, x)}})
+						p.grant(Change{
+							Action: Granted, Grant: Grant{Principal: a.Principal, URI: a.URI, Roles: []*Role{x}},
+							Content: Content{Until: known.RoleEnd(principal, a.URI, x)},
+						})
 					}
 				}
 			}
@@ -250,7 +257,7 @@ func replayOf(s *State) *replay {
 // That comes to what the state holds.
 func TestHistoryTellsTheState_Long(t *testing.T) {
 	t.Parallel()
-	for seed := range sized[uint64](36, 100) {
+	for seed := range basetest.Sized[uint64](36, 100) {
 		m, draw := clusterCommands(t, seed)
 		if seed%3 == 0 {
 			m, draw = projectCommands(t, seed)

@@ -18,7 +18,7 @@ func digestOfRecords(s *State) [32]byte {
 	records.requests, records.history = idempotencyRecords{}, history.Log{}
 	var newest uint64 // of the entries that are more than no-ops
 	for stored := range s.HistoryBefore(Epoch{}, 0, 0) {
-		if e := stored.Read(); len(e.Changes)+len(e.hidden) > 0 {
+		if e := stored.Read(); len(e.Changes)+hiddenCount(e) > 0 {
 			newest = e.Revision
 			break
 		}

@@ -52,7 +52,7 @@ func TestNoOpsAreRecorded(t *testing.T) {
 		m := newFixtureAt(t, level)
 		for i, c := range commands {
 			change, _ := m.recorded(c)
-			if len(change.Changes) != 1 || len(change.noOps) > 0 {
+			if len(change.Changes) != 1 || noOpCount(change) > 0 {
 				t.Fatalf("level %d, command %d, a %T: %+v", level, i, c.Body, change)
 			}
 			var want []uint64
@@ -142,7 +142,7 @@ func TestPreparedGrantsWithNoOps(t *testing.T) {
 			if _, isUnused := leader.store.prepared.Load(leader.scope.Organisation); isUnused {
 				t.Errorf("%d rows: the dry run was not reused", len(rows))
 			}
-			if all := leader.entries(); (len(all[len(all)-1].noOps) > 0) != (len(rows) > 1 || !isRedundant) {
+			if all := leader.entries(); (noOpCount(all[len(all)-1]) > 0) != (len(rows) > 1 || !isRedundant) {
 				t.Errorf("%d rows, redundant %t: %+v", len(rows), isRedundant, all[len(all)-1])
 			}
 		}
@@ -165,14 +165,14 @@ func TestLargestEntryFitsASnapshot(t *testing.T) {
 	for i := range 1540 {
 		parts = append(parts, part(&ChangeDeletedGrant{m.scope, "u", fmt.Sprint("/", i%10, i, strings.Repeat("x", 2000)), viewerID, false}))
 	}
-	if err := m.play(transaction(ID{}, parts...))[0].Err; !because(base.HistoryEntryTooLarge).is(err) {
+	if err := m.play(transaction(ID{}, parts...))[0].Err; !because(base.HistoryEntryTooLarge).Is(err) {
 		t.Fatalf("too many hidden changes: %v", err)
 	}
 	e, size := m.recorded(transaction(ID{}, parts[:len(parts)-20]...))
 	// With the smallest hidden changes, their places take more than here.
 	const mostPlaces = 6 * maxEntryChanges
-	if len(e.noOps) != 8*maxNoOps || size < base.MaxEntryBytes || base.MaxEntryBytes+8*maxNoOps+mostPlaces > maxRecordBytes {
-		t.Errorf("%d no-ops in %d bytes", len(e.noOps)/8, size)
+	if noOpCount(e) != maxNoOps || size < base.MaxEntryBytes || base.MaxEntryBytes+8*maxNoOps+mostPlaces > maxRecordBytes {
+		t.Errorf("%d no-ops in %d bytes", noOpCount(e), size)
 	}
 	digest := m.store.State().Digest()
 	if m.restart(); m.store.State().Digest() != digest {

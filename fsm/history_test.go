@@ -52,7 +52,7 @@ func TestEntries(t *testing.T) {
 
 func TestEscalations(t *testing.T) {
 	m := newFixture(t)
-	builtIn := Scope{m.scope.Organisation, remitID}
+	builtIn := Scope{Organisation: m.scope.Organisation, Project: remitID}
 	other := ID{98}
 	for _, c := range []struct {
 		body        Body
@@ -72,8 +72,8 @@ func TestEscalations(t *testing.T) {
 		{&PutGrant{m.scope, "v", "/a", []ID{newID}, nil}, "false"},
 		{&PutPermission{m.scope, newID, "wages", "", new(true)}, "false"},
 		{&DeletePermission{m.scope, newID}, "true"},
-		{&PutGrant{builtIn, "u", ManagementURI(builtIn.Organisation), nil, []ID{builtInID("role", RoleViewer)}}, "true"},
-		{newKey(builtIn, ID{70}, builtInID("role", RoleAuditor)), "false true"},
+		{&PutGrant{builtIn, "u", ManagementURI(builtIn.Organisation), nil, []ID{builtInRoleID(RoleViewer)}}, "true"},
+		{newKey(builtIn, ID{70}, builtInRoleID(RoleAuditor)), "false true"},
 		{&CreateKey{builtIn, ID{71}, "operator", hashOf(ID{71}), ID{}, true, ""}, "true"},
 	} {
 		var got []string
@@ -93,8 +93,8 @@ func TestEscalations(t *testing.T) {
 // TestBeforeHistory: below level 5 nothing is recorded, and what the level adds does not exist.
 func TestBeforeHistory(t *testing.T) {
 	m := newMachineAt(t, 4)
-	auditor := builtInID("role", RoleAuditor)
-	builtIn := Scope{m.scope.Organisation, remitID}
+	auditor := builtInRoleID(RoleAuditor)
+	builtIn := Scope{Organisation: m.scope.Organisation, Project: remitID}
 	m.refuses(byCluster(&PutPermission{m.scope, newID, "p", "", new(true)}), because(base.LevelTooLow, 5, 4))
 	m.refuses(byCluster(&SetHistoryLimits{}), because(base.LevelTooLow, 5, 4))
 	m.refuses(byCluster(newKey(builtIn, ID{70}, auditor)), because(base.RoleNotFound, auditor))

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 )
 
 func randomID(r *rand.Rand) (id ID) {
@@ -31,9 +32,9 @@ func fullIdempotencyRecords(r *rand.Rand) idempotencyRecords {
 // BenchmarkIdempotency measures remembered requests alone.
 func BenchmarkIdempotency(b *testing.B) {
 	r := rand.New(rand.NewPCG(3, 3))
-	before := heapBytes()
+	before := basetest.HeapBytes()
 	m := fullIdempotencyRecords(r)
-	perRequest := float64(heapBytes()-before) / float64(m.young.len()+m.old.len())
+	perRequest := float64(basetest.HeapBytes()-before) / float64(m.young.len()+m.old.len())
 	state := &State{Level: base.LevelOfClusters, requests: m}
 	b.Run("remember", func(b *testing.B) { // in a batch of its own
 		envelopes := make([]Envelope, b.N)

@@ -77,7 +77,7 @@ func TestRememberedIDs(t *testing.T) {
 		{&PutGrant{m.scope, "u", "/", nil, []ID{{78}}}, ID{}},
 		{&DeleteRole{m.scope, ID{78}}, ID{}},
 		{&CreateOrganisation{ID{80}, "new", ID{81}, ID{82}, "default", ID{83}, "first", [32]byte{83}}, ID{80}},
-		{&CreateProject{Scope{m.scope.Organisation, ID{84}}, "printing"}, ID{84}},
+		{&CreateProject{Scope{Organisation: m.scope.Organisation, Project: ID{84}}, "printing"}, ID{84}},
 		{newKey(builtInScope, ID{85}, roleViewer), ID{85}},
 		{&InvalidateKey{builtInScope, ID{85}}, ID{85}},
 		{&BeginRestore{ID{86}, 5}, ID{}},
@@ -117,7 +117,7 @@ func TestRememberedErrors(t *testing.T) {
 	}
 
 	other := sent(rootID, ID{0xaa}, 2, missing.Body)
-	if r := m.play(other)[0]; !because(base.RequestIDReused, "aa000000000000000000000000000000").is(r.Err) || r.Repeated {
+	if r := m.play(other)[0]; !because(base.RequestIDReused, "aa000000000000000000000000000000").Is(r.Err) || r.Repeated {
 		t.Errorf("another request under the id came to %+v", r)
 	}
 	if got, _ := m.store.State().Remembered(rootID, ID{0xaa}); got.Content != 1 {
@@ -139,6 +139,7 @@ func TestRememberedErrors(t *testing.T) {
 		t.Fatalf("it came to %+v", first)
 	}
 	r := m.play(long)[0]
+	const maxStoredBytes = 512
 	if n := len(r.Err.Message); n > maxStoredBytes+100 || r.Err.Code != CodePermissionDenied || !strings.HasPrefix(first.Err.Message, r.Err.Message[:500]) {
 		t.Errorf("repeated, the message has %d bytes: %s", n, r.Err.Message)
 	}
@@ -146,10 +147,10 @@ func TestRememberedErrors(t *testing.T) {
 
 func TestNotRemembered(t *testing.T) {
 	m := newFixtureWithKeys(t)
-	m.must(&CreateProject{Scope{m.scope.Organisation, ID{61}}, "beta"})
+	m.must(&CreateProject{Scope{Organisation: m.scope.Organisation, Project: ID{61}}, "beta"})
 	m.grantMany("u", base.MaxRemovedAtOnce+1, func(i int) string { return ManagementURI(m.scope.Organisation, "project", "beta", fmt.Sprint(i)) })
-	m.must(&DeleteProject{Scope{m.scope.Organisation, ID{61}}})
-	again := sent(rootID, ID{0xaa}, 1, &CreateProject{Scope{m.scope.Organisation, ID{62}}, "beta"})
+	m.must(&DeleteProject{Scope{Organisation: m.scope.Organisation, Project: ID{61}}})
+	again := sent(rootID, ID{0xaa}, 1, &CreateProject{Scope{Organisation: m.scope.Organisation, Project: ID{62}}, "beta"})
 	if r := m.play(again)[0]; r.Err == nil || r.Err.Code != CodeUnavailable {
 		t.Fatalf("the project came to %+v", r)
 	}

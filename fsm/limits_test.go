@@ -14,64 +14,52 @@ import (
 )
 
 // TestLimitsNeverChange: nodes of two releases would come to different states. A new limit needs a new level, and a new line.
+// The private limits of the lower layers are in their tests of the same name.
 func TestLimitsNeverChange(t *testing.T) {
 	limits := map[string][2]int64{ // what it is, and has to be
-		"bytes of a name":                         {MaxNameBytes, 256},
-		"no-ops of an entry":                      {maxNoOps, 65_536},
-		"bytes of a display name":                 {MaxDisplayNameBytes, 4096},
-		"bytes of a description":                  {MaxDescriptionBytes, 1024},
-		"bytes of a project's name":               {MaxProjectNameBytes, 63},
-		"bytes of a resource":                     {index.MaxURIBytes, 2048},
-		"segments of a resource":                  {index.MaxURISegments, 64},
-		"assignments that one walk looks at":      {index.MaxCovering, 4096},
-		"permissions of a role":                   {MaxRolePermissions, 1000},
-		"permissions and roles of an assignment":  {MaxGrantRights, 10_000},
-		"assignments in a built-in project":       {MaxBuiltInGrants, 1000},
-		"sensitive permissions":                   {MaxSensitivePermissions, 256},
-		"keys of a project":                       {MaxProjectKeys, 10_000},
-		"roles that include others":               {MaxComposedRoles, 256},
-		"roles in a role":                         {MaxIncludedRoles, 20},
-		"groups":                                  {MaxGroups, 10_000},
-		"groups in groups":                        {MaxGroupDepth, 10},
-		"groups of a principal":                   {MaxMemberships, 1000},
-		"members in a command":                    {MaxCallMembers, 1000},
-		"parents of a resource":                   {MaxParents, 16},
-		"links above a new parent":                {MaxAncestorLinks, 10_000},
-		"calls in a minute":                       {MaxRateLimit, 1_000_000_000},
-		"roles visited by a command":              {base.MaxVisitedRoles, 200_000},
-		"memberships searched by a command":       {base.MaxSearched, 50_000},
-		"grants judged by a command":              {base.MaxInspected, 5000},
-		"grants removed by a command":             {base.MaxRemovedAtOnce, 1000},
-		"ended by a command":                      {base.MaxExpiredAtOnce, 500},
-		"bytes of an entry of the history":        {base.MaxEntryBytes, 3 << 20},
-		"bytes of the parts of a transaction":     {maxTransactionBytes, 16 << 20},
-		"parts of a transaction":                  {maxParts, 10_000},
-		"the latest end":                          {project.MaxExpiry, 253_402_300_799_999},
-		"deletions kept":                          {base.MaxDeletions, 1000},
-		"requests remembered":                     {base.GenerationSize, 131_072},
-		"bytes of a remembered error":             {maxStoredBytes, 512},
-		"bytes of a backup":                       {MaxBackupBytes, 4 << 30},
-		"bytes of a part of a backup":             {MaxChunkBytes, 512 << 10},
-		"bytes of history, by default":            {defaultHistoryBytes, 64 << 20},
-		"bytes of history, at least":              {minHistoryBytes, 1 << 20},
-		"age of history, at least":                {minHistoryAge, 86_400_000},
-		"grants of an organisation, by default":   {defaultQuotas.Grants, 10_000_000},
-		"bytes of an organisation, by default":    {defaultQuotas.Bytes, 4 << 30},
-		"keys of an organisation, by default":     {defaultQuotas.Keys, 100_000},
-		"projects of an organisation, by default": {defaultQuotas.Projects, 10_000},
-		"bytes that count for an organisation":    {organisationBytes, 500},
-		"bytes that count for a project":          {projectBytes, 1100},
-		"bytes that count for a key":              {keyBytes, 500},
-		"bytes that count for a permission":       {permissionBytes, 350},
-		"bytes that count for a role":             {roleBytes, 350},
-		"bytes that count for a group":            {groupBytes, 350},
-		"bytes that count for a provider":         {providerBytes, 2500},
-		"bytes that count for an entry":           {provisionedBytes, 650},
-		"providers of an organisation":            {MaxProviders, 10},
-		"users of a provider":                     {MaxPushedUsers, 100_000},
-		"members in a push":                       {MaxPushedMembers, 10_000},
-		"bytes of the attributes of an entry":     {MaxAttributesBytes, 8 << 10},
-		"groups that let a person administer":     {MaxAdministeringGroups, 100},
+		"bytes of a name":                        {MaxNameBytes, 256},
+		"no-ops of an entry":                     {maxNoOps, 65_536},
+		"bytes of a display name":                {MaxDisplayNameBytes, 4096},
+		"bytes of a description":                 {MaxDescriptionBytes, 1024},
+		"bytes of a project's name":              {MaxProjectNameBytes, 63},
+		"bytes of a resource":                    {index.MaxURIBytes, 2048},
+		"segments of a resource":                 {index.MaxURISegments, 64},
+		"assignments that one walk looks at":     {index.MaxCovering, 4096},
+		"permissions of a role":                  {MaxRolePermissions, 1000},
+		"permissions and roles of an assignment": {MaxGrantRights, 10_000},
+		"assignments in a built-in project":      {MaxBuiltInGrants, 1000},
+		"sensitive permissions":                  {MaxSensitivePermissions, 256},
+		"keys of a project":                      {MaxProjectKeys, 10_000},
+		"roles that include others":              {MaxComposedRoles, 256},
+		"roles in a role":                        {MaxIncludedRoles, 20},
+		"groups":                                 {MaxGroups, 10_000},
+		"groups in groups":                       {MaxGroupDepth, 10},
+		"groups of a principal":                  {MaxMemberships, 1000},
+		"members in a command":                   {MaxCallMembers, 1000},
+		"parents of a resource":                  {MaxParents, 16},
+		"links above a new parent":               {MaxAncestorLinks, 10_000},
+		"calls in a minute":                      {MaxRateLimit, 1_000_000_000},
+		"roles visited by a command":             {base.MaxVisitedRoles, 200_000},
+		"memberships searched by a command":      {base.MaxSearched, 50_000},
+		"grants judged by a command":             {base.MaxInspected, 5000},
+		"grants removed by a command":            {base.MaxRemovedAtOnce, 1000},
+		"ended by a command":                     {base.MaxExpiredAtOnce, 500},
+		"bytes of an entry of the history":       {base.MaxEntryBytes, 3 << 20},
+		"bytes of the parts of a transaction":    {maxTransactionBytes, 16 << 20},
+		"parts of a transaction":                 {maxParts, 10_000},
+		"the latest end":                         {project.MaxExpiry, 253_402_300_799_999},
+		"deletions kept":                         {base.MaxDeletions, 1000},
+		"requests remembered":                    {base.GenerationSize, 131_072},
+		"bytes of a backup":                      {MaxBackupBytes, 4 << 30},
+		"bytes of a part of a backup":            {MaxChunkBytes, 512 << 10},
+		"bytes of history, by default":           {defaultHistoryBytes, 64 << 20},
+		"bytes of history, at least":             {minHistoryBytes, 1 << 20},
+		"age of history, at least":               {minHistoryAge, 86_400_000},
+		"providers of an organisation":           {MaxProviders, 10},
+		"users of a provider":                    {MaxPushedUsers, 100_000},
+		"members in a push":                      {MaxPushedMembers, 10_000},
+		"bytes of the attributes of an entry":    {MaxAttributesBytes, 8 << 10},
+		"groups that let a person administer":    {MaxAdministeringGroups, 100},
 	}
 	for _, what := range slices.Sorted(maps.Keys(limits)) {
 		if is, was := limits[what][0], limits[what][1]; is != was {
@@ -123,7 +111,7 @@ func TestWhoLearnsOfDeletions(t *testing.T) {
 	uri := own("project", "production")
 	m.grantMany("u", base.MaxRemovedAtOnce+2, func(i int) string { return fmt.Sprint(uri, "/resource/", i) })
 	m.must(&DeleteProject{m.scope})
-	if ending := m.organisation().deletedProjects; !slices.Equal(ending, []string{uri}) {
+	if ending := deletedProjects(m.organisation()); !slices.Equal(ending, []string{uri}) {
 		t.Fatalf("%q are ending", ending)
 	}
 	for range 2 {
@@ -162,7 +150,7 @@ func newFullProject(t *testing.T, room int) fullProject {
 }
 
 func (f fullProject) newMachine(t *testing.T) *machine {
-	m := &machine{t: t, store: newStore(t), scope: Scope{ID{1}, ID{2}}, index: f.Revision}
+	m := &machine{t: t, store: newStore(t), scope: productionScope, index: f.Revision}
 	m.store.publish(f.State)
 	return m
 }
@@ -265,7 +253,7 @@ func oldestInvalidated(list []Key) int {
 func runKeys(t *testing.T, full fullProject, seed uint64, choose keyChoice) error {
 	r := rand.New(rand.NewPCG(seed, 5))
 	m, list := full.newMachine(t), slices.Clone(full.keys)
-	byPlace := func(a, b Key) int { return cmp.Compare(a.place(), b.place()) }
+	byPlace := func(a, b Key) int { return cmp.Compare(KeyPlace(a.Name, a.ID), KeyPlace(b.Name, b.ID)) }
 	var given []ID
 	for op := range 60 {
 		if r.IntN(3) == 0 {

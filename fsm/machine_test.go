@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"flag"
-	"os"
 	"runtime/debug"
 	"testing"
 )
@@ -19,13 +18,8 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// sized returns the size of a run: the full one where REMIT_NIGHTLY is set.
-func sized[T any](short, full T) T {
-	if os.Getenv("REMIT_NIGHTLY") != "" {
-		return full
-	}
-	return short
-}
+// productionScope is that of every machine's project.
+var productionScope = Scope{Organisation: ID{1}, Project: ID{2}}
 
 // A machine is a store that a test drives like Raft does.
 type machine struct {
@@ -38,7 +32,7 @@ type machine struct {
 func newMachine(t testing.TB) *machine { return newMachineAt(t, MaxLevel) }
 
 func newMachineAt(t testing.TB, level uint32) *machine {
-	m := &machine{t: t, store: newStore(t), scope: Scope{ID{1}, ID{2}}}
+	m := &machine{t: t, store: newStore(t), scope: productionScope}
 	m.must(&Init{ID{9}, ID{8}, [32]byte{7}, level, nil, *machineInit(m.scope)})
 	return m
 }
@@ -133,4 +127,22 @@ func (m *machine) restart() {
 	}
 	m.store = newStore(m.t)
 	m.store.publish(state)
+}
+
+func including(roles ...ID) *IncludedRoles { return &IncludedRoles{Roles: roles} }
+
+func nthID(kind byte, i int) ID { return ID{kind, byte(i), byte(i >> 8), byte(i >> 16)} }
+
+// mustAll applies commands that have to succeed, in one batch.
+func (m *machine) mustAll(n int, body func(i int) Body) {
+	m.t.Helper()
+	bodies := make([]Body, n)
+	for i := range bodies {
+		bodies[i] = body(i)
+	}
+	for i, r := range m.apply(bodies...) {
+		if r.Err != nil {
+			m.t.Fatalf("%T %d: %v", bodies[i], i, r.Err)
+		}
+	}
 }

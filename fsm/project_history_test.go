@@ -69,7 +69,7 @@ func runProjectHistory(t testing.TB, seed uint64, check checker, total *checkCou
 			m.restart()
 		}
 		if seed%3 == 0 {
-			m.project().flattened = nil // reads follow includes, as in a project with many roles
+			private(m.project(), "flattened").SetZero() // reads follow includes, as in a project with many roles
 		}
 		for range 3 {
 			who, uri, permission := h.question(model)
@@ -216,7 +216,7 @@ var rareFaults = map[string]uint64{
 // faults.
 func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 	t.Parallel()
-	project := func(s *State, scope Scope) *Project {
+	production := func(s *State, scope Scope) *Project {
 		o, _ := s.Organisation(scope.Organisation)
 		p, _ := o.Project("production")
 		return p
@@ -229,7 +229,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 	variants := map[string]func() checker{
 		"string prefix instead of segments": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				p := project(s, scope)
+				p := production(s, scope)
 				for a := range p.Grants(who.Principal, "") {
 					reaches := strings.HasPrefix(uri, a.URI)
 					if strings.Contains(a.URI, "*") {
@@ -244,7 +244,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a role not expanded": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				p := project(s, scope)
+				p := production(s, scope)
 				for a := range p.Reaching(who.Principal, uri) {
 					a.Roles = nil
 					if holds(a, p, permission) {
@@ -257,7 +257,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		"a stale id": func() checker {
 			first := map[string]ID{} // of each name, as first seen
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				p := project(s, scope)
+				p := production(s, scope)
 				if now, ok := p.Permission(permission); ok {
 					if _, seen := first[permission]; !seen {
 						first[permission] = now.ID
@@ -269,7 +269,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a wildcard that is a literal": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				p := project(s, scope)
+				p := production(s, scope)
 				for a := range p.Reaching(who.Principal, uri) {
 					if !strings.Contains(a.URI, "*") && holds(a, p, permission) {
 						return true
@@ -281,8 +281,8 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		"a stale group": func() checker {
 			groups := map[string]map[string]bool{} // of each member, as ever seen
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				for g := range project(s, scope).Groups("") {
-					for member := range project(s, scope).Members(g.Name, "") {
+				for g := range production(s, scope).Groups("") {
+					for member := range production(s, scope).Members(g.Name, "") {
 						if groups[member] == nil {
 							groups[member] = map[string]bool{}
 						}
@@ -295,7 +295,7 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		},
 		"a cycle: a group has what its members have": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				who.Groups = append(slices.Clip(who.Groups), slices.Collect(project.ViewOf(project(s, scope)).NestedGroups(who.Principal))...)
+				who.Groups = append(slices.Clip(who.Groups), slices.Collect(project.ViewOf(production(s, scope)).NestedGroups(who.Principal))...)
 				return stateCheck(s, scope, who, uri, permission)
 			}
 		},
@@ -309,14 +309,14 @@ func TestProjectHistoriesFindFaults_Long(t *testing.T) {
 		"a group in a group that gives nothing": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
 				names := append([]string{who.Principal}, who.Groups...)
-				return slices.ContainsFunc(append(names, slices.Collect(project(s, scope).GroupsOf(who.Principal, ""))...), func(name string) bool {
+				return slices.ContainsFunc(append(names, slices.Collect(production(s, scope).GroupsOf(who.Principal, ""))...), func(name string) bool {
 					return stateCheck(s, scope, Subject{Principal: name, WithoutGroups: true}, uri, permission)
 				})
 			}
 		},
 		"no inheritance": func() checker {
 			return func(s *State, scope Scope, who Subject, uri, permission string) bool {
-				p := project(s, scope)
+				p := production(s, scope)
 				return holds(p.Grant(who.Principal, uri), p, permission)
 			}
 		},

@@ -11,8 +11,8 @@ import (
 // TestRefusals gives each command everything that it can be refused for.
 func TestRefusals(t *testing.T) {
 	scope := newFixture(t).scope
-	elsewhere := Scope{scope.Organisation, ID{77}}
-	unknown := Scope{ID{77}, scope.Project}
+	elsewhere := Scope{Organisation: scope.Organisation, Project: ID{77}}
+	unknown := Scope{Organisation: ID{77}, Project: scope.Project}
 	long := strings.Repeat("x", 300)
 	for _, c := range []struct {
 		body Body

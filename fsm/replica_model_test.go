@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/index"
@@ -22,16 +24,18 @@ func checkedRows(p *Project) (all []string) {
 	for x := range p.Permissions("") {
 		add("permission", x.ID, x.Name, project.NumberOf(x))
 	}
-	for r := range project.ViewOf(p).RoleTable().ids.From("") {
-		add("role", r.ID, project.NumberOf(r), existing(project.RuleOf(r).Permissions), existing(project.RuleOf(r).Includes), existing(p.roleNumbers(r)), project.ConditionTexts(r))
+	for r := range field[base.OrderedMap[*Role]](p, "roles", "ids").From("") { // a replica has no names of roles
+		rule := project.RuleOf(r)
+		flattened := project.ViewOf(p).Evaluator(&project.AnyCondition).Flatten(rule)
+		add("role", r.ID, project.NumberOf(r), existing(rule.Permissions), existing(rule.Includes), existing(flattened), project.ConditionTexts(r))
 	}
 	for g := range project.ViewOf(p).GrantIndex().Grants(index.Grant{}) {
 		if numbers := existing(packed.Set(g.Value).Numbers()); len(numbers) > 0 && !project.ViewOf(p).IsDeletedGroup(g.Principal) {
 			add("grant", g.Principal, g.Pattern, numbers)
 		}
 	}
-	if p.groups != nil {
-		for m := range p.groups.memberships.Grants(index.Grant{}) {
+	if memberships := project.ViewOf(p).Memberships(); memberships != nil {
+		for m := range memberships.Grants(index.Grant{}) {
 			if !project.ViewOf(p).IsDeletedGroup(m.Principal) && !project.ViewOf(p).IsDeletedGroup(m.Pattern) {
 				add("member", m.Principal, m.Pattern)
 			}
@@ -40,14 +44,17 @@ func checkedRows(p *Project) (all []string) {
 	add("links", slices.Collect(p.LinksFrom("/", Link{})))
 	add("closed", slices.Collect(p.ClosedBelow("/", "")))
 	add("stopped", slices.Collect(p.Stopped("")))
-	for _, provider := range p.providers.all() {
-		add("provider", provider.Name, slices.Collect(provider.memberships.Grants(index.Grant{})), provider.deactivated.Len())
+	for _, provider := range providersIn(p) {
+		memberships := slices.Collect(field[index.Index](provider, "memberships").Grants(index.Grant{}))
+		add("provider", provider.Name, memberships, field[base.OrderedMap[string]](provider, "deactivated", "OrderedMap").Len())
 		for _, name := range provisionedNames {
-			add("deactivated", name, p.providers.HasDeactivated(provider.Person(name)))
+			add("deactivated", name, hasDeactivated(p, provider.Person(name)))
 		}
 	}
 	return all
 }
+
+func replicaRows(r *Replica) []string { return checkedRows(field[Project](r, "project")) }
 
 func updateReplica(r *Replica, d *Delta) (*Replica, error) {
 	u := r.Update()
@@ -121,7 +128,7 @@ func (c *replicaComparer) compareProject(s *State, o *Organisation, p *Project) 
 	if p.IsBuiltIn() || s.RequireHistory() != nil {
 		return nil
 	}
-	scope, want := Scope{o.ID, p.ID}, checkedRows(p)
+	scope, want := Scope{Organisation: o.ID, Project: p.ID}, checkedRows(p)
 	if c.replicas[scope] == nil {
 		c.replicas[scope] = new([2]followingReplica)
 	}
@@ -131,10 +138,10 @@ func (c *replicaComparer) compareProject(s *State, o *Organisation, p *Project) 
 		if err != nil {
 			return err
 		}
-		if f.Replica != nil && !slices.Equal(checkedRows(&f.project), f.rows) {
+		if f.Replica != nil && !slices.Equal(replicaRows(f.Replica), f.rows) {
 			return errors.New("the update has changed the previous version")
 		}
-		if *f = (followingReplica{next, Since{Epoch: s.Epoch, Revision: s.Revision}, checkedRows(&next.project)}); !slices.Equal(f.rows, want) {
+		if *f = (followingReplica{next, Since{Epoch: s.Epoch, Revision: s.Revision}, replicaRows(next)}); !slices.Equal(f.rows, want) {
 			return fmt.Errorf("replica %d has %q in place of %q", i, rowsNotIn(f.rows, want), rowsNotIn(want, f.rows))
 		}
 		if err := c.compareDecisions(next, p); err != nil {
@@ -218,7 +225,7 @@ func (c *replicaComparer) runMixedHistory(seed uint64) {
 		m.must(o.body)
 		o.apply(h.model)
 	}
-	other := Scope{m.scope.Organisation, ID{70}}
+	other := Scope{Organisation: m.scope.Organisation, Project: ID{70}}
 	m.apply(newKey(builtInScope, emptyKey, ID{}), &CreateProject{other, "other"},
 		&PutPermission{other, ID{0xf0, 15: 0xf0}, "doc.read", "", nil}, &PutPermission{m.scope, ID{0xf0, 15: 0xf0}, "provisioned", "", nil})
 	var backup []byte
@@ -276,7 +283,7 @@ func (c *replicaComparer) runUndeleteHistory(seed uint64) {
 func TestReplicaHistories_Long(t *testing.T) {
 	t.Parallel()
 	counts := map[string]int{}
-	for seed := range sized[uint64](20, 1000) {
+	for seed := range basetest.Sized[uint64](20, 1000) {
 		newReplicaComparer(t, "mixed", seed, counts).runMixedHistory(seed)
 		newReplicaComparer(t, "undelete", seed, counts).runUndeleteHistory(seed)
 		cluster, expiry := correctState(), correctState()

@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"testing"
@@ -58,7 +57,7 @@ func TestGoldenDeltas(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := checkedRows(&r.project), checkedRows(p); !slices.Equal(got, want) {
+	if got, want := replicaRows(r), checkedRows(p); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	kinds := map[delta.Kind]bool{}
@@ -99,7 +98,7 @@ func TestGoldenDeltasOfLevel24(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, want := checkedRows(&r.project), checkedRows(p); !slices.Equal(got, want) {
+	if got, want := replicaRows(r), checkedRows(p); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -109,34 +108,4 @@ func TestUndeletingAScopedRoleReadsOnlyItsScope(t *testing.T) {
 	if _, _, _, large := undeletingDeltas(t, 1000); large != small {
 		t.Errorf("%d steps with 1,000 grants outside the scope, and %d with one", large, small)
 	}
-}
-
-func TestReplicaRejectsAnUnknownLevel(t *testing.T) {
-	m := newFixture(t)
-	later := *m.store.State()
-	later.Level = MaxLevel + 1
-	if _, err := updateReplica(nil, later.WholeDelta(m.project())); !errors.Is(err, ErrUpgrade) {
-		t.Errorf("got %v, want ErrUpgrade", err)
-	}
-}
-
-// FuzzReplica: no chunk crashes the application, when it is read or in a later check.
-func FuzzReplica(f *testing.F) {
-	whole, changes, _ := goldenDeltas(f)
-	f.Add(whole, changes)
-	f.Add(whole, whole)
-	whole, changes, _, _ = undeletingDeltas(f, 0)
-	f.Add(whole, changes)
-	f.Fuzz(func(_ *testing.T, whole, changes []byte) {
-		for _, deltas := range [][][]byte{{whole}, {whole, changes}} {
-			r, err := replicaOf(deltas...)
-			if err != nil {
-				return
-			}
-			for _, principal := range []string{"usr_1", "usr_2", "corp/anna", "corp/anne"} {
-				who := Subject{Principal: principal, Values: map[string]string{"amount": "1", "region": "eu"}}
-				_, _ = r.Check(nil, who, []string{"/a", "/a/b", "/project/456/documents"}, modelPermissions, nil)
-			}
-		}
-	})
 }

@@ -552,7 +552,7 @@ func (h *projectHistory) included(roles []ID) *IncludedRoles {
 	if h.r.IntN(2) == 0 {
 		return nil
 	}
-	return &IncludedRoles{h.some(roles, 2)}
+	return &IncludedRoles{Roles: h.some(roles, 2)}
 }
 
 // nextOfGroups draws an operation on groups.

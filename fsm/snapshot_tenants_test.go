@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/history"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/index"
 )
 
@@ -34,7 +35,7 @@ func machineOfTenants(t testing.TB, tenants int) *machine {
 		var groups, members []string
 		for i := range 3 {
 			roles = append(roles, randomID(r))
-			includes := &IncludedRoles{[]ID{standard}}
+			includes := &IncludedRoles{Roles: []ID{standard}}
 			commands = append(commands, byCluster(&PutScopedRole{m.scope, roles[i], index.ScopedName(uuid(), root), "", permissions[10+i : 13+i], includes}))
 		}
 		for i := range 5 {
@@ -76,9 +77,9 @@ func machineOfTenants(t testing.TB, tenants int) *machine {
 func TestBytesOfTenants_Long(t *testing.T) {
 	const tenants, mostPerEntry = 1000, 320
 	check := func(how string, build func() *State) *State {
-		before := heapBytes()
+		before := basetest.HeapBytes()
 		s := build()
-		taken := int64(heapBytes() - before)
+		taken := int64(basetest.HeapBytes() - before)
 		t.Logf("%s: %d bytes for each grant or membership, estimated as %d", how, taken/tenants/entriesPerTenant, s.Bytes()/tenants/entriesPerTenant)
 		if taken > mostPerEntry*entriesPerTenant*tenants || s.Bytes() < taken || s.Bytes()*(100_000/tenants) > defaultQuotas.Bytes*9/10 {
 			t.Errorf("%s: %d tenants take %d bytes, estimated as %d", how, tenants, taken, s.Bytes())
@@ -104,12 +105,12 @@ func BenchmarkTenants(b *testing.B) {
 	if testing.Short() {
 		tenants = 100
 	}
-	entries, before := float64(tenants*entriesPerTenant), heapBytes()
+	entries, before := float64(tenants*entriesPerTenant), basetest.HeapBytes()
 	s := machineOfTenants(b, tenants).store.State()
-	built := heapBytes() - before
+	built := basetest.HeapBytes() - before
 	data := snapshotOf(b, s)
 	s = nil
-	before = heapBytes()
+	before = basetest.HeapBytes()
 	b.SetBytes(int64(len(data)))
 	for b.Loop() {
 		var err error
@@ -118,7 +119,16 @@ func BenchmarkTenants(b *testing.B) {
 		}
 	}
 	b.ReportMetric(float64(built)/entries, "B/entry-built")
-	b.ReportMetric(float64(heapBytes()-before)/entries, "B/entry-loaded")
+	b.ReportMetric(float64(basetest.HeapBytes()-before)/entries, "B/entry-loaded")
 	b.ReportMetric(float64(s.Bytes())/entries, "B/entry-estimated")
 	runtime.KeepAlive(data)
+}
+
+func readBack(t testing.TB, snapshot []byte) *State {
+	t.Helper()
+	s, err := ReadSnapshot(bytes.NewReader(snapshot))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
 }

@@ -15,8 +15,10 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/fsm/internal/packed"
+	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 func goldenSnapshot(t testing.TB) []byte {
@@ -38,7 +40,7 @@ func TestDamagedSnapshots_Long(t *testing.T) {
 		}
 	}
 	for i := range good {
-		if i > 200 && i < len(good)-200 && i%sized(7, 1) != 0 { // all of the header and the trailer, and a sample of the records
+		if i > 200 && i < len(good)-200 && i%basetest.Sized(7, 1) != 0 { // all of the header and the trailer, and a sample of the records
 			continue
 		}
 		refused(fmt.Sprintf("the first %d of %d bytes", i, len(good)), good[:i])
@@ -122,55 +124,57 @@ func raw(t testing.TB, kind codec.RecordKind, v any) rawRecord {
 // right.
 func TestCraftedSnapshots(t *testing.T) {
 	cluster := raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}})
-	organisation := raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"})
-	builtIn := raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject})
-	project := raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8})
+	organisation := raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{2}, Name: "o"})
+	builtIn := raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{6}, Name: BuiltInProject})
+	production := raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "p", NextNumber: 8})
 	key := func(id byte, name string, hash byte, invalidated bool) rawRecord {
 		return raw(t, codec.RecordKey, &keyRecord{ID{id}, name, [32]byte{hash}, ID{2}, "p", ID{3}, 0, invalidated, nil, 0, ""})
 	}
 	permission := func(id byte, name string, n number) rawRecord {
-		return raw(t, codec.RecordPermission, &permissionRecord{ID{id}, name, "", n, false})
+		return raw(t, codec.RecordPermission, &project.PermissionRecord{ID: ID{id}, Name: name, Number: n})
 	}
 	role := func(id byte, name string, n number, permissions ...number) rawRecord {
-		return raw(t, codec.RecordRole, &roleRecord{ID{id}, name, "", n, permissions, nil, nil})
+		return raw(t, codec.RecordRole, &project.RoleRecord{ID: ID{id}, Name: name, Number: n, Permissions: permissions})
 	}
 	grant := func(principal, uri, rights string) rawRecord {
-		return raw(t, codec.RecordGrant, &grantRecord{principal, uri, []byte(rights), nil})
+		return raw(t, codec.RecordGrant, &project.GrantRecord{Principal: principal, URI: uri, Rights: []byte(rights)})
 	}
-	base := []rawRecord{cluster, organisation, builtIn, project, permission(4, "a", 0), role(5, "r", 3, 0, 4), grant("u", "/a", "\x00\x03")}
-	keys := func(keys ...rawRecord) []rawRecord { return append(append([]rawRecord{cluster}, keys...), base[1:]...) }
-	inBuiltIn := func(more ...rawRecord) []rawRecord { return append(base[:3:3], more...) }
-	with := func(more ...rawRecord) []rawRecord { return append(base[:len(base):len(base)], more...) }
+	valid := []rawRecord{cluster, organisation, builtIn, production, permission(4, "a", 0), role(5, "r", 3, 0, 4), grant("u", "/a", "\x00\x03")}
+	keys := func(keys ...rawRecord) []rawRecord {
+		return append(append([]rawRecord{cluster}, keys...), valid[1:]...)
+	}
+	inBuiltIn := func(more ...rawRecord) []rawRecord { return append(valid[:3:3], more...) }
+	with := func(more ...rawRecord) []rawRecord { return append(valid[:len(valid):len(valid)], more...) }
 	for name, c := range map[string]struct {
 		records []rawRecord
 		wrong   string
 	}{
-		"all well":                      {base, ""},
+		"all well":                      {valid, ""},
 		"nothing":                       {nil, "the cluster record is missing"},
-		"no cluster":                    {base[1:2], "precedes the cluster"},
+		"no cluster":                    {valid[1:2], "precedes the cluster"},
 		"a key without a cluster":       {[]rawRecord{key(7, "k", 1, false)}, "between the cluster and the organisations"},
 		"a key behind an organisation":  {with(key(7, "k", 1, false)), "between the cluster and the organisations"},
 		"keys":                          {keys(key(7, "k", 1, false), key(8, "k", 2, true), key(9, "k", 1, true)), ""},
 		"a key again":                   {keys(key(7, "k", 1, false), key(7, "l", 2, false)), "duplicate"},
 		"a bad key name":                {keys(key(7, "", 1, false)), "empty"},
 		"a key's secret again":          {keys(key(7, "k", 1, false), key(8, "l", 1, false)), "same secret as another"},
-		"a bad organisation name":       {[]rawRecord{cluster, raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "\u200b"})}, "U+200B"},
-		"no built-in project":           {append([]rawRecord{cluster, organisation}, base[3:]...), "lacks the built-in project"},
-		"none of two":                   {[]rawRecord{cluster, organisation, raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"})}, "lacks the built-in project"},
+		"a bad organisation name":       {[]rawRecord{cluster, raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{2}, Name: "\u200b"})}, "U+200B"},
+		"no built-in project":           {append([]rawRecord{cluster, organisation}, valid[3:]...), "lacks the built-in project"},
+		"none of two":                   {[]rawRecord{cluster, organisation, raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{8}, Name: "o"})}, "lacks the built-in project"},
 		"a built-in permission":         {inBuiltIn(permission(9, "organisation.get", 0)), "cannot have the permission"},
 		"a built-in role":               {inBuiltIn(role(9, "owner", 51)), "cannot have the role"},
 		"a built-in right":              {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{project.NumberOf(project.Management.Owner)})))), ""},
-		"a built-in right to come":      {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{2 * project.Management.nextNumber})))), "has the invalid number"},
-		"a bad project name":            {with(raw(t, codec.RecordProject, &projectRecord{ID: ID{9}, Name: "P"})), `"P"`},
-		"a project's id again":          {with(raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "q"})), "same ID as another"},
+		"a built-in right to come":      {inBuiltIn(grant("u", "/organisation", string(packed.Make([]number{2 * number(len(project.BuiltIns))})))), "has the invalid number"},
+		"a bad project name":            {with(raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{9}, Name: "P"})), `"P"`},
+		"a project's id again":          {with(raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "q"})), "same ID as another"},
 		"two clusters":                  {with(cluster), "duplicate"},
-		"a project first":               {[]rawRecord{cluster, project}, "precedes the first organisation"},
+		"a project first":               {[]rawRecord{cluster, production}, "precedes the first organisation"},
 		"a permission first":            {[]rawRecord{cluster, organisation, permission(4, "a", 0)}, "precedes the first project"},
-		"a permission of no project":    {with(raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{8}, Name: "o"}), permission(9, "b", 2)), "precedes the first project"},
+		"a permission of no project":    {with(raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{8}, Name: "o"}), permission(9, "b", 2)), "precedes the first project"},
 		"a role first":                  {[]rawRecord{cluster, organisation, role(5, "r", 3)}, "precedes the first project"},
 		"an assignment first":           {[]rawRecord{cluster, grant("u", "/a", "\x00")}, "precedes the first project"},
 		"two organisations":             {with(organisation), "duplicate"},
-		"two projects":                  {with(project), "duplicate"},
+		"two projects":                  {with(production), "duplicate"},
 		"a bad permission name":         {with(permission(9, "a b", 2)), `"a b"`},
 		"a permission's id again":       {with(permission(4, "b", 2)), "duplicate ID, name or number"},
 		"a permission's name again":     {with(permission(9, "a", 2)), "duplicate ID, name or number"},
@@ -215,24 +219,25 @@ func TestCraftedSnapshots(t *testing.T) {
 
 // TestCraftedGroups: groups and included roles that no command can have led to are refused.
 func TestCraftedGroups(t *testing.T) {
-	base := []rawRecord{
-		raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, codec.RecordOrganisation, &organisationRecord{ID: ID{2}, Name: "o"}),
-		raw(t, codec.RecordProject, &projectRecord{ID: ID{6}, Name: BuiltInProject}),
-		raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p", NextNumber: 8, DeletedGroups: []string{"group:old"}}),
+	valid := []rawRecord{
+		raw(t, codec.RecordCluster, &clusterRecord{Cluster: ID{1}}), raw(t, codec.RecordOrganisation, &project.OrganisationRecord{ID: ID{2}, Name: "o"}),
+		raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{6}, Name: BuiltInProject}),
+		raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "p", NextNumber: 8, DeletedGroups: []string{"group:old"}}),
 	}
 	role := func(id byte, n number, includes ...number) rawRecord {
-		return raw(t, codec.RecordRole, &roleRecord{ID{id}, fmt.Sprint("r", id), "", n, nil, includes, nil})
+		return raw(t, codec.RecordRole, &project.RoleRecord{ID: ID{id}, Name: fmt.Sprint("r", id), Number: n, Includes: includes})
 	}
-	group := func(name string) rawRecord { return raw(t, codec.RecordGroup, &groupRecord{name, ""}) }
+	group := func(name string) rawRecord { return raw(t, codec.RecordGroup, &project.GroupRecord{Name: name}) }
 	member := func(member, group string) rawRecord {
-		return raw(t, codec.RecordMembership, &membershipRecord{member, group, 0})
+		return raw(t, codec.RecordMembership, &project.MembershipRecord{Member: member, Group: group, Until: 0})
 	}
-	grant := raw(t, codec.RecordGrant, &grantRecord{"u", "/", []byte(packed.Make([]number{0})), nil})
+	grant := raw(t, codec.RecordGrant, &project.GrantRecord{Principal: "u", URI: "/", Rights: []byte(packed.Make([]number{0}))})
+	const backlogBatch = 1024
 	var many []rawRecord // most of them go through the backlog
 	for i := range 3*backlogBatch + 1 {
 		many = append(many, group(fmt.Sprint("group:", i)))
 	}
-	last, next := fmt.Sprint("group:", len(many)-1), raw(t, codec.RecordProject, &projectRecord{ID: ID{4}, Name: "q"})
+	last, next := fmt.Sprint("group:", len(many)-1), raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{4}, Name: "q"})
 	for name, c := range map[string]struct {
 		records []rawRecord
 		wrong   string
@@ -253,12 +258,13 @@ func TestCraftedGroups(t *testing.T) {
 		"many, and the last again":  {slices.Concat(many, []rawRecord{group(last), grant}), "duplicate"},
 		"many, and all again":       {slices.Concat(many, many, []rawRecord{next}), `duplicate group "group:0"`},
 	} {
-		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, MaxLevel, append(base[:len(base):len(base)], c.records...)...)))
+		_, err := ReadSnapshot(bytes.NewReader(craftAt(t, MaxLevel, append(valid[:len(valid):len(valid)], c.records...)...)))
 		if (err != nil) != (c.wrong != "") || err != nil && !strings.Contains(err.Error(), c.wrong) {
 			t.Errorf("%s: %v, want %q", name, err, c.wrong)
 		}
 	}
-	if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, base.LevelOfGroups-1, append(base[:3:3], raw(t, codec.RecordProject, &projectRecord{ID: ID{3}, Name: "p"}), group("group:a"))...))); err == nil {
+	early := append(valid[:3:3], raw(t, codec.RecordProject, &project.ProjectRecord{ID: ID{3}, Name: "p"}), group("group:a"))
+	if _, err := ReadSnapshot(bytes.NewReader(craftAt(t, base.LevelOfGroups-1, early...))); err == nil {
 		t.Error("a group is read below its level")
 	}
 }

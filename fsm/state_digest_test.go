@@ -12,33 +12,51 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 // snapshotRecords has the type of each kind of record in a snapshot.
 var snapshotRecords = map[codec.RecordKind]any{
-	codec.RecordCluster: clusterRecord{}, codec.RecordKey: keyRecord{}, codec.RecordOrganisation: organisationRecord{}, codec.RecordProject: projectRecord{},
-	codec.RecordPermission: permissionRecord{}, codec.RecordRole: roleRecord{}, codec.RecordGrant: grantRecord{}, codec.RecordRequests: requestsRecord{},
-	codec.RecordUpload: uploadRecord{}, codec.RecordChunk: chunkRecord{}, codec.RecordHistory: historyRecord{}, codec.RecordEntries: entriesRecord{},
-	codec.RecordGroup: groupRecord{}, codec.RecordMembership: membershipRecord{}, codec.RecordClosed: closedRecord{}, codec.RecordStopped: stoppedRecord{},
-	codec.RecordProvider: ProviderSettings{}, codec.RecordProvisioned: Pushed{}, codec.RecordProvisionedMembership: membershipRecord{},
-	codec.RecordDeletions: deletionsRecord{}, codec.RecordDeletedGroup: deletedGroupRecord{}, codec.RecordLinks: linksRecord{}, codec.RecordDisplayName: displayNameRecord{},
-	codec.RecordCursor: project.CursorRecord{},
+	codec.RecordCluster:               clusterRecord{},
+	codec.RecordKey:                   keyRecord{},
+	codec.RecordOrganisation:          project.OrganisationRecord{},
+	codec.RecordProject:               project.ProjectRecord{},
+	codec.RecordPermission:            project.PermissionRecord{},
+	codec.RecordRole:                  project.RoleRecord{},
+	codec.RecordGrant:                 project.GrantRecord{},
+	codec.RecordRequests:              requestsRecord{},
+	codec.RecordUpload:                uploadRecord{},
+	codec.RecordChunk:                 chunkRecord{},
+	codec.RecordHistory:               historyRecord{},
+	codec.RecordEntries:               entriesRecord{},
+	codec.RecordGroup:                 project.GroupRecord{},
+	codec.RecordMembership:            project.MembershipRecord{},
+	codec.RecordClosed:                project.ClosedRecord{},
+	codec.RecordStopped:               project.StoppedRecord{},
+	codec.RecordProvider:              ProviderSettings{},
+	codec.RecordProvisioned:           Pushed{},
+	codec.RecordProvisionedMembership: project.MembershipRecord{},
+	codec.RecordDeletions:             project.DeletionsRecord{},
+	codec.RecordDeletedGroup:          project.DeletedGroupRecord{},
+	codec.RecordLinks:                 project.LinksRecord{},
+	codec.RecordDisplayName:           project.DisplayNameRecord{},
+	codec.RecordCursor:                project.CursorRecord{},
 }
 
 // notInDigest has the fields of snapshots that the digest omits on purpose, and why.
 var notInDigest = map[string]string{
 	"clusterRecord.Sum":                  "nodes compare it all the time",
 	"clusterRecord.KeySweep":             "what was deleted does not count, swept or not",
-	"organisationRecord.DeletedProjects": "the same",
-	"projectRecord.Sweep":                "the same",
-	"projectRecord.DeletedGroups":        "the same",
-	"projectRecord.Deletions":            "the same",
-	"deletionsRecord.Epoch":              "the same",
-	"deletionsRecord.All":                "the same",
-	"deletedGroupRecord.Name":            "the same",
-	"projectRecord.NextNumber":           "numbers are internal: the digest has ids",
+	"OrganisationRecord.DeletedProjects": "the same",
+	"ProjectRecord.Sweep":                "the same",
+	"ProjectRecord.DeletedGroups":        "the same",
+	"ProjectRecord.Deletions":            "the same",
+	"DeletionsRecord.Epoch":              "the same",
+	"DeletionsRecord.All":                "the same",
+	"DeletedGroupRecord.Name":            "the same",
+	"ProjectRecord.NextNumber":           "numbers are internal: the digest has ids",
 	"chunkRecord.Data":                   "an upload has a SHA-256 of its own",
 	"entriesRecord.First":                "the entries have their times",
 	"entriesRecord.Last":                 "the same",
@@ -78,48 +96,6 @@ func loadRecords(header *State, records []storedRecord) *State {
 	return s
 }
 
-// leafFields returns the paths of the fields of a type, down to those that are not structs.
-func leafFields(t reflect.Type) (paths []string) {
-	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Struct {
-		t = t.Elem()
-	}
-	if t.Kind() != reflect.Struct {
-		return []string{""}
-	}
-	for i := range t.NumField() {
-		for _, rest := range leafFields(t.Field(i).Type) {
-			paths = append(paths, "."+t.Field(i).Name+rest)
-		}
-	}
-	return paths
-}
-
-// alter changes the field at a path a little, and reports whether the value has it.
-func alter(v reflect.Value, path []string) bool {
-	switch kind := v.Kind(); {
-	case kind == reflect.Pointer:
-		if v.IsNil() {
-			v.Set(reflect.New(v.Type().Elem()))
-		}
-		return alter(v.Elem(), path)
-	case kind == reflect.Struct:
-		return alter(v.FieldByName(path[0]), path[1:])
-	case kind == reflect.Slice && v.Len() == 0 && v.Type().Elem().Kind() == reflect.String:
-		v.Set(reflect.ValueOf([]string{"group:eng"}))
-	case kind == reflect.Slice || kind == reflect.Array:
-		return v.Len() > 0 && alter(v.Index(v.Len()-1), path)
-	case kind == reflect.String:
-		v.SetString(v.String() + "1")
-	case kind == reflect.Bool:
-		v.SetBool(!v.Bool())
-	case v.CanInt():
-		v.SetInt(v.Int() + 1)
-	default:
-		v.SetUint(v.Uint() ^ 2) // a role's number stays a role's
-	}
-	return true
-}
-
 // TestDigestCoversSnapshots alters each field of each kind of record. Either the digest changes, or the loader rejects it every time,
 // because other fields imply it.
 func TestDigestCoversSnapshots(t *testing.T) {
@@ -136,7 +112,7 @@ func TestDigestCoversSnapshots(t *testing.T) {
 	}
 	for kind, example := range snapshotRecords {
 		recordType := reflect.TypeOf(example)
-		for _, path := range leafFields(recordType) {
+		for _, path := range basetest.LeafFields(recordType) {
 			fields := strings.Split(path, ".")[1:]
 			if notInDigest[recordType.Name()+"."+fields[0]] != "" {
 				continue
@@ -144,7 +120,7 @@ func TestDigestCoversSnapshots(t *testing.T) {
 			altered, loaded, isCovered := 0, 0, false
 			for i := 0; i < len(records) && !isCovered && altered < 8; i++ {
 				record := reflect.New(recordType)
-				if records[i].kind != kind || codec.Decode(records[i].data, record.Interface()) != nil || !alter(record, fields) {
+				if records[i].kind != kind || codec.Decode(records[i].data, record.Interface()) != nil || !basetest.Alter(record, fields) {
 					continue
 				}
 				data, err := msgpack.Marshal(record.Interface())
@@ -174,10 +150,11 @@ func TestDigestHasWhatRolesInclude(t *testing.T) {
 	}{{false, 0}, {true, 0}, {true, 1}} {
 		state := newFixture(t).store.State()
 		b := newBatch(state)
-		_, p, _ := b.project(Scope{ID{1}, ID{2}})
+		_, p, _ := b.project(productionScope)
 		viewer, changed := base.Must(p.RoleTable().ByID(viewerID)), *base.Must(p.RoleTable().ByID(editorID))
 		if c.includes {
-			changed.includes, changed.own = []number{project.NumberOf(viewer)}, project.RuleOf(&changed).Permissions[c.inherited:]
+			*field[[]number](&changed, "includes") = []number{project.NumberOf(viewer)}
+			*field[[]number](&changed, "own") = project.RuleOf(&changed).Permissions[c.inherited:]
 		}
 		p.StoreRole(&changed)
 		digests[b.finish(state.Revision).Digest()] = true

@@ -73,8 +73,8 @@ func sameAfterSnapshot(s *State) error {
 		return fmt.Errorf("a snapshot has another digest, or %d bytes, want %d", again.Bytes(), s.Bytes())
 	}
 	for o := range s.Organisations(ID{}) {
-		if other := base.Must(again.Organisation(o.ID)); other.owners != o.owners || other.Usage() != o.Usage() {
-			return fmt.Errorf("a snapshot has %d owners and %+v, want %d and %+v", other.owners, other.Usage(), o.owners, o.Usage())
+		if other := base.Must(again.Organisation(o.ID)); ownerCount(other) != ownerCount(o) || other.Usage() != o.Usage() {
+			return fmt.Errorf("a snapshot has %d owners and %+v, want %d and %+v", ownerCount(other), other.Usage(), ownerCount(o), o.Usage())
 		}
 	}
 	return checkUsage(s)
@@ -90,7 +90,7 @@ func projectsWithExpiries(s *State) string {
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
 			if first := project.ViewOf(p).Expiries().First(); first != 0 {
-				found = append(found, fmt.Sprintf("%016x %v", first, Scope{o.ID, p.ID}))
+				found = append(found, fmt.Sprintf("%016x %v", first, Scope{Organisation: o.ID, Project: p.ID}))
 			}
 		}
 	}
@@ -134,11 +134,11 @@ func TestWhenItExpires(t *testing.T) {
 			listed     string
 		}{
 			"role": {
-				&PutGrant{Scope{ID{1}, ID{2}}, "u", "/a/", nil, []ID{editorID}}, &Revoke{Scope{ID{1}, ID{2}}, "u", "/a", nil, []ID{editorID}},
+				&PutGrant{productionScope, "u", "/a/", nil, []ID{editorID}}, &Revoke{productionScope, "u", "/a", nil, []ID{editorID}},
 				func(m *machine) bool { return m.allows("u", "/a/b", "doc.write") }, "u editor on /a ",
 			},
 			"permission": {
-				&PutGrant{Scope{ID{1}, ID{2}}, "u", "/*/b", []ID{readID}, nil}, &Revoke{Scope{ID{1}, ID{2}}, "u", "/*/b", []ID{readID}, nil},
+				&PutGrant{productionScope, "u", "/*/b", []ID{readID}, nil}, &Revoke{productionScope, "u", "/*/b", []ID{readID}, nil},
 				func(m *machine) bool { return m.allows("u", "/a/b", "doc.read") }, "u doc.read on /*/b ",
 			},
 			"management right": {
@@ -146,7 +146,7 @@ func TestWhenItExpires(t *testing.T) {
 				func(m *machine) bool { return m.organisation().Holds("u", "role.get", own()) }, "u viewer on " + own() + " ",
 			},
 			"membership": {
-				&AddMembers{Scope{ID{1}, ID{2}}, "group:a", []string{"u"}}, &RemoveMembers{Scope{ID{1}, ID{2}}, "group:a", []string{"u"}},
+				&AddMembers{productionScope, "group:a", []string{"u"}}, &RemoveMembers{productionScope, "group:a", []string{"u"}},
 				func(m *machine) bool { return m.allows("u", "/g", "doc.read") }, "u in group:a ",
 			},
 		} {
@@ -198,7 +198,7 @@ func TestWhenKeysExpire(t *testing.T) {
 	}{
 		{50, 0, 50}, {50, 40, 40}, {50, 60, 50}, {0, 60, 60},
 	} {
-		for _, scope := range []Scope{builtInScope, {ID{1}, ID{2}}} {
+		for _, scope := range []Scope{builtInScope, {Organisation: ID{1}, Project: ID{2}}} {
 			m := newFixtureWithKeys(t)
 			if got := m.mustBy(expiring(c.created, newKey(scope, newID, roleViewer))).Key; got.Until != c.created {
 				t.Errorf("the new key is %+v", got)
@@ -289,7 +289,7 @@ func TestInvalidExpiries(t *testing.T) {
 		m.refuses(command, c.want)
 	}
 	m.refuses(by(editorKey, &EndAccess{m.scope, 1}), because(base.OperatorRequired))
-	m.refuses(byCluster(&EndAccess{Scope{ID{1}, ID{77}}, 1}), because(base.ProjectNotFound, ID{77}))
+	m.refuses(byCluster(&EndAccess{Scope{Organisation: ID{1}, Project: ID{77}}, 1}), because(base.ProjectNotFound, ID{77}))
 	m.mustBy(expiring(project.MaxExpiry, grant))
 	m.checkExpiries()
 	m.must(&EndAccess{m.scope, project.MaxExpiry - 1})

@@ -128,7 +128,7 @@ func withoutPermission(s *State, scope Scope) *State {
 	b := newBatch(s)
 	_, p, _ := b.project(scope)
 	permission, _ := p.PermissionTable().ByID(readID)
-	p.permissions.remove(permission)
+	p.RemovePermission(permission)
 	return b.finish(s.Revision)
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/basetest"
 	"github.com/remit-io/remit/fsm/internal/project"
 	"github.com/remit-io/remit/scripts/framework/testsize"
 )
@@ -98,7 +99,7 @@ func TestSameLogSameState_Long(t *testing.T) {
 			after := m.store.State()
 			defer func() { before = after }()
 			isGrant := len(changes) == 1 && changes[0].Action == Granted
-			if before == nil || entries > 400 && entry%sized(50, 10) != 0 && sized(entry > 400, isGrant) {
+			if before == nil || entries > 400 && entry%basetest.Sized(50, 10) != 0 && basetest.Sized(entry > 400, isGrant) {
 				records = [32]byte{}
 				return // a long log has a large state, and many grants of one kind: a sample is enough
 			}

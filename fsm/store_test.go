@@ -86,7 +86,7 @@ func TestWaitEnds(t *testing.T) {
 	until(t, "somebody waits", func() bool { return m.store.waiting() == 1 })
 	cancel()
 	err := <-got
-	if !because(base.RevisionNotReached, 1, 99).is(err) {
+	if !because(base.RevisionNotReached, 1, 99).Is(err) {
 		t.Errorf("%v", err)
 	}
 	if n := m.store.waiting(); n != 0 {
@@ -146,7 +146,7 @@ func TestTooManyWait(t *testing.T) {
 		}
 		all = append(all, w)
 	}
-	if _, err := m.store.Wait(withDeadline(t), 99); !because(base.TooManyWaiting, maxWaiters).is(err) {
+	if _, err := m.store.Wait(withDeadline(t), 99); !because(base.TooManyWaiting, maxWaiters).Is(err) {
 		t.Errorf("one more: %v", err)
 	}
 	if _, err := m.store.Wait(withDeadline(t), 1); err != nil {

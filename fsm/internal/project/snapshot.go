@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-type organisationRecord struct {
+type OrganisationRecord struct {
 	ID              ID       `msgpack:"id"`
 	Name            string   `msgpack:"name"`
 	Created         int64    `msgpack:"created"`
@@ -19,21 +19,21 @@ type organisationRecord struct {
 	RateLimits *RateLimits `msgpack:"rate_limits,omitempty"`
 }
 
-// projectRecord is followed by its permissions and roles. Those of the built-in project are not
+// ProjectRecord is followed by its permissions and roles. Those of the built-in project are not
 // written, since every version has them.
-type projectRecord struct {
+type ProjectRecord struct {
 	ID         ID               `msgpack:"id"`
 	Name       string           `msgpack:"name"`
 	Created    int64            `msgpack:"created"`
 	NextNumber number           `msgpack:"numbers"`
 	Sweep      sweep            `msgpack:"sweep"`
-	Deletions  *deletionsRecord `msgpack:"deletions,omitempty"` // from level 5 to 17
+	Deletions  *DeletionsRecord `msgpack:"deletions,omitempty"` // from level 5 to 17
 	// DeletedGroups still have members or grants. From level 7 to 17.
 	DeletedGroups []string `msgpack:"deleted_groups,omitempty"`
 	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
 }
 
-type permissionRecord struct {
+type PermissionRecord struct {
 	ID          ID     `msgpack:"id"`
 	Name        string `msgpack:"name"`
 	Description string `msgpack:"description"`
@@ -41,7 +41,7 @@ type permissionRecord struct {
 	Sensitive   bool   `msgpack:"sensitive,omitempty"` // from level 5 on
 }
 
-type roleRecord struct {
+type RoleRecord struct {
 	ID          ID       `msgpack:"id"`
 	Name        string   `msgpack:"name"`
 	Description string   `msgpack:"description"`
@@ -51,41 +51,41 @@ type roleRecord struct {
 	Conditions  []string `msgpack:"conditions,omitempty"` // from level 15 on
 }
 
-type grantRecord struct {
+type GrantRecord struct {
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
 	Rights    []byte `msgpack:"rights"`
 	// Ends has those that end by themselves. From level 11 on.
-	Ends []expiryRecord `msgpack:"ends,omitempty"`
+	Ends []ExpiryRecord `msgpack:"ends,omitempty"`
 }
 
-// expiryRecord says when a permission or role of a grant expires.
-type expiryRecord struct {
+// ExpiryRecord says when a permission or role of a grant expires.
+type ExpiryRecord struct {
 	Number number `msgpack:"number"`
 	Until  int64  `msgpack:"until"`
 }
 
-type groupRecord struct {
+type GroupRecord struct {
 	Name        string `msgpack:"name"`
 	Description string `msgpack:"description"`
 }
 
-type membershipRecord struct {
+type MembershipRecord struct {
 	Member string `msgpack:"member"`
 	Group  string `msgpack:"group"`
 	Until  int64  `msgpack:"until,omitempty"` // from level 11 on
 }
 
-type closedRecord struct {
+type ClosedRecord struct {
 	URI string `msgpack:"uri"`
 }
 
-type stoppedRecord struct {
+type StoppedRecord struct {
 	Principal string `msgpack:"principal"`
 }
 
 func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
-	r := projectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
+	r := ProjectRecord{p.ID, p.Name, p.Created, p.nextNumber, p.sweep, nil, nil, p.UsesScopes()}
 	if level < base.LevelOfScopes {
 		r.Deletions, r.DeletedGroups = p.deletions.record(), slices.Collect(p.deletedGroups())
 	}
@@ -104,7 +104,7 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 		w.Record(codec.RecordCursor, &cursor)
 	}
 	for principal := range p.Stopped("") {
-		w.Record(codec.RecordStopped, &stoppedRecord{principal})
+		w.Record(codec.RecordStopped, &StoppedRecord{principal})
 	}
 	for principal := range p.grants.Principals("") {
 		for uri, value := range p.grants.Held(principal, "") {
@@ -117,39 +117,39 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 	}
 	if p.groups != nil {
 		for m := range p.groups.memberships.Grants(index.Grant{}) {
-			r := membershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
+			r := MembershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
 			w.Buffer.Reset()
 			w.Encoded(codec.RecordMembership, appendMembershipRecord(w.Buffer.AvailableBuffer(), r))
 		}
 	}
 }
 
-func expiryRecords(w *codec.RecordWriter, p *Project, principal, uri string) (all []expiryRecord) {
+func expiryRecords(w *codec.RecordWriter, p *Project, principal, uri string) (all []ExpiryRecord) {
 	for n, until := range p.expiries.OfGrant(principal, uri) {
-		all = append(all, expiryRecord{n, until})
+		all = append(all, ExpiryRecord{n, until})
 	}
 	return all
 }
 
 func writeCatalogue(w *codec.RecordWriter, p *Project) {
 	for x := range p.Permissions("") {
-		w.Record(codec.RecordPermission, &permissionRecord{x.ID, x.Name, x.Description, x.number, x.Sensitive})
+		w.Record(codec.RecordPermission, &PermissionRecord{x.ID, x.Name, x.Description, x.number, x.Sensitive})
 	}
 	for r := range p.Roles("") {
-		w.Record(codec.RecordRole, &roleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, ConditionTexts(r)})
+		w.Record(codec.RecordRole, &RoleRecord{r.ID, r.Name, r.Description, r.number, r.own, r.includes, ConditionTexts(r)})
 	}
 	for g := range p.Groups("") {
 		w.Buffer.Reset()
-		w.Encoded(codec.RecordGroup, appendGroupRecord(w.Buffer.AvailableBuffer(), groupRecord{g.Name, g.Description}))
+		w.Encoded(codec.RecordGroup, appendGroupRecord(w.Buffer.AvailableBuffer(), GroupRecord{g.Name, g.Description}))
 	}
 	for uri := range p.ClosedBelow("/", "") {
-		w.Record(codec.RecordClosed, &closedRecord{uri})
+		w.Record(codec.RecordClosed, &ClosedRecord{uri})
 	}
 }
 
 // WriteOrganisation writes an organisation, its providers and its projects.
 func WriteOrganisation(w *codec.RecordWriter, o *Organisation, level uint32) {
-	r := organisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, RateLimitsRecord(o.rateLimits)}
+	r := OrganisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, RateLimitsRecord(o.rateLimits)}
 	if o.quotas != (Quotas{}) {
 		r.Quotas = &o.quotas
 	}

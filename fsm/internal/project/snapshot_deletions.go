@@ -8,24 +8,24 @@ import (
 	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
-// deletionsRecord has deletions that a project keeps. Below LevelOfScopes, all of them are in the project's record. From then on there can
+// DeletionsRecord has deletions that a project keeps. Below LevelOfScopes, all of them are in the project's record. From then on there can
 // be any number, so each has a record of its own.
-type deletionsRecord struct {
+type DeletionsRecord struct {
 	Epoch ID         `msgpack:"epoch"`
 	All   []Deletion `msgpack:"all"` // by revision
 }
 
-// deletedGroupRecord names a deleted group that still has members or grants. The oldest comes first.
-type deletedGroupRecord struct {
+// DeletedGroupRecord names a deleted group that still has members or grants. The oldest comes first.
+type DeletedGroupRecord struct {
 	Name string `msgpack:"name"`
 }
 
 // record returns all deletions, or nil if there are none.
-func (d *deletions) record() *deletionsRecord {
+func (d *deletions) record() *DeletionsRecord {
 	if d == nil {
 		return nil
 	}
-	r := &deletionsRecord{Epoch: d.epoch}
+	r := &DeletionsRecord{Epoch: d.epoch}
 	for _, one := range d.all() {
 		r.All = append(r.All, *one)
 	}
@@ -35,21 +35,21 @@ func (d *deletions) record() *deletionsRecord {
 // writeDeletions writes what a project has deleted, from LevelOfScopes on.
 func writeDeletions(w *codec.RecordWriter, p *Project) {
 	for _, one := range p.deletions.all() {
-		w.Record(codec.RecordDeletions, &deletionsRecord{p.deletions.epoch, []Deletion{*one}})
+		w.Record(codec.RecordDeletions, &DeletionsRecord{p.deletions.epoch, []Deletion{*one}})
 	}
 	for _, name := range slices.Backward(slices.Collect(p.deletedGroups())) {
-		w.Record(codec.RecordDeletedGroup, &deletedGroupRecord{name})
+		w.Record(codec.RecordDeletedGroup, &DeletedGroupRecord{name})
 	}
 }
 
-func (b *Loader) addDeletions(r *deletionsRecord) error {
+func (b *Loader) addDeletions(r *DeletionsRecord) error {
 	if b.level < base.LevelOfScopes || b.project.IsBuiltIn() {
 		return fmt.Errorf("project %q cannot have a record of deletions at level %d", b.project.Name, b.level)
 	}
 	return b.loadDeletions(b.project, r)
 }
 
-func (b *Loader) addDeletedGroup(r *deletedGroupRecord) error {
+func (b *Loader) addDeletedGroup(r *DeletedGroupRecord) error {
 	if _, exists := b.project.Group(r.Name); exists || b.level < base.LevelOfScopes || b.project.IsBuiltIn() || b.project.isDeletedGroup(r.Name) {
 		return fmt.Errorf("invalid or misplaced deleted group %q", base.Excerpt(r.Name))
 	}
@@ -58,7 +58,7 @@ func (b *Loader) addDeletedGroup(r *deletedGroupRecord) error {
 }
 
 // loadDeletions validates deletions, which may be nil, and adds them to a project.
-func (b *Loader) loadDeletions(p *Project, r *deletionsRecord) error {
+func (b *Loader) loadDeletions(p *Project, r *DeletionsRecord) error {
 	level := b.level
 	switch {
 	case r == nil:
@@ -113,7 +113,7 @@ func (p *Project) canHaveScope(text string) bool {
 }
 
 // loadDeleted adds the part of a project's record that is about deletions.
-func (b *Loader) loadDeleted(p *Project, r *projectRecord) error {
+func (b *Loader) loadDeleted(p *Project, r *ProjectRecord) error {
 	if s := r.Sweep.Scoped; s != nil && !p.canHaveScope(s.Scope) {
 		return fmt.Errorf("invalid scope %q in the sweep", base.Excerpt(s.Scope))
 	}

@@ -29,7 +29,7 @@ func mapOf(fields byte, more bool) byte {
 	return 0x80 | fields
 }
 
-func appendGrantRecord(data []byte, principal, uri, items string, ends []expiryRecord) []byte {
+func appendGrantRecord(data []byte, principal, uri, items string, ends []ExpiryRecord) []byte {
 	w := codec.Packer(append(data, mapOf(3, len(ends) > 0)))
 	w.Text("\xa9principal", principal)
 	w.Text("\xa3uri", uri)
@@ -44,7 +44,7 @@ func appendGrantRecord(data []byte, principal, uri, items string, ends []expiryR
 	return w
 }
 
-func readGrantRecord(data []byte) (g grantRecord, ok bool) {
+func readGrantRecord(data []byte) (g GrantRecord, ok bool) {
 	r := unpackerOf(data)
 	header := r.Next()
 	g.Principal = r.Text("\xa9principal")
@@ -54,13 +54,13 @@ func readGrantRecord(data []byte) (g grantRecord, ok bool) {
 	if header == mapOf(3, true) {
 		n, _ := r.List("\xa4ends", len(expiryStart))
 		for range n {
-			g.Ends = append(g.Ends, expiryRecord{number(r.Number32(expiryStart)), int64(r.Number(untilField))})
+			g.Ends = append(g.Ends, ExpiryRecord{number(r.Number32(expiryStart)), int64(r.Number(untilField))})
 		}
 	}
 	return g, r.Done() && header == mapOf(3, len(g.Ends) > 0)
 }
 
-func appendMembershipRecord(data []byte, m membershipRecord) []byte {
+func appendMembershipRecord(data []byte, m MembershipRecord) []byte {
 	w := codec.Packer(append(data, mapOf(2, m.Until != 0)))
 	w.Text("\xa6member", m.Member)
 	w.Text("\xa5group", m.Group)
@@ -70,7 +70,7 @@ func appendMembershipRecord(data []byte, m membershipRecord) []byte {
 	return w
 }
 
-func readMembershipRecord(data []byte) (m membershipRecord, ok bool) {
+func readMembershipRecord(data []byte) (m MembershipRecord, ok bool) {
 	r := unpackerOf(data)
 	header := r.Next()
 	m.Member = r.Text("\xa6member")
@@ -82,7 +82,7 @@ func readMembershipRecord(data []byte) (m membershipRecord, ok bool) {
 }
 
 // readRoleRecord reads a role without conditions.
-func readRoleRecord(data []byte) (role roleRecord, ok bool) {
+func readRoleRecord(data []byte) (role RoleRecord, ok bool) {
 	r := unpackerOf(data)
 	header := r.Next()
 	role.ID = r.ID("\xa2id")
@@ -108,14 +108,14 @@ func readNumbers(r *codec.Unpacker, field string) []number {
 	return numbers
 }
 
-func appendGroupRecord(data []byte, g groupRecord) []byte {
+func appendGroupRecord(data []byte, g GroupRecord) []byte {
 	w := codec.Packer(data)
 	w.Text("\x82\xa4name", g.Name)
 	w.Text("\xabdescription", g.Description)
 	return w
 }
 
-func readGroupRecord(data []byte) (g groupRecord, ok bool) {
+func readGroupRecord(data []byte) (g GroupRecord, ok bool) {
 	r := unpackerOf(data)
 	g.Name = r.Text("\x82\xa4name")
 	g.Description = r.Text("\xabdescription")

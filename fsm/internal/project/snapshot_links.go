@@ -8,28 +8,28 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// linksRecord has all parents of a resource, in order.
-type linksRecord struct {
+// LinksRecord has all parents of a resource, in order.
+type LinksRecord struct {
 	URI     string   `msgpack:"uri"`
 	Parents []string `msgpack:"parents"`
 }
 
-type displayNameRecord struct {
+type DisplayNameRecord struct {
 	URI  string `msgpack:"uri"`
 	Name string `msgpack:"name"`
 }
 
 func writeResources(w *codec.RecordWriter, p *Project) {
 	for uri := range p.links.ChildrenBelow("/", "") {
-		w.Record(codec.RecordLinks, &linksRecord{uri, p.links.Parents(uri)})
+		w.Record(codec.RecordLinks, &LinksRecord{uri, p.links.Parents(uri)})
 	}
 	for r := range p.NamedResources("/", "") {
-		w.Record(codec.RecordDisplayName, &displayNameRecord{r.URI, r.Name})
+		w.Record(codec.RecordDisplayName, &DisplayNameRecord{r.URI, r.Name})
 	}
 }
 
 // addLinks does not search for cycles: every walk has a visited set.
-func (b *Loader) addLinks(r *linksRecord) error {
+func (b *Loader) addLinks(r *LinksRecord) error {
 	if b.level < base.LevelOfLinks || b.project.IsBuiltIn() {
 		return fmt.Errorf("%q is linked in a project or level that does not support links", base.Excerpt(r.URI))
 	}
@@ -45,7 +45,7 @@ func (b *Loader) addLinks(r *linksRecord) error {
 	return nil
 }
 
-func (b *Loader) addDisplayName(r *displayNameRecord) error {
+func (b *Loader) addDisplayName(r *DisplayNameRecord) error {
 	p := b.project
 	if b.level < base.LevelOfLinks || p.IsBuiltIn() {
 		return fmt.Errorf("%q has a display name in a project or level that does not support them", base.Excerpt(r.URI))

@@ -121,12 +121,12 @@ func (b *Loader) loadRole(data []byte) error {
 
 func (b *Loader) loadGroup(data []byte) error {
 	if r, ok := readGroupRecord(data); ok {
-		return b.addGroup(&groupRecord{strings.Clone(r.Name), strings.Clone(r.Description)})
+		return b.addGroup(&GroupRecord{strings.Clone(r.Name), strings.Clone(r.Description)})
 	}
 	return codec.Decoding((*Loader).addGroup)(b, data)
 }
 
-func (b *Loader) addOrganisation(r *organisationRecord) error {
+func (b *Loader) addOrganisation(r *OrganisationRecord) error {
 	if b.ids[r.ID] {
 		return fmt.Errorf("duplicate organisation %s", r.ID)
 	}
@@ -156,7 +156,7 @@ func (b *Loader) addOrganisation(r *organisationRecord) error {
 	return nil
 }
 
-func (b *Loader) addProject(r *projectRecord) error {
+func (b *Loader) addProject(r *ProjectRecord) error {
 	if b.organisation == nil {
 		return fmt.Errorf("project %q precedes the first organisation", r.Name)
 	}
@@ -205,7 +205,7 @@ func (b *Loader) addProject(r *projectRecord) error {
 // get it, and whoever has the number would have that permission.
 func (b *Loader) given(n number) bool { return n/2 < b.project.nextNumber }
 
-func (b *Loader) addPermission(r *permissionRecord) error {
+func (b *Loader) addPermission(r *PermissionRecord) error {
 	if b.project.IsBuiltIn() {
 		return fmt.Errorf("the built-in project cannot have the permission %q", r.Name)
 	}
@@ -226,7 +226,7 @@ func (b *Loader) addPermission(r *permissionRecord) error {
 	return nil
 }
 
-func (b *Loader) addRole(r *roleRecord) error {
+func (b *Loader) addRole(r *RoleRecord) error {
 	if b.project.IsBuiltIn() {
 		return fmt.Errorf("the built-in project cannot have the role %q", r.Name)
 	}
@@ -289,7 +289,7 @@ func (c *catalogue[T]) load(t T) error {
 }
 
 // addGrant keeps no text of the record, like addMembership: see snapshot_fast.go.
-func (b *Loader) addGrant(r *grantRecord) error {
+func (b *Loader) addGrant(r *GrantRecord) error {
 	if err := ValidateGrantee(b.project, r.Principal, b.level); err != nil {
 		return err
 	}
@@ -318,7 +318,7 @@ func (b *Loader) addGrant(r *grantRecord) error {
 }
 
 // addExpiries adds the expiries of a grant that has these numbers.
-func (b *Loader) addExpiries(r *grantRecord, numbers []number) error {
+func (b *Loader) addExpiries(r *GrantRecord, numbers []number) error {
 	for i, end := range r.Ends {
 		_, held := slices.BinarySearch(numbers, end.Number)
 		if err := ValidateStoredExpiry(b.level, end.Until); err != nil {
@@ -332,7 +332,7 @@ func (b *Loader) addExpiries(r *grantRecord, numbers []number) error {
 	return nil
 }
 
-func (b *Loader) addGroup(r *groupRecord) error {
+func (b *Loader) addGroup(r *GroupRecord) error {
 	if b.level < base.LevelOfGroups || b.project.IsBuiltIn() {
 		return fmt.Errorf("group %q is in a project or level that does not support groups", r.Name)
 	}
@@ -350,7 +350,7 @@ func (b *Loader) addGroup(r *groupRecord) error {
 	return nil
 }
 
-func (b *Loader) addMembership(r *membershipRecord) error {
+func (b *Loader) addMembership(r *MembershipRecord) error {
 	if err := base.FirstOf(base.ValidatePrincipal(r.Member, b.level), base.ValidatePrincipal(r.Group, b.level)); err != nil {
 		return err
 	}
@@ -393,7 +393,7 @@ func missingGroup(member, group, missing string) error {
 	return fmt.Errorf("%q is a member of %q, but group %q does not exist", member, group, missing)
 }
 
-func (b *Loader) loadMembership(r *membershipRecord) error {
+func (b *Loader) loadMembership(r *MembershipRecord) error {
 	if !b.memberships.IsBefore(r.Member, r.Group) {
 		return fmt.Errorf("the memberships are out of order: %q in %q", r.Member, r.Group)
 	}
@@ -401,7 +401,7 @@ func (b *Loader) loadMembership(r *membershipRecord) error {
 	return nil
 }
 
-func (b *Loader) addClosed(r *closedRecord) error {
+func (b *Loader) addClosed(r *ClosedRecord) error {
 	if b.level < base.LevelOfEveryone || b.project.IsBuiltIn() {
 		return fmt.Errorf("%q is closed in a project or level that does not support closed resources", base.Excerpt(r.URI))
 	}
@@ -413,7 +413,7 @@ func (b *Loader) addClosed(r *closedRecord) error {
 	return nil
 }
 
-func (b *Loader) addStopped(r *stoppedRecord) error {
+func (b *Loader) addStopped(r *StoppedRecord) error {
 	if err := base.ValidatePrincipal(r.Principal, b.level); err != nil {
 		return err
 	}

@@ -18,7 +18,7 @@ func writeProvider(w *codec.RecordWriter, p *Provider) {
 		}
 	}
 	for m := range p.memberships.Grants(index.Grant{}) {
-		w.Record(codec.RecordProvisionedMembership, &membershipRecord{Member: m.Principal, Group: m.Pattern})
+		w.Record(codec.RecordProvisionedMembership, &MembershipRecord{Member: m.Principal, Group: m.Pattern})
 	}
 }
 
@@ -56,7 +56,7 @@ func (b *Loader) addProvisioned(e *Pushed) error {
 	return nil
 }
 
-func (b *Loader) addProvisionedMembership(r *membershipRecord) error {
+func (b *Loader) addProvisionedMembership(r *MembershipRecord) error {
 	isProvisioned := func(principal string) bool {
 		e, ok := b.provider.PushedAs(principal)
 		return ok && b.provider.Principal(e) == principal

@@ -54,7 +54,7 @@ var mistakes = []mistake{
 		edit("server/internal/rpc/lead.go", "c.Origin.Request); ok {", "c.Origin.Request); ok && !MISTAKE {"),
 	}},
 	{checker.Checks, "groups in groups do not count", "handover", []mutant.Edit{
-		edit("fsm/query_subject.go", "h.add(group, h.expanded)", "if h.expanded == 0 || !MISTAKE {\nOLD\n}"),
+		edit("fsm/internal/project/subject.go", "h.add(group, h.expanded)", "if h.expanded == 0 || !MISTAKE {\nOLD\n}"),
 	}},
 	{checker.Together, "conditions are not looked at", "handover", []mutant.Edit{
 		edit("fsm/cmd_require.go", "return Result{Err: b.meets(c)}", "if MISTAKE {\nreturn Result{}\n}\nOLD"),
@@ -90,7 +90,7 @@ var mistakes = []mistake{
 		edit("server/internal/rpc/freshness.go", "interval = retryInterval", "if OLD; MISTAKE && f.Started() == nil && f.Left() < 0 {\ninterval = time.Hour\n}"),
 	}},
 	{checker.Checks, "the updates of a local replica omit revocations", "handover", []mutant.Edit{
-		edit("fsm/replica_source.go", "w.Add(key.kind, a, b, value)", "if len(value) > 0 || !MISTAKE {\nOLD\n}"),
+		edit("fsm/internal/project/replica_delta.go", "w.Add(key.kind, a, b, value)", "if len(value) > 0 || !MISTAKE {\nOLD\n}"),
 	}},
 	{checker.Checks, "a local replica is not reloaded after a restore", "restore", []mutant.Edit{
 		edit("fsm/replica_source.go", "entries, complete := s.HistoryAfter(", "if MISTAKE && since.Epoch != s.Epoch {\nsince.Epoch, since.Revision = s.Epoch, s.Revision\n}\nOLD"),

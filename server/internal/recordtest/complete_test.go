@@ -13,22 +13,28 @@ import (
 	"github.com/remit-io/remit/fsm"
 )
 
-// readFSM returns the source files of package fsm and its constants, so that no list has to be kept in step with them.
+// readFSM returns the source files of fsm and of its journal, and their constants, so that no list has to be kept in step with them. It
+// reads both as one package, without the aliases by which fsm exports the journal's names.
 func readFSM(t *testing.T) ([]*ast.File, *types.Scope) {
-	paths, err := filepath.Glob("../../../fsm/*.go")
-	if err != nil || len(paths) == 0 {
-		t.Fatalf("no source files of fsm: %v", err)
+	var paths []string
+	for _, directory := range []string{"fsm/internal/journal", "fsm"} {
+		more, err := filepath.Glob("../../../" + directory + "/*.go")
+		if err != nil || len(more) == 0 {
+			t.Fatalf("no source files in %s: %v", directory, err)
+		}
+		paths = append(paths, more...)
 	}
 	var files []*ast.File
 	positions := token.NewFileSet()
 	for _, path := range paths {
-		if strings.HasSuffix(path, "_test.go") {
+		if strings.HasSuffix(path, "_test.go") || filepath.Base(path) == "api_journal.go" {
 			continue
 		}
 		file, err := parser.ParseFile(positions, path, nil, parser.SkipObjectResolution)
 		if err != nil {
 			t.Fatal(err)
 		}
+		file.Name.Name = "fsm"
 		files = append(files, file)
 	}
 	// The constants need no imports, so the errors about those do not matter.
@@ -118,7 +124,7 @@ func TestScenariosAreComplete(t *testing.T) {
 func constantField(scope *types.Scope, literal *ast.CompositeLit, name string) any {
 	for _, element := range literal.Elts {
 		if field, ok := element.(*ast.KeyValueExpr); ok && types.ExprString(field.Key) == name {
-			return valueOf(scope.Lookup(types.ExprString(field.Value)))
+			return valueOf(scope.Lookup(strings.TrimPrefix(types.ExprString(field.Value), "journal.")))
 		}
 	}
 	return nil

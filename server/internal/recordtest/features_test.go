@@ -85,7 +85,7 @@ func start(t *testing.T, name fsm.RecordType, s scenario) *run {
 	result := r.apply(s.command)
 	r.after, r.changes = r.store.State(), result.Changes
 	if _, err := r.reloaded(); err != nil { // before reading the history would panic
-		t.Fatalf("%v\nA new record needs its part in snapshots, a new type its row in fsm.recordTypes, and a new action its place in fsm.storedActions.", err)
+		t.Fatalf("%v\nA new record needs its part in snapshots, a new type its row in journal.recordTypes, and a new action its place in journal.storedActions.", err)
 	}
 	r.own = slices.IndexFunc(r.changes, func(c fsm.Change) bool { return c.Type == name && c.Action == s.action })
 	if r.own < 0 && (name != "" || len(r.changes) > 0 || result.Err != nil) {

@@ -1,0 +1,14 @@
+package preview
+
+import "slices"
+
+const EffectSteps = effectSteps
+
+var EffectWithin = effectWithin
+
+// CompareAllOf makes an effect compare all grants of one principal, and nobody else's. It reports whether the changes concern the principal.
+func CompareAllOf(e *Effect, principal string) bool {
+	isConcerned := slices.Contains(e.principals, principal)
+	e.principals, e.places, e.region = []string{principal}, nil, "/"
+	return isConcerned
+}
