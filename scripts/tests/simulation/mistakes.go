@@ -18,7 +18,7 @@ var mistakes = []mistake{
 		// Recording a staleness bound waits for the same barrier.
 		replace("cluster/bounds.go", "if bound != nil && bound.GetBoundNs() == 0 {", "if bound != nil {")...)},
 	{"requests", "a snapshot forgets the ids of requests", replace("fsm/snapshot.go",
-		"out.requests(&s.requests)", "")},
+		"writeRequests(out, &s.requests)", "")},
 	{"outcome", "a leader that loses its lead says that a write was not applied", replace("cluster/apply.go",
 		"case errors.Is(err, raft.ErrNotLeader):", "case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost):")},
 	{"heartbeat", "heartbeats change the term outside of Raft's main loop", replace("cluster/heartbeats.go",
