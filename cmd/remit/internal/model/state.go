@@ -1,4 +1,4 @@
-// Package model is a naive model of one project, for TestModel_Long in cmd/remit. It is written from the docs, and imports nothing of
+// Package model is a naive model of one project, for TestModel_Long. It is written from the docs, and imports nothing of
 // remit, so that a bug in the product is not also a bug here. Nothing is indexed: every function reads the whole state.
 package model
 
