@@ -129,8 +129,6 @@ func (m *machine) restart() {
 	m.store.publish(state)
 }
 
-func including(roles ...ID) *IncludedRoles { return &IncludedRoles{Roles: roles} }
-
 func nthID(kind byte, i int) ID { return ID{kind, byte(i), byte(i >> 8), byte(i >> 16)} }
 
 // mustAll applies commands that have to succeed, in one batch.

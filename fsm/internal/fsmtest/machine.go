@@ -1,5 +1,5 @@
-// Package fsmtest builds states by commands, for the external tests of fsm's layers. It uses only fsm's public API. The tests inside
-// package fsm cannot import it, and have a driver of their own.
+// Package fsmtest builds states by commands, for the external tests of fsm's layers. The tests inside package fsm cannot import it, and
+// have a driver of their own.
 package fsmtest
 
 import (

@@ -21,7 +21,7 @@ func TestEntriesKeepAllContent(t *testing.T) {
 		for _, changes := range [][]journal.Change{{c}, {c, c}} {
 			e, err := journal.ParseEntry(history.Record{Data: journal.AppendEntry(&journal.Entry{Changes: changes}, nil, base.MaxLevel)})
 			if err != nil || !reflect.DeepEqual(e.Changes, changes) {
-				t.Errorf("Content%s is lost in an entry of %d changes (%v): see Content.stored", path, len(changes), err)
+				t.Errorf("Content%s is lost in an entry of %d changes (%v): see project.StoredContent", path, len(changes), err)
 			}
 		}
 	}
