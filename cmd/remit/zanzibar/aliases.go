@@ -14,20 +14,18 @@ type resolver struct {
 const nodeBytes = 8
 
 // resolve resolves what is in a node, and returns about how many bytes it would take without aliases.
-func (r *resolver) resolve(n *yaml.Node) (size int, err error) {
+func (r *resolver) resolve(n *yaml.Node) (size int) {
 	size = nodeBytes + len(n.Value)
 	for i, inner := range n.Content {
 		innerSize, isComplete := r.sizes[inner.Alias]
 		switch {
 		case inner.Kind != yaml.AliasNode:
-			if innerSize, err = r.resolve(inner); err != nil {
-				return 0, err
-			}
+			innerSize = r.resolve(inner)
 		case !isComplete:
-			return 0, at(r.file, inner).errorf("the alias *%s is inside its own anchor", excerpt(inner.Value))
+			at(r.file, inner).failf("the alias *%s is inside its own anchor", excerpt(inner.Value))
 		default:
 			if r.expanded += innerSize; r.expanded > 2*maxYAML {
-				return 0, at(r.file, inner).errorf("the aliases expand to more than %d MiB", 2*maxYAML>>20)
+				at(r.file, inner).failf("the aliases expand to more than %d MiB", 2*maxYAML>>20)
 			}
 			n.Content[i] = inner.Alias
 		}
@@ -36,7 +34,8 @@ func (r *resolver) resolve(n *yaml.Node) (size int, err error) {
 	if n.Anchor != "" {
 		r.sizes[n] = size
 	}
-	return size, r.merge(n)
+	r.merge(n)
+	return size
 }
 
 func isMergeKey(key *yaml.Node) bool {
@@ -44,19 +43,19 @@ func isMergeKey(key *yaml.Node) bool {
 }
 
 // merge replaces the merge key of a mapping. Its own keys take precedence, then those of the earlier sources.
-func (r *resolver) merge(n *yaml.Node) error {
+func (r *resolver) merge(n *yaml.Node) {
 	var mergeKey, merged *yaml.Node
 	for key, value := range entries(n) {
 		if !isMergeKey(key) {
 			continue
 		}
 		if mergeKey != nil {
-			return at(r.file, key).errorf("duplicate merge key <<: write <<: [*first, *second]")
+			at(r.file, key).failf("duplicate merge key <<: write <<: [*first, *second]")
 		}
 		mergeKey, merged = key, value
 	}
 	if mergeKey == nil {
-		return nil
+		return
 	}
 	sources := []*yaml.Node{n, merged}
 	if merged.Kind == yaml.SequenceNode {
@@ -66,7 +65,7 @@ func (r *resolver) merge(n *yaml.Node) error {
 	from := map[string]int{} // the source of each key; one that a source has twice stays twice, to be reported
 	for i, source := range sources {
 		if source.Kind != yaml.MappingNode {
-			return at(r.file, mergeKey).errorf("the merge key << needs a mapping, or a list of mappings")
+			at(r.file, mergeKey).failf("the merge key << needs a mapping, or a list of mappings")
 		}
 		for key, value := range entries(source) {
 			if first, has := from[key.Value]; key != mergeKey && (!has || first == i) {
@@ -76,5 +75,4 @@ func (r *resolver) merge(n *yaml.Node) error {
 		}
 	}
 	n.Content = content
-	return nil
 }

@@ -85,26 +85,25 @@ func (r *csvReader) next(text string) (record string, values []string, err error
 	return text[:end], values, nil
 }
 
-func (r *csvReader) setHeader(where place, names []string) error {
+func (r *csvReader) setHeader(where place, names []string) {
 	r.header = names
 	for i, name := range names {
 		names[i] = strings.TrimSpace(name)
 		column := slices.Index(csvColumns, strings.ToLower(names[i]))
 		if column >= 0 && slices.Contains(r.columns, column) {
-			return where.errorf("duplicate column %s", names[i])
+			where.failf("duplicate column %s", names[i])
 		}
 		r.columns = append(r.columns, column)
 	}
 	for column, name := range csvColumns[:userRelation] {
 		if !slices.Contains(r.columns, column) {
-			return where.errorf("the column %s is missing", name)
+			where.failf("the column %s is missing", name)
 		}
 	}
-	return nil
 }
 
 // readCSV reads tuples with the columns that OpenFGA writes.
-func (s *Store) readCSV(file, text string) error {
+func (s *Store) readCSV(file, text string) {
 	r := &csvReader{buffer: bufio.NewReader(nil)}
 	for where := (place{file, 1}); text != ""; {
 		if text[0] == '\n' || text[0] == '\r' {
@@ -115,24 +114,20 @@ func (s *Store) readCSV(file, text string) error {
 		record, values, err := r.next(text)
 		switch {
 		case err != nil && r.header == nil:
-			err = where.errorf("invalid header: %v", err)
+			where.failf("invalid header: %v", err)
 		case err != nil:
-			err = s.reject(where, strings.TrimSpace(record), err)
+			s.reject(where, strings.TrimSpace(record), err)
 		case r.header == nil:
-			err = r.setHeader(where, values)
+			r.setHeader(where, values)
 		default:
-			err = s.addRow(where, r, values)
-		}
-		if err != nil {
-			return err
+			s.addRow(where, r, values)
 		}
 		where.line += strings.Count(record, newline)
 		text = text[len(record):]
 	}
-	return nil
 }
 
-func (s *Store) addRow(where place, r *csvReader, values []string) error {
+func (s *Store) addRow(where place, r *csvReader, values []string) {
 	var of [conditionContext + 1]string
 	var problem error
 	for i, value := range values {
@@ -158,5 +153,5 @@ func (s *Store) addRow(where place, r *csvReader, values []string) error {
 			problem = errors.New("it has a condition_context, but no condition_name")
 		}
 	}
-	return s.addKey(where, key, problem)
+	s.addKey(where, key, problem)
 }

@@ -17,25 +17,23 @@ import (
 type File struct{ Path, Text string }
 
 // decoded returns the file in UTF-8, without byte order marks. PowerShell redirects output as UTF-16.
-func (f File) decoded() (File, error) {
-	if !utf8.ValidString(f.Text) || strings.Contains(f.Text[:min(len(f.Text), 2)], "\x00") || strings.Contains(f.Text, "\ufeff") {
-		text, err := textfile.ReadAll(strings.NewReader(f.Text))
-		if err != nil {
-			return f, place{f.Path, 0}.errorf("%v", err)
-		}
-		f.Text = string(text)
-		if !utf8.Valid(text) {
-			where := place{f.Path, 1}
-			for line := range strings.Lines(f.Text) {
-				if !utf8.ValidString(line) {
-					break
-				}
-				where.line++
-			}
-			return f, where.errorf("this line is not UTF-8: save the file as UTF-8")
-		}
+func (f File) decoded() File {
+	if utf8.ValidString(f.Text) && !strings.Contains(f.Text[:min(len(f.Text), 2)], "\x00") && !strings.Contains(f.Text, "\ufeff") {
+		return f
 	}
-	return f, nil
+	text, err := textfile.ReadAll(strings.NewReader(f.Text))
+	if err != nil {
+		place{f.Path, 0}.failf("%v", err)
+	}
+	f.Text = string(text)
+	where := place{f.Path, 1}
+	for line := range strings.Lines(f.Text) {
+		if !utf8.ValidString(line) {
+			where.failf("this line is not UTF-8: save the file as UTF-8")
+		}
+		where.line++
+	}
+	return f
 }
 
 // Limits on the files that a store names.
@@ -47,17 +45,17 @@ const (
 
 // beside reads a file that another one names. It lies in the same directory or below it: a store that somebody else has written cannot make
 // remit read others.
-func (s *Store) beside(where place, name string, limit int64) (File, error) {
+func (s *Store) beside(where place, name string, limit int64) File {
 	if len(s.files) == maxFiles {
-		return File{}, where.errorf("the store refers to more than %d files", maxFiles)
+		where.failf("the store refers to more than %d files", maxFiles)
 	}
 	dir := filepath.Dir(where.file)
 	text, err := readInside(dir, filepath.FromSlash(name), limit)
 	if err != nil {
-		return File{}, &BesideError{at: where, name: excerpt(name), err: err}
+		abortIf(&BesideError{fmt.Errorf("%s: cannot read %s: %w", where, excerpt(name), err)})
 	}
 	if s.fileBytes += len(text); s.fileBytes > maxAllFiles {
-		return File{}, where.errorf("the store's files exceed %d MiB in total", maxAllFiles>>20)
+		where.failf("the store's files exceed %d MiB in total", maxAllFiles>>20)
 	}
 	f := File{filepath.Join(dir, name), text}
 	s.files = append(s.files, f.Path)
@@ -94,16 +92,3 @@ func readInside(dir, name string, limit int64) (string, error) {
 	}
 	return text.String(), nil
 }
-
-// A BesideError says that a file cannot be read that a store names.
-type BesideError struct {
-	at   place
-	name string
-	err  error
-}
-
-func (e *BesideError) Error() string {
-	return e.at.String() + ": cannot read " + e.name + ": " + e.err.Error()
-}
-
-func (e *BesideError) Unwrap() error { return e.err }

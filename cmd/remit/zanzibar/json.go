@@ -1,6 +1,7 @@
 package zanzibar
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"io"
@@ -15,7 +16,8 @@ type jsonReader struct {
 	decoder *json.Decoder
 	where   place // of the offset counted
 	counted int
-	keys    int // of the current tuple
+	keys    int   // of the current tuple
+	err     error // the first; what is read after it is incomplete
 }
 
 func newJSONReader(file, text string) *jsonReader {
@@ -34,43 +36,41 @@ func (r *jsonReader) peek() byte {
 	return rest[0]
 }
 
-func (r *jsonReader) invalid(err error) error {
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return r.where.errorf("invalid JSON: unexpected end of input; check that the file is complete")
+// check records an error of the decoder, and reports whether all has been valid so far.
+func (r *jsonReader) check(err error) bool {
+	switch {
+	case err == nil || r.err != nil:
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+		r.err = r.where.errorf("invalid JSON: unexpected end of input; check that the file is complete")
+	default:
+		r.err = r.where.errorf("invalid JSON: %v", err)
 	}
-	return r.where.errorf("invalid JSON: %v", err)
+	return r.err == nil
 }
 
-// delimiter takes a bracket or a brace.
-func (r *jsonReader) delimiter() error {
-	if _, err := r.decoder.Token(); err != nil {
-		return r.invalid(err)
-	}
-	return nil
+// token takes a bracket, a brace or a key.
+func (r *jsonReader) token() json.Token {
+	token, err := r.decoder.Token()
+	r.check(err)
+	return token
 }
 
 // maxKeys is how many keys a tuple can have, with those of its context.
 const maxKeys = 10_000
 
-// members reads an object. For each key, read has to take the value.
-func (r *jsonReader) members(read func(key string) error) error {
-	if err := r.delimiter(); err != nil {
-		return err
-	}
-	for r.peek(); r.decoder.More(); r.peek() {
-		token, err := r.decoder.Token()
-		if err != nil {
-			return r.invalid(err)
-		}
+// members yields the keys of an object. The caller has to take each value.
+func (r *jsonReader) members(yield func(key string) bool) {
+	r.token()
+	for r.peek(); r.err == nil && r.decoder.More(); r.peek() {
+		key, _ := r.token().(string)
 		if r.keys++; r.keys > maxKeys {
-			return r.where.errorf("an object has more than %d keys", maxKeys)
+			r.err = cmp.Or(r.err, r.where.errorf("an object has more than %d keys", maxKeys))
 		}
-		key, _ := token.(string)
-		if err := read(key); err != nil {
-			return err
+		if r.err != nil || !yield(key) {
+			return
 		}
 	}
-	return r.delimiter()
+	r.token()
 }
 
 // tupleDepth is how deep the objects of a tuple are nested: the tuple, key, condition, context.
@@ -78,34 +78,29 @@ const tupleDepth = 4
 
 // node reads a value. Lists, and objects deeper than any that matter, are validated and come back as an empty sequence. Only a
 // short list of strings in a context keeps its items.
-func (r *jsonReader) node(depth int) (*yaml.Node, error) {
+func (r *jsonReader) node(depth int) *yaml.Node {
 	first := r.peek()
 	n := &yaml.Node{Kind: yaml.ScalarNode, Line: r.where.line}
-	var err error
 	switch {
 	case first == '{' && depth < tupleDepth:
 		n.Kind = yaml.MappingNode
-		return n, r.members(func(key string) error { return r.member(n, key, depth) })
-	case first == '"':
-		n.Tag, err = stringTag, r.decoder.Decode(&n.Value)
-	default:
-		err = r.decoder.Decode(&skipped{})
-		switch {
-		case err != nil:
-		case first == 'n':
-			n.Tag = nullTag
-		case first == '[' || first == '{':
-			if n.Kind = yaml.SequenceNode; depth >= tupleDepth-1 { // the key is optional
-				n.Content = stringsIn(r.text[r.counted:r.decoder.InputOffset()])
-			}
-		default:
-			n.Value = r.text[r.counted:r.decoder.InputOffset()]
+		for key := range r.members {
+			r.member(n, key, depth)
 		}
+	case first == '"':
+		n.Tag = stringTag
+		r.check(r.decoder.Decode(&n.Value))
+	case !r.check(r.decoder.Decode(&skipped{})): // the other cases look at the text that this has passed
+	case first == 'n':
+		n.Tag = nullTag
+	case first == '[' || first == '{':
+		if n.Kind = yaml.SequenceNode; depth >= tupleDepth-1 { // the key is optional
+			n.Content = stringsIn(r.text[r.counted:r.decoder.InputOffset()])
+		}
+	default:
+		n.Value = r.text[r.counted:r.decoder.InputOffset()]
 	}
-	if err != nil {
-		return nil, r.invalid(err)
-	}
-	return n, nil
+	return n
 }
 
 // stringsIn returns the items of a list that a condition could have, or nil.
@@ -122,12 +117,10 @@ func stringsIn(list string) (all []*yaml.Node) {
 }
 
 // member reads the value of a key into a mapping.
-func (r *jsonReader) member(into *yaml.Node, key string, depth int) error {
-	value, err := r.node(depth + 1)
-	if err == nil {
+func (r *jsonReader) member(into *yaml.Node, key string, depth int) {
+	if value := r.node(depth + 1); r.err == nil {
 		into.Content = append(into.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key, Line: value.Line}, value)
 	}
-	return err
 }
 
 // skipped takes any JSON value, and keeps nothing.
@@ -138,63 +131,58 @@ func (*skipped) UnmarshalJSON([]byte) error { return nil }
 // parseContext reads the JSON object at the start of a text, and returns what follows it.
 func parseContext(text string) (context *yaml.Node, rest string, ok bool) {
 	r := newJSONReader("", text)
-	n, err := r.node(tupleDepth - 1)
-	if err != nil || n.Kind != yaml.MappingNode && !isNull(n) || duplicateIn(n) != nil {
+	n := r.node(tupleDepth - 1)
+	if r.err != nil || n.Kind != yaml.MappingNode && !isNull(n) || duplicateIn(n) != nil {
 		return nil, "", false
 	}
 	return n, text[r.decoder.InputOffset():], true
 }
 
 // readJSON reads tuples, lists of them, and responses of the Read API, one after the other.
-func (s *Store) readJSON(file, text string) error {
+func (s *Store) readJSON(file, text string) {
 	r := newJSONReader(file, text)
 	var lastPage *yaml.Node
 	for first := r.peek(); first != 0 || strings.Trim(text[r.decoder.InputOffset():], blanks+newline) != ""; first = r.peek() {
-		var err error
 		r.keys = 0
 		switch first {
 		case '[':
-			err = s.readJSONList(r)
+			s.readJSONList(r)
 		case '{':
 			n, isPage := &yaml.Node{Kind: yaml.MappingNode, Line: r.where.line}, false
-			err = r.members(func(key string) error {
+			for key := range r.members {
 				if key == "tuples" && r.peek() == '[' {
 					isPage = true
-					return s.readJSONList(r)
+					s.readJSONList(r)
+				} else {
+					r.member(n, key, 0)
 				}
-				return r.member(n, key, 0)
-			})
-			if err == nil && isPage {
-				lastPage, err = n, s.checkPage(file, n)
-			} else if err == nil {
-				err = s.addNode(file, n)
+			}
+			abortIf(r.err)
+			if isPage {
+				lastPage = n
+				s.checkPage(file, n)
+			} else {
+				s.addNode(file, n)
 			}
 		default:
-			err = r.where.errorf("expected JSON tuples, but found: %s", excerpt(firstLine(text[r.decoder.InputOffset():])))
-		}
-		if err != nil {
-			return err
+			r.where.failf("expected JSON tuples, but found: %s", excerpt(firstLine(text[r.decoder.InputOffset():])))
 		}
 	}
-	return checkComplete(file, lastPage)
+	checkComplete(file, lastPage)
 }
 
-func (s *Store) readJSONList(r *jsonReader) error {
-	if err := r.delimiter(); err != nil {
-		return err
-	}
+func (s *Store) readJSONList(r *jsonReader) {
+	r.token()
+	abortIf(r.err)
 	for r.decoder.More() && r.peek() != 0 {
 		r.keys = 0
-		n, err := r.node(0)
-		if err == nil {
-			err = s.addNode(r.where.file, n)
-		}
-		if err != nil {
-			return err
-		}
+		n := r.node(0)
+		abortIf(r.err)
+		s.addNode(r.where.file, n)
 	}
 	if r.peek() == 0 {
-		return r.where.errorf("the list is not terminated: check that the file is complete")
+		r.where.failf("the list is not terminated: check that the file is complete")
 	}
-	return r.delimiter()
+	r.token()
+	abortIf(r.err)
 }

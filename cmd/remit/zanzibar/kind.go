@@ -2,7 +2,6 @@ package zanzibar
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"regexp"
 	"slices"
@@ -153,34 +152,29 @@ func kindOfYAML(text string) kind {
 	return none
 }
 
-// errDecided stops the reading of JSON once its kind is known.
-var errDecided = errors.New("the kind is known")
-
 // kindOfJSON recognises JSON by the keys of its first objects. Keys further inside say nothing: policies of other products have all sorts.
 func kindOfJSON(head string) kind {
 	r, found := newJSONReader("", head), none
 	isList := r.peek() == '['
-	if isList && r.delimiter() != nil {
-		return none
+	if isList {
+		r.token()
 	}
 	for range 20 {
 		if r.peek() != '{' {
 			break
 		}
 		values := map[string]string{}
-		err := r.members(func(key string) error {
+		for key := range r.members {
 			switch {
 			case isList:
 			case key == "type_definitions", key == "authorization_model", key == "authorization_models":
-				found = modelJSON
-				return errDecided
+				return modelJSON
 			case key == "model_file", key == "tuple_file", key == "tuple_files", key == "schemaFile", key == "tests" && found == tuplesJSON:
-				found = storeYAML
-				return errDecided
+				return storeYAML
 			case key == "tuples" && r.peek() == '[':
 				found = tuplesJSON
 			}
-			n, err := r.node(0)
+			n := r.node(0)
 			values[strings.ToLower(key)] = textOf(n)
 			if key == "key" {
 				for name, value := range entries(n) {
@@ -188,11 +182,9 @@ func kindOfJSON(head string) kind {
 				}
 			}
 			if first := firstLine(textOf(n)); key == "model" && first == "model" || key == "schema" && schemaLine.MatchString(first) {
-				found = storeYAML
-				return errDecided
+				return storeYAML
 			}
-			return err
-		})
+		}
 		has := func(key string) bool { _, ok := values[key]; return ok }
 		switch {
 		case found != none:
@@ -201,7 +193,7 @@ func kindOfJSON(head string) kind {
 			return none
 		case has("relation") && strings.Contains(values["user"]+values["object"], ":"):
 			return tuplesJSON
-		case err != nil:
+		case r.err != nil:
 			return none
 		}
 	}

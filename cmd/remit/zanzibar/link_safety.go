@@ -93,7 +93,7 @@ func (t *translator) eachExcess(role *relation, all steps, work *int, report fun
 		for i, r := range typ.order {
 			if holds[r] {
 				held[i] = 1
-			} else if t.given[role][r] && r.isRight && r.misfit == "" && r.leak == "" {
+			} else if t.given[role][r] && r.isPermission() {
 				report(r, last)
 			}
 		}

@@ -73,17 +73,17 @@ func newModel(at place) *model {
 }
 
 // add adds a type, or fails if there is one of the name.
-func (m *model) add(at place, name string) (*objectType, error) {
+func (m *model) add(at place, name string) *objectType {
 	if m.types[name] != nil {
-		return nil, at.errorf("the type %s is defined twice", name)
+		at.failf("the type %s is defined twice", name)
 	}
 	if len(m.order) == maxTypes {
-		return nil, at.errorf("there are more than %d types", maxTypes)
+		at.failf("there are more than %d types", maxTypes)
 	}
 	t := newType(name)
 	m.types[name] = t
 	m.order = append(m.order, t)
-	return t, nil
+	return t
 }
 
 // What a model can have at most.
@@ -103,31 +103,25 @@ func newType(name string) *objectType {
 	return &objectType{name: name, relations: map[string]*relation{}}
 }
 
-func (t *objectType) add(at place, name string) (*relation, error) {
-	r := &relation{at: at, name: name}
-	return r, t.adopt(r)
-}
-
-// adopt makes a relation one of the type.
-func (t *objectType) adopt(r *relation) error {
+// add makes a relation one of the type.
+func (t *objectType) add(r *relation) *relation {
 	if t.relations[r.name] != nil {
-		return r.at.errorf("%s has the relation %s twice", t.name, r.name)
+		r.at.failf("%s has the relation %s twice", t.name, r.name)
 	}
 	if len(t.order) == maxRelations {
-		return r.at.errorf("%s has more than %d relations", t.name, maxRelations)
+		r.at.failf("%s has more than %d relations", t.name, maxRelations)
 	}
 	r.of, r.index = t, len(t.order)
 	t.relations[r.name] = r
 	t.order = append(t.order, r)
-	return nil
+	return r
 }
 
 // checkParts fails if the definition of a relation cannot have another part.
-func (r *relation) checkParts() error {
+func (r *relation) checkParts() {
 	if len(r.direct)+len(r.same)+len(r.through) >= maxParts {
-		return r.at.errorf("the definition of %s has more than %d parts", r, maxParts)
+		r.at.failf("the definition of %s has more than %d parts", r, maxParts)
 	}
-	return nil
 }
 
 func (s subjectType) compare(other subjectType) int {
@@ -165,7 +159,7 @@ func (m *model) relations(yield func(*relation) bool) {
 }
 
 // settle finds out what each relation is for, and which do not fit.
-func (m *model) settle() error {
+func (m *model) settle() {
 	m.holders = map[string]bool{}
 	referred := map[*relation]bool{}
 	for r := range m.relations {
@@ -175,16 +169,13 @@ func (m *model) settle() error {
 	steps := 0
 	for r := range m.relations {
 		for _, a := range r.through {
-			link := r.of.relations[a.link]
-			if link == nil {
-				return r.at.errorf("%s refers to %s, which %s does not define", r, a.link, r.of.name)
-			}
+			link := r.sibling(a.link)
 			link.isLink = true
 			if n := len(link.arrows); n == 0 || link.arrows[n-1] != r {
 				link.arrows = append(link.arrows, r)
 			}
 			if steps += len(link.direct); steps > maxSteps {
-				return m.tooComplex()
+				abortIf(m.tooComplex())
 			}
 			for _, s := range link.direct {
 				if s.relation != "" || s.everybody {
@@ -200,10 +191,7 @@ func (m *model) settle() error {
 			}
 		}
 		for _, name := range r.same {
-			source := r.of.relations[name]
-			if source == nil {
-				return r.at.errorf("%s refers to %s, which %s does not define", r, name, r.of.name)
-			}
+			source := r.sibling(name)
 			referred[source] = true
 			source.givesSame = append(source.givesSame, r)
 		}
@@ -213,7 +201,7 @@ func (m *model) settle() error {
 			}
 			target := m.relation(s.typ, s.relation)
 			if target == nil {
-				return r.at.errorf("%s allows the subject type %s#%s, which the model does not define", r, s.typ, s.relation)
+				r.at.failf("%s allows the subject type %s#%s, which the model does not define", r, s.typ, s.relation)
 			}
 			target.isGroup, referred[target] = true, true
 		}
@@ -225,11 +213,9 @@ func (m *model) settle() error {
 			}
 		}
 	}
-	for r := range m.relations {
-		r.isRight = !r.isLink || referred[r] || slices.ContainsFunc(r.direct, func(s subjectType) bool { return m.holders[s.typ] })
-	}
 	var misfits []*relation
 	for r := range m.relations {
+		r.isRight = !r.isLink || referred[r] || slices.ContainsFunc(r.direct, func(s subjectType) bool { return m.holders[s.typ] })
 		if r.misfit != "" {
 			misfits = append(misfits, r)
 		}
@@ -245,8 +231,18 @@ func (m *model) settle() error {
 	for r := range m.relations {
 		r.nests = slices.ContainsFunc(r.arrows, func(a *relation) bool { return a.misfit == "" })
 	}
-	return nil
 }
+
+// sibling returns a relation of the same type that this one refers to, or fails.
+func (r *relation) sibling(name string) *relation {
+	if r.of.relations[name] == nil {
+		r.at.failf("%s refers to %s, which %s does not define", r, name, r.of.name)
+	}
+	return r.of.relations[name]
+}
+
+// isPermission reports whether the relation becomes a permission, as far as the translation has found out.
+func (r *relation) isPermission() bool { return r.isRight && r.misfit == "" && r.leak == "" }
 
 // cannot notes why remit cannot have a relation. The first reason counts.
 func (r *relation) cannot(format string, args ...any) {

@@ -43,8 +43,7 @@ func (l *location) up(o object) int {
 
 // chooseLinks finds out which links say where an object lies. One by which most objects point to several others does not.
 func (t *translator) chooseLinks() {
-	type count struct{ objects, several int }
-	counts := map[*relation]*count{}
+	objects, withSeveral := map[*relation]int{}, map[*relation]int{}
 	for i := 0; i < len(t.sorted); {
 		all := t.tuplesOf(t.tuples[t.sorted[i]].object)
 		i += len(all)
@@ -64,17 +63,14 @@ func (t *translator) chooseLinks() {
 			}
 		}
 		for r := range first {
-			if counts[r] == nil {
-				counts[r] = &count{}
-			}
-			counts[r].objects++
+			objects[r]++
 			if several[r] {
-				counts[r].several++
+				withSeveral[r]++
 			}
 		}
 	}
-	for r, c := range counts {
-		if 2*c.several > c.objects {
+	for r, n := range withSeveral {
+		if 2*n > objects[r] {
 			r.nests = false
 		}
 	}

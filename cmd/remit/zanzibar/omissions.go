@@ -13,15 +13,13 @@ import (
 // maxUnused is how many different keys are named as unused.
 const maxUnused = 20
 
-// noteUnused notes the keys of a mapping other than the known ones, and reports whether there are any.
-func (s *Store) noteUnused(file string, n *yaml.Node, known ...string) (found bool) {
+// noteUnused notes the keys of a mapping other than the known ones.
+func (s *Store) noteUnused(file string, n *yaml.Node, known ...string) {
 	for key, value := range entries(n) {
 		if !slices.Contains(known, key.Value) && !isNull(value) {
 			s.noteKey(at(file, key), key.Value)
-			found = true
 		}
 	}
-	return found
 }
 
 func (s *Store) noteKey(where place, key string) {
@@ -59,23 +57,19 @@ func (s *Store) otherKey(where place, noun, key string) error {
 var tokenKeys = []string{"continuation_token", "continuationToken", "continuationtoken"}
 
 // checkPage checks the keys that a file of tuples has beside them.
-func (s *Store) checkPage(file string, page *yaml.Node) error {
+func (s *Store) checkPage(file string, page *yaml.Node) {
 	if n := child(page, "tuple_file", "tuple_files", "relationships"); n != nil {
-		return at(file, n).errorf("expected only tuples, but this is a store: import it separately, with its model first")
+		at(file, n).failf("expected only tuples, but this is a store: import it separately, with its model first")
 	}
-	if err := checkDuplicates(file, page); err != nil {
-		return err
-	}
+	checkDuplicates(file, page)
 	s.noteUnused(file, page, append([]string{"tuples"}, tokenKeys...)...)
-	return nil
 }
 
 // checkComplete fails if a response of the Read API says that there are more tuples.
-func checkComplete(file string, page *yaml.Node) error {
+func checkComplete(file string, page *yaml.Node) {
 	if n := child(page, tokenKeys...); textOf(n) != "" {
-		return at(file, n).errorf("this is only the first page of tuples (it has a continuation_token): export all of them with fga tuple read --max-pages 0")
+		at(file, n).failf("this is only the first page of tuples (it has a continuation_token): export all of them with fga tuple read --max-pages 0")
 	}
-	return nil
 }
 
 // How many tuples fga writes at most by default. Neither command marks its output as incomplete.

@@ -7,31 +7,23 @@ import (
 )
 
 // readOpenFGAJSON reads a model as the API of OpenFGA has it.
-func readOpenFGAJSON(file string, root *yaml.Node) (*model, error) {
+func readOpenFGAJSON(file string, root *yaml.Node) *model {
 	if inner := child(root, "authorization_model"); inner != nil {
 		root = inner
 	}
 	m := newModel(at(file, root))
 	if items(child(root, "type_definitions")) == nil {
-		return nil, m.at.errorf("expected one model, with a list of type_definitions: fga model get --format json writes one")
+		m.at.failf("expected one model, with a list of type_definitions: fga model get --format json writes one")
 	}
 	for _, n := range items(child(root, "type_definitions")) {
-		typ, err := m.add(at(file, n), textOf(child(n, "type")))
-		if err != nil {
-			return nil, err
-		}
+		typ := m.add(at(file, n), textOf(child(n, "type")))
 		allowed := map[string]*yaml.Node{}
 		for name, metadata := range entries(child(child(n, "metadata"), "relations")) {
 			allowed[name.Value] = child(metadata, "directly_related_user_types")
 		}
 		for name, rewrite := range entries(child(n, "relations")) {
-			r, err := typ.add(at(file, name), name.Value)
-			if err == nil {
-				err = r.readUserset(file, rewrite, 0)
-			}
-			if err != nil {
-				return nil, err
-			}
+			r := typ.add(&relation{at: at(file, name), name: name.Value})
+			r.readUserset(file, rewrite, 0)
 			for _, s := range items(allowed[name.Value]) {
 				r.direct = append(r.direct, subjectType{
 					textOf(child(s, "type")), textOf(child(s, "relation")), child(s, "wildcard") != nil, textOf(child(s, "condition")),
@@ -52,7 +44,7 @@ func readOpenFGAJSON(file string, root *yaml.Node) (*model, error) {
 		}
 		m.conditions[name.Value] = parseExpression(types, textOf(child(condition, "expression")))
 	}
-	return m, nil
+	return m
 }
 
 // parameterType returns a type as the modelling language writes it.
@@ -65,9 +57,9 @@ func parameterType(n *yaml.Node) string {
 }
 
 // readUserset reads what gives a relation.
-func (r *relation) readUserset(file string, n *yaml.Node, depth int) error {
+func (r *relation) readUserset(file string, n *yaml.Node, depth int) {
 	if depth > maxDepth {
-		return at(file, n).errorf("the definition of %s is nested too deeply", r)
+		at(file, n).failf("the definition of %s is nested too deeply", r)
 	}
 	for kind, value := range entries(n) {
 		if isNull(value) {
@@ -83,9 +75,7 @@ func (r *relation) readUserset(file string, n *yaml.Node, depth int) error {
 			})
 		case "union":
 			for _, part := range items(child(value, "child")) {
-				if err := r.readUserset(file, part, depth+1); err != nil {
-					return err
-				}
+				r.readUserset(file, part, depth+1)
 			}
 		case "intersection":
 			r.cannot("it uses an intersection (and)")
@@ -95,5 +85,4 @@ func (r *relation) readUserset(file string, n *yaml.Node, depth int) error {
 			r.cannot("%s is not supported", kind.Value)
 		}
 	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package zanzibar
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -31,14 +30,11 @@ type list struct {
 	values      map[string]string
 }
 
-func (s *Store) readQuestions(file string, root *yaml.Node) error {
-	if err := cmp.Or(expect(file, root, yaml.SequenceNode, "tests"), expect(file, root, yaml.MappingNode, "assertions", "validation")); err != nil {
-		return err
-	}
+func (s *Store) readQuestions(file string, root *yaml.Node) {
+	expect(file, root, yaml.SequenceNode, "tests")
+	expect(file, root, yaml.MappingNode, "assertions", "validation")
 	for _, test := range items(child(root, "tests")) {
-		if err := expect(file, test, yaml.SequenceNode, "check", "list_objects", "list_users"); err != nil {
-			return err
-		}
+		expect(file, test, yaml.SequenceNode, "check", "list_objects", "list_users")
 		s.noteUnused(file, test, "name", "description", "tuples", "tuple_file", "tuple_files", "check", "list_objects", "list_users")
 		checks, objects, users := items(child(test, "check")), items(child(test, "list_objects")), items(child(test, "list_users"))
 		if child(test, "tuples", "tuple_file", "tuple_files") != nil { // which the others may not see
@@ -46,40 +42,29 @@ func (s *Store) readQuestions(file string, root *yaml.Node) error {
 			continue
 		}
 		for _, n := range checks {
-			if err := s.readCheck(file, n); err != nil {
-				return err
-			}
+			s.readCheck(file, n)
 		}
 		for _, n := range slices.Concat(objects, users) {
-			if err := s.readListing(file, n); err != nil {
-				return err
-			}
+			s.readListing(file, n)
 		}
 	}
 	assertions := child(root, "assertions")
-	if err := expect(file, assertions, yaml.SequenceNode, "assertTrue", "assertFalse", "assertCaveated"); err != nil {
-		return err
-	}
+	expect(file, assertions, yaml.SequenceNode, "assertTrue", "assertFalse", "assertCaveated")
 	s.noteUnused(file, assertions, "assertTrue", "assertFalse", "assertCaveated")
 	s.unasked += len(items(child(assertions, "assertCaveated")))
-	for _, isAllowed := range []bool{true, false} {
-		key := "assertFalse"
-		if isAllowed {
-			key = "assertTrue"
-		}
+	for _, key := range []string{"assertTrue", "assertFalse"} {
 		for _, n := range items(child(assertions, key)) {
-			t, values, ok := s.parseAssertion(textOf(n))
-			if !ok {
+			if t, values, ok := s.parseAssertion(textOf(n)); ok {
+				s.questions = append(s.questions, question{at(file, n), t.subject, t.relation, t.object, key == "assertTrue", values})
+			} else {
 				s.unasked++
-				continue
 			}
-			s.questions = append(s.questions, question{at(file, n), t.subject, t.relation, t.object, isAllowed, values})
 		}
 	}
 	for key, holders := range entries(child(root, "validation")) {
 		t, ok := s.parseRelationship(key.Value + "@any:one")
 		if !ok {
-			return at(file, key).errorf("expected a key such as document:1#view, but found %s", excerpt(key.Value))
+			at(file, key).failf("expected a key such as document:1#view, but found %s", excerpt(key.Value))
 		}
 		l := list{at: at(file, key), relation: t.relation, objects: []object{t.object}}
 		for _, n := range items(holders) {
@@ -91,7 +76,6 @@ func (s *Store) readQuestions(file string, root *yaml.Node) error {
 		}
 		s.lists = append(s.lists, l)
 	}
-	return nil
 }
 
 // parseAssertion reads one of SpiceDB, such as: document:1#view@user:anna with {"amount": 5}.
@@ -111,18 +95,10 @@ var holder = regexp.MustCompile(`^\[([^\[\]]*)\]( is .*)?$`)
 // truth has the booleans of YAML as fga reads them, in lower case.
 var truth = map[string]bool{"true": true, "yes": true, "y": true, "on": true, "false": false, "no": false, "n": false, "off": false, "": false}
 
-func (s *Store) readCheck(file string, n *yaml.Node) error {
-	if err := cmp.Or(expect(file, n, yaml.SequenceNode, "users", "objects"), expect(file, n, yaml.MappingNode, "assertions")); err != nil {
-		return err
-	}
-	users := slices.Clip(items(child(n, "users")))
-	if who := child(n, "user"); who != nil {
-		users = append(users, who)
-	}
-	things := slices.Clip(items(child(n, "objects")))
-	if thing := child(n, "object"); thing != nil {
-		things = append(things, thing)
-	}
+func (s *Store) readCheck(file string, n *yaml.Node) {
+	expect(file, n, yaml.SequenceNode, "users", "objects")
+	expect(file, n, yaml.MappingNode, "assertions")
+	users, things := listAndOne(n, "users", "user"), listAndOne(n, "objects", "object")
 	s.noteUnused(file, n, "name", "description", "user", "users", "object", "objects", "context", "assertions")
 	values, canAsk := valuesOf(child(n, "context"))
 	canAsk = canAsk && child(n, "contextual_tuples") == nil && len(users) > 0 && len(things) > 0
@@ -133,33 +109,39 @@ func (s *Store) readCheck(file string, n *yaml.Node) error {
 		}
 		isAllowed, ok := truth[strings.ToLower(textOf(answer))]
 		if !ok {
-			return at(file, answer).errorf("the assertion for %s must be true or false", excerpt(relation.Value))
+			at(file, answer).failf("the assertion for %s must be true or false", excerpt(relation.Value))
 		}
 		for _, user := range users {
 			for _, thing := range things {
 				who, okSubject := parseSubject(textOf(user))
 				o, okObject := parseObject(textOf(thing))
 				if !okSubject || !okObject {
-					return at(file, n).errorf("a check needs user and object, such as user:anna and document:1")
+					at(file, n).failf("a check needs user and object, such as user:anna and document:1")
 				}
 				s.questions = append(s.questions, question{at(file, relation), who, relation.Value, o, isAllowed, values})
 				if len(s.questions) > maxQuestions {
-					return at(file, n).errorf("there are more than %d assertions", maxQuestions)
+					at(file, n).failf("there are more than %d assertions", maxQuestions)
 				}
 			}
 		}
 	}
-	return nil
+}
+
+// listAndOne returns the items under one key, followed by the value under another.
+func listAndOne(n *yaml.Node, plural, singular string) []*yaml.Node {
+	all := slices.Clip(items(child(n, plural)))
+	if one := child(n, singular); one != nil {
+		return append(all, one)
+	}
+	return all
 }
 
 // maxQuestions is how many questions a store can have. Lists stand for as many as they could name.
 const maxQuestions = 100_000
 
 // readListing reads a list of the objects that a user has a relation to, or of the users who have one to an object.
-func (s *Store) readListing(file string, n *yaml.Node) error {
-	if err := expect(file, n, yaml.MappingNode, "assertions"); err != nil {
-		return err
-	}
+func (s *Store) readListing(file string, n *yaml.Node) {
+	expect(file, n, yaml.MappingNode, "assertions")
 	s.noteUnused(file, n, "name", "description", "user", "type", "object", "user_filter", "context", "assertions")
 	values, canAsk := valuesOf(child(n, "context"))
 	canAsk = canAsk && child(n, "contextual_tuples") == nil
@@ -190,11 +172,10 @@ func (s *Store) readListing(file string, n *yaml.Node) error {
 				l.subjects = append(l.subjects, who)
 			}
 		default:
-			return at(file, n).errorf("a list needs a user with a type, or an object with one user_filter")
+			at(file, n).failf("a list needs a user with a type, or an object with one user_filter")
 		}
 		s.lists = append(s.lists, l)
 	}
-	return nil
 }
 
 // maxListed is how many questions all lists together are expanded to. The rest count as not asked.

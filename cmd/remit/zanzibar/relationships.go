@@ -11,24 +11,19 @@ import (
 var errNoRelationship = errors.New("expected a relationship such as document:1#viewer@user:anna")
 
 // readRelationships reads the relationships of SpiceDB, one a line.
-func (s *Store) readRelationships(at place, text string) error {
+func (s *Store) readRelationships(at place, text string) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if line != "" && !strings.HasPrefix(line, "//") {
-			var err error
 			if t, ok := s.parseRelationship(line); ok {
 				t.at = at
-				err = s.add(t)
+				s.add(t)
 			} else {
-				err = s.reject(at, line, errNoRelationship)
-			}
-			if err != nil {
-				return err
+				s.reject(at, line, errNoRelationship)
 			}
 		}
 		at.line++
 	}
-	return nil
 }
 
 // parseRelationship reads document:1#viewer@user:anna or, as zed writes it, document:1 viewer user:anna. A caveat and an expiry can follow,

@@ -1,34 +1,6 @@
 package zanzibar
 
-import (
-	"fmt"
-	"strings"
-)
-
-// A place is a line of a file.
-type place struct {
-	file string
-	line int
-}
-
-func (p place) String() string { return fmt.Sprintf("%s:%d", p.file, p.line) }
-
-// An Error is what is wrong with a file, which cannot be read then.
-type Error struct {
-	at      place
-	Message string
-}
-
-func (e *Error) Error() string {
-	if e.at.line == 0 {
-		return e.at.file + ": " + e.Message
-	}
-	return e.at.String() + ": " + e.Message
-}
-
-func (p place) errorf(format string, args ...any) error {
-	return &Error{p, fmt.Sprintf(format, args...)}
-}
+import "strings"
 
 // tokens are the words and signs that are left of a model. They are scanned one at a time. The end of the text is an empty one.
 type tokens struct {
@@ -52,21 +24,22 @@ func (t *tokens) take(text string) bool {
 	return true
 }
 
-func (t *tokens) expect(texts ...string) error {
-	for _, text := range texts {
-		if at, found := t.at(), t.peek(); !t.take(text) {
-			return at.errorf("expected %s, but found %s", text, shown(found))
-		}
+func (t *tokens) expect(text string) {
+	if !t.take(text) {
+		t.failExpected(text)
 	}
-	return nil
+}
+
+func (t *tokens) failExpected(what string) {
+	t.at().failf("expected %s, but found %s", what, shown(t.peek()))
 }
 
 // name takes a name.
-func (t *tokens) name(what string) (string, error) {
-	if at, found := t.at(), t.peek(); found == "" || strings.ContainsAny(found[:1], newline+signs+quotes+"-.") {
-		return "", at.errorf("expected %s, but found %s", what, shown(found))
+func (t *tokens) name(what string) string {
+	if found := t.peek(); found == "" || strings.ContainsAny(found[:1], newline+signs+quotes+"-.") {
+		t.failExpected(what)
 	}
-	return t.next(), nil
+	return t.next()
 }
 
 func shown(found string) string {
@@ -80,24 +53,22 @@ func shown(found string) string {
 }
 
 // block takes what stands in braces, and returns the first conditionWords of it, without line ends, and all of it as text.
-func (t *tokens) block() (inside []string, text string, err error) {
+func (t *tokens) block() (inside []string, text string) {
 	text = t.rest
-	if err := t.expect("{"); err != nil {
-		return nil, "", err
-	}
+	t.expect("{")
 	for depth := 1; ; {
 		left := len(t.rest)
 		at, next := t.at(), t.next()
 		switch next {
 		case "":
-			return nil, "", at.errorf("missing }")
+			at.failf("missing }")
 		case "{":
 			depth++
 		case "}":
 			depth--
 		}
 		if depth == 0 {
-			return inside, text[:len(text)-left-1], nil
+			return inside, text[:len(text)-left-1]
 		}
 		if next != newline && len(inside) < conditionWords {
 			inside = append(inside, next)

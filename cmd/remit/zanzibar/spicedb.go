@@ -20,128 +20,83 @@ var spiceDB = language{signs: signs + "-.", ignoresLines: true, comment: func(te
 }}
 
 // readSpiceDB reads a schema of SpiceDB.
-func readSpiceDB(at place, text string) (*model, error) {
+func readSpiceDB(at place, text string) *model {
 	t, m := spiceDB.scan(at, text), newModel(at)
-	for {
-		var err error
-		switch at, next := t.at(), t.next(); next {
-		case "":
-			return m, nil
-		case "use":
-			_, err = t.name("a feature name")
-		case "definition":
-			err = m.readDefinition(t)
-		case "caveat":
-			err = m.readCondition(t)
-		case "import", "partial":
-			err = at.errorf("%s is not supported: export the complete schema with zed schema read", next)
+	for t.peek() != "" {
+		switch {
+		case t.take("use"):
+			t.name("a feature name")
+		case t.take("definition"):
+			m.add(t.at(), t.name("a definition name")).readDefinition(t)
+		case t.take("caveat"):
+			m.readCondition(t)
+		case t.peek() == "import" || t.peek() == "partial":
+			t.at().failf("%s is not supported: export the complete schema with zed schema read", t.peek())
 		default:
-			err = at.errorf("expected a definition, but found %s", shown(next))
-		}
-		if err != nil {
-			return nil, err
+			t.failExpected("a definition")
 		}
 	}
+	return m
 }
 
-func (m *model) readDefinition(t *tokens) error {
-	at := t.at()
-	name, err := t.name("a definition name")
-	if err != nil {
-		return err
+func (typ *objectType) readDefinition(t *tokens) {
+	t.expect("{")
+	for !t.take("}") {
+		isRelation := t.take("relation")
+		if !isRelation && !t.take("permission") {
+			t.failExpected("a relation or a permission")
+		}
+		r := typ.add(&relation{at: t.at(), name: t.name("a name")})
+		if isRelation {
+			t.expect(":")
+			r.readAllowed(t)
+			continue
+		}
+		for t.peek() != "=" && t.peek() != "" { // the types that it leads to, which some schemas say
+			t.next()
+		}
+		t.expect("=")
+		r.readExpression(t, 0)
 	}
-	typ, err := m.add(at, name)
-	if err == nil {
-		err = t.expect("{")
-	}
-	for err == nil && !t.take("}") {
-		at, next := t.at(), t.next()
-		if next != "relation" && next != "permission" {
-			return at.errorf("expected a relation or a permission, but found %s", shown(next))
-		}
-		at = t.at()
-		name, err := t.name("a name")
-		if err != nil {
-			return err
-		}
-		r, err := typ.add(at, name)
-		if err != nil {
-			return err
-		}
-		if next == "relation" {
-			if err := t.expect(":"); err != nil {
-				return err
-			}
-			err = r.readAllowed(t)
-		} else {
-			for t.peek() != "=" && t.peek() != "" { // the types that it leads to, which some schemas say
-				t.next()
-			}
-			if err = t.expect("="); err == nil {
-				err = r.readExpression(t, 0)
-			}
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return err
 }
 
 // readAllowed reads who can have a relation.
-func (r *relation) readAllowed(t *tokens) error {
-	for {
-		name, err := t.name("a definition name")
-		if err != nil {
-			return err
-		}
-		s := subjectType{typ: name}
+func (r *relation) readAllowed(t *tokens) {
+	for more := true; more; more = t.take("|") {
+		s := subjectType{typ: t.name("a definition name")}
 		switch {
 		case t.take("#"):
 			if !t.take("...") { // which means the object itself
-				s.relation, err = t.name("a relation name")
+				s.relation = t.name("a relation name")
 			}
 		case t.take(":"):
 			s.everybody = true
-			err = t.expect("*")
+			t.expect("*")
 		}
-		if err == nil && t.take("with") {
-			s.condition, err = t.name("a caveat name")
-			if err == nil && t.take("and") {
-				_, err = t.name("expiration")
+		if t.take("with") {
+			if name := t.name("a caveat name"); name != "expiration" { // which is no caveat: the relationships say when they end
+				s.condition = name
 			}
-			if s.condition == "expiration" { // which is no caveat: the relationships say when they end
-				s.condition = ""
+			if t.take("and") {
+				t.name("expiration")
 			}
 		}
-		if err == nil {
-			err = r.checkParts()
-		}
-		if err != nil {
-			return err
-		}
+		r.checkParts()
 		r.direct = append(r.direct, s)
-		if !t.take("|") {
-			return nil
-		}
 	}
 }
 
 // readExpression reads what gives a permission: parts with + between them. Where others stand between them, the permission does not fit.
-func (r *relation) readExpression(t *tokens, depth int) error {
+func (r *relation) readExpression(t *tokens, depth int) {
 	if depth > maxDepth {
-		return t.at().errorf("parentheses are nested too deeply")
+		t.at().failf("parentheses are nested too deeply")
 	}
 	for {
 		if t.take("(") {
-			if err := r.readExpression(t, depth+1); err != nil {
-				return err
-			}
-			if err := t.expect(")"); err != nil {
-				return err
-			}
-		} else if err := r.readPart(t); err != nil {
-			return err
+			r.readExpression(t, depth+1)
+			t.expect(")")
+		} else {
+			r.readPart(t)
 		}
 		switch {
 		case t.take("+"):
@@ -150,48 +105,28 @@ func (r *relation) readExpression(t *tokens, depth int) error {
 		case t.take("-"):
 			r.cannot("it uses an exclusion (-)")
 		default:
-			return nil
+			return
 		}
 	}
 }
 
 // readPart reads another relation that gives a permission, such as parent->view.
-func (r *relation) readPart(t *tokens) error {
-	if err := r.checkParts(); err != nil {
-		return err
-	}
-	name, err := t.name("a relation name")
-	if err != nil {
-		return err
-	}
-	through := func() error {
-		relation, err := t.name("a relation name")
-		r.through = append(r.through, arrow{relation, name})
-		return err
-	}
-	switch {
+func (r *relation) readPart(t *tokens) {
+	r.checkParts()
+	switch name := t.name("a relation name"); {
 	case t.take("->"):
-		return through()
+		r.through = append(r.through, arrow{t.name("a relation name"), name})
 	case t.take("."):
-		function, err := t.name("any or all")
-		if err == nil {
-			err = t.expect("(")
-		}
-		if err == nil {
-			err = through()
-		}
-		if function != "any" {
+		if function := t.name("any or all"); function != "any" {
 			r.cannot("it uses an intersection arrow (%s)", function)
 		}
-		if err != nil {
-			return err
-		}
-		return t.expect(")")
+		t.expect("(")
+		r.through = append(r.through, arrow{t.name("a relation name"), name})
+		t.expect(")")
 	case r.of.relations[name] == nil && name == "self":
 		r.cannot("it relates an object to itself (self)")
 	case name == "nil" || name == "_nil": // nobody
 	default:
 		r.same = append(r.same, name)
 	}
-	return nil
 }

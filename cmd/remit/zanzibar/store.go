@@ -28,136 +28,96 @@ type Store struct {
 }
 
 // Read reads a store. The model can be in a file of its own.
-func Read(main File, model *File) (*Store, error) {
+func Read(main File, model *File) (_ *Store, err error) {
+	defer recoverInto(&err)
 	s := &Store{unused: map[string]bool{}}
 	if model != nil {
-		if err := s.readModel(*model); err != nil {
-			return nil, err
-		}
+		s.readModel(*model)
 	}
-	main, err := main.decoded()
-	if err != nil {
-		return nil, err
-	}
+	main = main.decoded()
 	var root *yaml.Node
 	switch kindOf(main.Text) {
 	case modelText, modelJSON, moduleList, schemaText:
-		if s.model == nil {
-			return s, s.readModel(main)
+		if s.model != nil {
+			return nil, place{main.Path, 0}.errorf("this is also a model: specify the file that contains the tuples")
 		}
-		return nil, place{main.Path, 0}.errorf("this is also a model: specify the file that contains the tuples")
+		s.readModel(main)
+		return s, nil
 	case storeYAML:
-		if root, err = parseMapping(main); err != nil {
-			return nil, err
-		}
-		if err := s.readModelOf(main, root); err != nil {
-			return nil, err
-		}
+		root = parseMapping(main)
+		s.readModelOf(main, root)
 	}
-	if s.model == nil {
-		return nil, &NoModelError{main.Path}
+	switch {
+	case s.model == nil:
+		return nil, &NoModelError{fmt.Errorf("%s contains tuples, but no model", main.Path)}
+	case root == nil:
+		s.readTuples(main)
+	default:
+		s.readStore(main, root)
 	}
-	if root == nil {
-		return s, s.readTuples(main)
-	}
-	return s, s.readStore(main, root)
+	return s, nil
 }
 
-// A NoModelError says that tuples came without the model that says what they mean.
-type NoModelError struct{ path string }
-
-func (e *NoModelError) Error() string {
-	return e.path + " contains tuples, but no model"
-}
-
-func (s *Store) readModel(f File) (err error) {
-	var root *yaml.Node
+func (s *Store) readModel(f File) {
 	switch kindOf(f.Text) {
 	case modelText:
-		s.model, err = readOpenFGA(place{f.Path, 1}, f.Text)
+		s.model = readOpenFGA(place{f.Path, 1}, f.Text)
 	case schemaText:
-		s.model, err = readSpiceDB(place{f.Path, 1}, f.Text)
+		s.model = readSpiceDB(place{f.Path, 1}, f.Text)
 	case moduleList:
-		s.model, err = s.readModules(f)
+		s.model = s.readModules(f)
 	case modelJSON:
-		if root, err = parseMapping(f); err == nil {
-			s.model, err = readOpenFGAJSON(f.Path, root)
-		}
+		s.model = readOpenFGAJSON(f.Path, parseMapping(f))
 	case storeYAML:
-		if root, err = parseMapping(f); err == nil {
-			err = s.readModelOf(f, root)
+		if s.readModelOf(f, parseMapping(f)); s.model == nil {
+			place{f.Path, 0}.failf("no model found")
 		}
-		if err == nil && s.model == nil {
-			err = place{f.Path, 0}.errorf("no model found")
-		}
-		return err
+		return
 	default:
-		return place{f.Path, 0}.errorf("this is not an OpenFGA model or a SpiceDB schema")
+		place{f.Path, 0}.failf("this is not an OpenFGA model or a SpiceDB schema")
 	}
-	if err == nil {
-		err = s.model.settle()
-	}
-	return err
+	s.model.settle()
 }
 
 // maxReferences is how many stores in a row can name another one as their model file.
 const maxReferences = 4
 
 // readModelOf reads the model that stands in a store, or in the file that it names. One that was given before comes first.
-func (s *Store) readModelOf(f File, root *yaml.Node) error {
+func (s *Store) readModelOf(f File, root *yaml.Node) {
 	if s.model != nil {
-		return nil
+		return
 	}
-	if err := expect(f.Path, root, yaml.ScalarNode, "model", "schema", "model_file", "schemaFile"); err != nil {
-		return err
-	}
+	expect(f.Path, root, yaml.ScalarNode, "model", "schema", "model_file", "schemaFile")
 	inline, named := child(root, "model", "schema"), child(root, "model_file", "schemaFile")
-	if text := textOf(inline); text != "" {
-		if textOf(named) != "" {
-			s.notef("%s: %s is ignored: the store has its own model", at(f.Path, named), excerpt(named.Value))
+	switch text, name := textOf(inline), textOf(named); {
+	case text != "":
+		if name != "" {
+			s.notef("%s: %s is ignored: the store has its own model", at(f.Path, named), excerpt(name))
 		}
-		var err error
 		if kindOf(text) == schemaText {
-			s.model, err = readSpiceDB(textAt(f.Path, inline), text)
+			s.model = readSpiceDB(textAt(f.Path, inline), text)
 		} else {
-			s.model, err = readOpenFGA(textAt(f.Path, inline), text)
+			s.model = readOpenFGA(textAt(f.Path, inline), text)
 		}
-		if err != nil {
-			return err
+		s.model.settle()
+	case name != "":
+		if len(s.files) == maxReferences {
+			at(f.Path, named).failf("%s refers to another store, not to a model", excerpt(name))
 		}
-		return s.model.settle()
+		s.readModel(s.beside(at(f.Path, named), name, maxFile))
 	}
-	if textOf(named) == "" {
-		return nil
-	}
-	if len(s.files) == maxReferences {
-		return at(f.Path, named).errorf("%s refers to another store, not to a model", excerpt(named.Value))
-	}
-	other, err := s.beside(at(f.Path, named), named.Value, maxFile)
-	if err != nil {
-		return err
-	}
-	return s.readModel(other)
 }
 
 // readStore reads the tuples and the questions of a store.
-func (s *Store) readStore(f File, root *yaml.Node) error {
+func (s *Store) readStore(f File, root *yaml.Node) {
 	s.noteUnused(f.Path, root, slices.Concat(tokenKeys, []string{
 		"name", "description", "model", "model_file", "tuples", "tuple_file", "tuple_files", "tests", // of OpenFGA
 		"schema", "schemaFile", "relationships", "assertions", "validation", // of SpiceDB
 	})...)
-	for _, err := range []error{
-		checkComplete(f.Path, root),
-		expect(f.Path, root, yaml.SequenceNode, "tuples", "tuple_files"),
-		expect(f.Path, root, yaml.ScalarNode, "tuple_file", "relationships"),
-	} {
-		if err != nil {
-			return err
-		}
-	}
-	if err := s.readList(f.Path, child(root, "tuples")); err != nil {
-		return err
-	}
+	checkComplete(f.Path, root)
+	expect(f.Path, root, yaml.SequenceNode, "tuples", "tuple_files")
+	expect(f.Path, root, yaml.ScalarNode, "tuple_file", "relationships")
+	s.readList(f.Path, child(root, "tuples"))
 	if child(root, tokenKeys...) != nil {
 		s.noteReadLimit(f.Path, s.count())
 	} else {
@@ -169,61 +129,48 @@ func (s *Store) readStore(f File, root *yaml.Node) error {
 	}
 	for _, n := range files {
 		if textOf(n) == "" {
-			return at(f.Path, n).errorf("expected the path of a tuple file")
+			at(f.Path, n).failf("expected the path of a tuple file")
 		}
-		other, err := s.beside(at(f.Path, n), n.Value, maxFile)
-		if err != nil {
-			return err
-		}
-		if err := s.readTuples(other); err != nil {
-			return err
-		}
+		s.readTuples(s.beside(at(f.Path, n), n.Value, maxFile))
 	}
 	if n := child(root, "relationships"); n != nil {
-		if err := s.readRelationships(textAt(f.Path, n), textOf(n)); err != nil {
-			return err
-		}
+		s.readRelationships(textAt(f.Path, n), textOf(n))
 	}
-	return s.readQuestions(f.Path, root)
+	s.readQuestions(f.Path, root)
 }
 
 // readTuples reads a file that has only tuples.
-func (s *Store) readTuples(f File) (err error) {
+func (s *Store) readTuples(f File) {
 	before := s.count()
 	switch kindOfTuples(f.Text) {
 	case tuplesJSON:
-		err = s.readJSON(f.Path, f.Text)
+		s.readJSON(f.Path, f.Text)
 	case tuplesCSV:
-		err = s.readCSV(f.Path, f.Text)
+		s.readCSV(f.Path, f.Text)
 	case tuplesYAML, storeYAML:
-		err = s.readYAML(f)
+		s.readYAML(f)
 	case relationships:
-		return s.readRelationships(place{f.Path, 1}, f.Text)
+		s.readRelationships(place{f.Path, 1}, f.Text)
+		return
 	default:
-		return place{f.Path, 0}.errorf("no tuples found in a supported format")
+		place{f.Path, 0}.failf("no tuples found in a supported format")
 	}
 	s.noteReadLimit(f.Path, s.count()-before)
-	return err
 }
 
 // readYAML reads a list of tuples, or a response of the Read API.
-func (s *Store) readYAML(f File) error {
-	root, err := parseYAML(f)
-	if err != nil {
-		return err
-	}
+func (s *Store) readYAML(f File) {
+	root := parseYAML(f)
 	if root.Kind == yaml.MappingNode {
-		for _, err := range []error{s.checkPage(f.Path, root), checkComplete(f.Path, root), expect(f.Path, root, yaml.SequenceNode, "tuples")} {
-			if err != nil {
-				return err
-			}
-		}
+		s.checkPage(f.Path, root)
+		checkComplete(f.Path, root)
+		expect(f.Path, root, yaml.SequenceNode, "tuples")
 		root = child(root, "tuples")
 	}
 	if root == nil || root.Kind != yaml.SequenceNode {
-		return place{f.Path, 0}.errorf("no tuples found in a supported format")
+		place{f.Path, 0}.failf("no tuples found in a supported format")
 	}
-	return s.readList(f.Path, root)
+	s.readList(f.Path, root)
 }
 
 func (s *Store) notef(format string, args ...any) {

@@ -108,29 +108,16 @@ func (t *translator) translate() (*Rights, error) {
 	t.name()
 	t.ask()
 	sortMisfits(t.Misfits)
-	if t.ended > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("expired tuples skipped: %d", t.ended))
-	}
-	if len(t.Links) > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("parents that become links: %d", len(t.Links)))
-	}
-	if t.public > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("tuples that become grants to everyone, including anonymous users: %d", t.public))
-	}
-	if t.Unasked > 0 {
-		t.Notes = append(t.Notes, fmt.Sprintf("assertions in the store that cannot be checked here: %d", t.Unasked))
-	}
-	return t.Rights, nil
-}
-
-// otherThan names a type of those who can have something, beside one.
-func (t *translator) otherThan(typ string) string {
-	for _, other := range t.holders {
-		if other != typ {
-			return other
+	note := func(what string, count int) {
+		if count > 0 {
+			t.Notes = append(t.Notes, fmt.Sprintf("%s: %d", what, count))
 		}
 	}
-	return ""
+	note("expired tuples skipped", t.ended)
+	note("parents that become links", len(t.Links))
+	note("tuples that become grants to everyone, including anonymous users", t.public)
+	note("assertions in the store that cannot be checked here", t.Unasked)
+	return t.Rights, nil
 }
 
 // maxMisfits is how many misfits of tuples are kept. The rest are counted.
@@ -180,7 +167,8 @@ func (t *translator) judge(tuple *tuple, now time.Time) (uses byte) {
 	}
 	switch err := fsm.ValidatePrincipal(who.String(), fsm.MaxLevel); {
 	case who.id == everybody && len(t.model.holders) > 1:
-		return refuse("everyone in remit is broader than every %s: the model also gives access to %s", who.typ, t.otherThan(who.typ))
+		other := slices.IndexFunc(t.holders, func(typ string) bool { return typ != who.typ })
+		return refuse("everyone in remit is broader than every %s: the model also gives access to %s", who.typ, t.holders[other])
 	case who.id == everybody:
 		t.public++
 		return asRight
@@ -270,29 +258,27 @@ func (t *translator) findGiven() error {
 
 // name settles the names of permissions and roles, and what the roles have.
 func (t *translator) name() {
-	taken, has := map[*relation]bool{}, map[*relation][]string{}
+	has := map[*relation][]string{}
 	for r := range t.model.relations {
 		name := permissionName(r)
 		if err := fsm.ValidatePermissionName(name); err != nil && r.leak == "" {
 			r.leak = err.Error()
 		}
-		if r.isRight && r.misfit == "" && r.leak == "" {
-			taken[r] = true
+		if r.isPermission() {
 			t.Permissions = append(t.Permissions, name)
 		}
 	}
 	for r := range t.model.relations {
+		isGroup := false
 		for given := range t.given[r] {
-			if taken[given] {
+			isGroup = isGroup || given.isGroup
+			if given.isPermission() {
 				has[r] = append(has[r], permissionName(given))
 			}
 		}
 		slices.Sort(has[r])
-		isRole, isGroup := len(r.direct) > 0 && len(has[r]) > 0, false
-		for given := range t.given[r] {
-			isGroup = isGroup || given.isGroup
-		}
-		if !r.isRight || taken[r] && !isRole {
+		isRole := len(r.direct) > 0 && len(has[r]) > 0
+		if !r.isRight || r.isPermission() && !isRole {
 			continue
 		}
 		switch {

@@ -56,39 +56,33 @@ func (t *tuple) String() string {
 // count is how many tuples have been read.
 func (s *Store) count() int { return len(s.tuples) + s.invalid }
 
-func (s *Store) checkRoom(at place) error {
+func (s *Store) checkRoom(at place) {
 	if s.count() == maxTuples {
-		return at.errorf("there are more than %d tuples", maxTuples)
+		at.failf("there are more than %d tuples", maxTuples)
 	}
-	return nil
 }
 
 var errNotAllowed = errors.New("the model does not allow it, so it grants nothing in the store either")
 
 // add adds a tuple, or rejects it if the model has no place for it.
-func (s *Store) add(t tuple) error {
+func (s *Store) add(t tuple) {
 	switch r, who := s.model.relation(t.typ, t.relation), t.subject; {
 	case r == nil:
-		return s.reject(t.at, t.String(), fmt.Errorf("the model has no %s#%s", excerpt(t.typ), excerpt(t.relation)))
+		s.reject(t.at, t.String(), fmt.Errorf("the model has no %s#%s", excerpt(t.typ), excerpt(t.relation)))
 	case !r.allows(subjectType{who.typ, who.relation, who.id == everybody, t.condition}):
-		return s.reject(t.at, t.String(), errNotAllowed)
+		s.reject(t.at, t.String(), errNotAllowed)
+	default:
+		s.checkRoom(t.at)
+		s.tuples = append(s.tuples, t)
 	}
-	if err := s.checkRoom(t.at); err != nil {
-		return err
-	}
-	s.tuples = append(s.tuples, t)
-	return nil
 }
 
 // reject leaves out a tuple that is invalid. The rest of the store stays usable.
-func (s *Store) reject(at place, what string, why error) error {
-	if err := s.checkRoom(at); err != nil {
-		return err
-	}
+func (s *Store) reject(at place, what string, why error) {
+	s.checkRoom(at)
 	if s.invalid++; len(s.rejected) < maxMisfits {
 		s.rejected = append(s.rejected, Misfit{at: at, What: excerpt(what), Why: why.Error()})
 	}
-	return nil
 }
 
 // parseObject reads type:id. OpenFGA allows every character in an id but #, a space, a colon and control characters, and SpiceDB fewer.
@@ -116,7 +110,7 @@ type tupleKey struct {
 var errIncomplete = errors.New("a tuple needs user, relation and object, such as user:anna, viewer and document:1")
 
 // addKey adds a tuple, or rejects it if it is invalid, or if reading it has found a problem.
-func (s *Store) addKey(at place, key tupleKey, problem error) error {
+func (s *Store) addKey(at place, key tupleKey, problem error) {
 	o, okObject := parseObject(key.object)
 	who, okSubject := parseSubject(key.user)
 	switch {
@@ -133,13 +127,14 @@ func (s *Store) addKey(at place, key tupleKey, problem error) error {
 		if key.user != "" || key.object != "" {
 			what = excerpt(key.object) + "#" + excerpt(key.relation) + "@" + excerpt(key.user)
 		}
-		return s.reject(at, what, problem)
+		s.reject(at, what, problem)
+		return
 	}
 	t := tuple{at: at, object: o, relation: key.relation, subject: who}
 	if key.condition != "" {
 		s.settle(&t, key.condition, key.context)
 	}
-	return s.add(t)
+	s.add(t)
 }
 
 // settle gives a tuple its condition, and the end if the condition says nothing else.
@@ -155,26 +150,22 @@ func (s *Store) settle(t *tuple, name string, context *yaml.Node) {
 }
 
 // readList reads tuples in YAML.
-func (s *Store) readList(file string, n *yaml.Node) error {
+func (s *Store) readList(file string, n *yaml.Node) {
 	for _, item := range items(n) {
-		if isNull(item) {
-			continue
-		}
-		if err := s.addNode(file, item); err != nil {
-			return err
+		if !isNull(item) {
+			s.addNode(file, item)
 		}
 	}
-	return nil
 }
 
 // addNode adds a tuple that is written in YAML or JSON.
-func (s *Store) addNode(file string, n *yaml.Node) error {
+func (s *Store) addNode(file string, n *yaml.Node) {
 	var key tupleKey
 	problem := s.readKey(file, n, &key, map[string]bool{})
 	if twice := duplicateIn(n); twice != nil {
 		problem = keyTwice(twice.Value)
 	}
-	return s.addKey(at(file, n), key, problem)
+	s.addKey(at(file, n), key, problem)
 }
 
 func keyTwice(key string) error { return fmt.Errorf("it has the key %q twice", excerpt(key)) }

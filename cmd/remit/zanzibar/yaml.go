@@ -28,13 +28,13 @@ func isTooDense(text string) bool {
 }
 
 // parseYAML returns the root of a file in YAML or JSON, with aliases and merge keys resolved.
-func parseYAML(f File) (*yaml.Node, error) {
+func parseYAML(f File) *yaml.Node {
 	whole := place{f.Path, 0}
 	if len(f.Text) > maxYAML {
-		return nil, whole.errorf("the file is larger than %d MiB: move the tuples to a separate JSON or CSV file", maxYAML>>20)
+		whole.failf("the file is larger than %d MiB: move the tuples to a separate JSON or CSV file", maxYAML>>20)
 	}
 	if isTooDense(f.Text) {
-		return nil, whole.errorf("the file has too many lines and values for its size: most of them are too short to be part of a tuple")
+		whole.failf("the file has too many lines and values for its size: most of them are too short to be part of a tuple")
 	}
 	loader, err := yaml.NewLoader(strings.NewReader(f.Text), yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(maxYAMLDepth))))
 	var root *yaml.Node
@@ -44,37 +44,35 @@ func parseYAML(f File) (*yaml.Node, error) {
 			continue
 		}
 		if root != nil {
-			return nil, at(f.Path, &document).errorf("a second YAML document starts here: merge the documents, or import each from its own file")
+			at(f.Path, &document).failf("a second YAML document starts here: merge the documents, or import each from its own file")
 		}
 		root = document.Content[0]
 	}
 	if wrong, ok := errors.AsType[*yaml.LoadError](err); ok {
-		return nil, place{f.Path, wrong.Mark.Line}.errorf("invalid YAML: %s", excerpt(wrong.Message))
+		place{f.Path, wrong.Mark.Line}.failf("invalid YAML: %s", excerpt(wrong.Message))
 	}
 	if !errors.Is(err, io.EOF) {
-		return nil, whole.errorf("invalid YAML: %v", err)
+		whole.failf("invalid YAML: %v", err)
 	}
 	if root == nil {
-		return nil, whole.errorf("the file is empty")
+		whole.failf("the file is empty")
 	}
-	_, err = (&resolver{file: f.Path, sizes: map[*yaml.Node]int{}}).resolve(root)
-	return root, err
+	(&resolver{file: f.Path, sizes: map[*yaml.Node]int{}}).resolve(root)
+	return root
 }
 
 // parseMapping is parseYAML for a store or a model.
-func parseMapping(f File) (*yaml.Node, error) {
-	root, err := parseYAML(f)
-	if err != nil {
-		return nil, err
-	}
+func parseMapping(f File) *yaml.Node {
+	root := parseYAML(f)
 	if root.Kind != yaml.MappingNode {
-		return nil, at(f.Path, root).errorf("expected a mapping with keys such as model: and tuples:")
+		at(f.Path, root).failf("expected a mapping with keys such as model: and tuples:")
 	}
-	return root, checkDuplicates(f.Path, root)
+	checkDuplicates(f.Path, root)
+	return root
 }
 
 // checkDuplicates fails if a key is there twice, except in a tuple: that makes only the tuple invalid.
-func checkDuplicates(file string, root *yaml.Node) error {
+func checkDuplicates(file string, root *yaml.Node) {
 	twice := duplicateKey(root)
 	for key, value := range entries(root) {
 		if twice == nil && key.Value != "tuples" {
@@ -82,9 +80,8 @@ func checkDuplicates(file string, root *yaml.Node) error {
 		}
 	}
 	if twice != nil {
-		return at(file, twice).errorf("duplicate key %q: merge the two, or remove one", excerpt(twice.Value))
+		at(file, twice).failf("duplicate key %q: merge the two, or remove one", excerpt(twice.Value))
 	}
-	return nil
 }
 
 // duplicateKey returns the first key that a mapping has for the second time, or nil.
@@ -112,14 +109,13 @@ func duplicateIn(n *yaml.Node) *yaml.Node {
 }
 
 // expect fails if one of some keys has a value of another kind, which would be read as empty.
-func expect(file string, n *yaml.Node, kind yaml.Kind, keys ...string) error {
+func expect(file string, n *yaml.Node, kind yaml.Kind, keys ...string) {
 	for _, key := range keys {
 		if value := child(n, key); value != nil && value.Kind != kind && (value.Value != "" || len(value.Content) > 0) {
 			name := map[yaml.Kind]string{yaml.ScalarNode: "a string", yaml.SequenceNode: "a list", yaml.MappingNode: "a mapping"}[kind]
-			return at(file, value).errorf("%s must be %s", key, name)
+			at(file, value).failf("%s must be %s", key, name)
 		}
 	}
-	return nil
 }
 
 const nullTag, stringTag = "!!null", "!!str"
