@@ -2,7 +2,6 @@ package table
 
 import (
 	"bytes"
-	"errors"
 	"io"
 	"io/fs"
 )
@@ -20,10 +19,10 @@ func Load(r io.Reader) ([]byte, error) {
 			}
 		}
 	}
-	content, err := fill(r, make([]byte, 0, size+1))
-	if err == nil && len(content) == cap(content) {
+	content, err := fill(r, nil, size+1)
+	if err == nil && int64(len(content)) > size {
 		// A buffer that grows in steps leaves several times its size as garbage. This one takes memory only as far as it is filled.
-		content, err = fill(r, append(make([]byte, 0, MaxBytes+1), content...))
+		content, err = fill(r, content, MaxBytes+1)
 		if len(content) < cap(content)/2 {
 			content = bytes.Clone(content)
 		}
@@ -37,17 +36,11 @@ func Load(r io.Reader) ([]byte, error) {
 	return content, nil
 }
 
-// fill reads until the buffer is full or the input ends.
-func fill(r io.Reader, buffer []byte) ([]byte, error) {
-	for len(buffer) < cap(buffer) {
-		n, err := r.Read(buffer[len(buffer):cap(buffer)])
-		if buffer = buffer[:len(buffer)+n]; errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			return nil, err
-		}
-	}
-	return buffer, nil
+// fill continues what has been read, up to a size or the end of the input. Its buffer never has to grow.
+func fill(r io.Reader, read []byte, size int64) ([]byte, error) {
+	buffer := bytes.NewBuffer(append(make([]byte, 0, size+bytes.MinRead), read...))
+	_, err := buffer.ReadFrom(io.LimitReader(r, size-int64(len(read))))
+	return buffer.Bytes(), err
 }
 
 func tooLarge() error {

@@ -2,6 +2,7 @@ package table
 
 import (
 	"bytes"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf16"
@@ -73,32 +74,19 @@ func readTexts(all parts, part string) (texts []text, err error) {
 	return texts, err
 }
 
+// escape matches one code unit, or a surrogate with the unit that follows it.
+var escape = regexp.MustCompile(`_x(?:[Dd][89A-Fa-f][[:xdigit:]]{2}__x)?[[:xdigit:]]{4}_`)
+
 // unescape replaces escapes such as _x000D_, which stand for UTF-16 code units that XML cannot have.
 func unescape(value string) string {
 	if !strings.Contains(value, "_x") {
 		return value
 	}
-	const size = len("_x000D_")
-	unit := func(text string) (rune, bool) {
-		if len(text) < size || text[:2] != "_x" || text[size-1] != '_' {
-			return 0, false
+	unit := func(text string) rune { n, _ := strconv.ParseUint(text[2:6], 16, 16); return rune(n) }
+	return escape.ReplaceAllStringFunc(value, func(found string) string {
+		if second := found[len("_x000D_"):]; second != "" {
+			return string(utf16.DecodeRune(unit(found), unit(second)))
 		}
-		n, err := strconv.ParseUint(text[2:size-1], 16, 16)
-		return rune(n), err == nil
-	}
-	var plain strings.Builder
-	for value != "" {
-		r, ok := unit(value)
-		if !ok {
-			plain.WriteByte(value[0])
-			value = value[1:]
-			continue
-		}
-		value = value[size:]
-		if second, ok := unit(value); ok && utf16.IsSurrogate(r) {
-			r, value = utf16.DecodeRune(r, second), value[size:]
-		}
-		plain.WriteRune(r)
-	}
-	return plain.String()
+		return string(unit(found))
+	})
 }

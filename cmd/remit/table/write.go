@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/xuri/excelize/v2"
@@ -120,15 +121,11 @@ func (t *Table) asWorkbook(lines [][]string) ([]byte, error) {
 		return nil, err
 	}
 	for i, cells := range lines {
-		at, err := excelize.CoordinatesToCellName(1, i+1)
-		if err != nil {
-			return nil, err
-		}
 		values := make([]any, len(cells))
 		for j := range cells {
 			values[j] = cells[j] // a text stays one, whatever it looks like
 		}
-		if err := sheet.SetRow(at, values); err != nil {
+		if err := sheet.SetRow("A"+strconv.Itoa(i+1), values); err != nil {
 			return nil, err
 		}
 	}
