@@ -3,6 +3,7 @@
 package catalogue
 
 import (
+	"cmp"
 	"context"
 
 	"google.golang.org/grpc"
@@ -86,11 +87,7 @@ func (c *Catalogue) Pin() error {
 	return err
 }
 
-func (c *Catalogue) note(token string) {
-	if c.token == "" {
-		c.token = token
-	}
-}
+func (c *Catalogue) note(token string) { c.token = cmp.Or(c.token, token) }
 
 // maxProbes is how many resources UsesScopes tries in all.
 const maxProbes = 4

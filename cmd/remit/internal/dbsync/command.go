@@ -86,7 +86,7 @@ func (e *endpoints) withDatabase(run func(*cobra.Command, *outbox.Database, []st
 }
 
 // withRemit makes no call yet, so the outbox lacks its project until findProject.
-func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox, grpc.ClientConnInterface) error) runE {
+func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox) error) runE {
 	return e.withDatabase(func(cmd *cobra.Command, db *outbox.Database, _ []string) error {
 		if cmd.Flag("project").Changed && e.Project == "" {
 			return cli.Usagef("--project must not be empty")
@@ -101,7 +101,7 @@ func (e *endpoints) withRemit(run func(*cobra.Command, *outbox.Outbox, grpc.Clie
 		}
 		defer client.Close()
 		conn := statusConn{client.Conn()}
-		return plain(run(cmd, &outbox.Outbox{Database: db, Remit: changesv1.NewChangesServiceClient(conn), Conn: conn, Project: e.Project}, conn))
+		return plain(run(cmd, &outbox.Outbox{Database: db, Remit: changesv1.NewChangesServiceClient(conn), Conn: conn, Project: e.Project}))
 	})
 }
 
@@ -117,11 +117,11 @@ func (c statusConn) Invoke(ctx context.Context, method string, request, response
 }
 
 // findProject selects the same default as other commands.
-func findProject(ctx context.Context, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
+func findProject(ctx context.Context, o *outbox.Outbox) error {
 	if o.Project != "" {
 		return nil
 	}
-	me, err := organisationv1.NewOrganisationServiceClient(conn).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
+	me, err := organisationv1.NewOrganisationServiceClient(o.Conn).WhoAmI(ctx, &organisationv1.WhoAmIRequest{})
 	if o.Project = me.GetProjectName(); o.Project == api.AdminProject {
 		o.Project = api.DefaultProject
 	}

@@ -2,20 +2,17 @@ package dbsync
 
 import (
 	"cmp"
-	"context"
 	"crypto/rand"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/internal/reconcile"
 	"github.com/remit-io/remit/index"
-	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
@@ -25,19 +22,6 @@ type reconciler struct {
 	reconcile.Comparison
 	dryRun       bool
 	maxDeletions uint
-	writes       lastWrite
-}
-
-// lastWrite notes the token of the latest transaction, which leads to its revision.
-type lastWrite struct {
-	changesv1.ChangesServiceClient
-	token string
-}
-
-func (w *lastWrite) Apply(ctx context.Context, req *changesv1.ApplyRequest, options ...grpc.CallOption) (*changesv1.ApplyResponse, error) {
-	resp, err := w.ChangesServiceClient.Apply(ctx, req, options...)
-	w.token = cmp.Or(resp.GetToken(), w.token)
-	return resp, err
 }
 
 // A reconciliation is the command's output.
@@ -82,7 +66,7 @@ differences, and 2 on error.`,
   remit sync reconcile --on /ws/1 --links 'SELECT resource, parent FROM links WHERE starts_with(resource, $1)'
   remit sync reconcile --on / --tenants '/ws/*' --roles @roles.sql --closed @closed.sql --grants @grants.sql`,
 		Args: cli.ExactArgs(),
-		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, _ grpc.ClientConnInterface) error {
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) error {
 			if err := r.readFlags(cmd); err != nil {
 				return err
 			}
@@ -212,7 +196,6 @@ func (r *reconciler) run(cmd *cobra.Command, o *outbox.Outbox) error {
 	if err := o.Verify(cmd.Context()); err != nil {
 		return err
 	}
-	r.writes.ChangesServiceClient, o.Remit = o.Remit, &r.writes
 	var result *reconciliation
 	err := o.Exclusively(cmd.Context(), func(session *outbox.Session) (err error) {
 		if result, err = r.compare(cmd, o, session); err != nil || len(result.Differences) == 0 {
@@ -233,11 +216,11 @@ func (r *reconciler) apply(cmd *cobra.Command, session *outbox.Session, result *
 			Hint:    "--dry-run shows the changes; raise --max-deletions only if you intend to delete all of them",
 		}
 	}
-	result.Operation, r.writes.token = "reconcile-"+rand.Text(), "" // earlier writes delivered outbox rows
+	result.Operation = "reconcile-" + rand.Text()
 	applied, err := result.Apply(cmd.Context(), session, reconcile.Origin{
 		Operation: result.Operation, Reason: cmd.Flag("reason").Value.String(), OnBehalfOf: cmd.Flag("for").Value.String(),
 	})
-	if event := r.Remit.EventAt(cmd, r.writes.token); event != nil {
+	if event := r.Remit.EventAt(cmd, session.AppliedToken); event != nil {
 		result.Revision = event.Revision
 	}
 	if err == nil {

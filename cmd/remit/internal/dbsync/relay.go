@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
@@ -21,7 +20,7 @@ type relayFlags struct {
 	metricsAddr             string
 }
 
-func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
+func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox) error {
 	switch {
 	case f.pollInterval < time.Millisecond:
 		return cli.Usagef("--poll-interval %s: must be at least 1ms", f.pollInterval)
@@ -50,7 +49,7 @@ func (f *relayFlags) run(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientC
 		logger.Warn("a row has a warning", "row", w.ID, "ordering_key", w.OrderingKey, "warning", w.Warning)
 	}
 	h := &health{logger: logger, metrics: m}
-	for err := findProject(ctx, o, conn); err != nil; err = findProject(ctx, o, conn) {
+	for err := findProject(ctx, o); err != nil; err = findProject(ctx, o) {
 		if outbox.IsMisconfigured(err) {
 			return err
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/outbox"
@@ -29,7 +28,7 @@ If the restore was meant to undo one of those rows, find it with --dry-run, and 
   remit sync reset --except 1042
   remit sync reset --before 2027-01-05T09:30:00Z --project staging`,
 		Args: cli.ExactArgs(),
-		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox, conn grpc.ClientConnInterface) error {
+		RunE: e.withRemit(func(cmd *cobra.Command, o *outbox.Outbox) error {
 			if id, err := strconv.ParseInt(before, 10, 64); err == nil {
 				options.BeforeID = &id
 			} else if at, err := time.Parse(time.RFC3339, before); err == nil {
@@ -37,7 +36,7 @@ If the restore was meant to undo one of those rows, find it with --dry-run, and 
 			} else if cmd.Flag("before").Changed {
 				return cli.Usagef("invalid --before %q: expected the ID of a row, or a time with a zone such as 2027-01-05T09:30:00Z", before)
 			}
-			if err := findProject(cmd.Context(), o, conn); err != nil {
+			if err := findProject(cmd.Context(), o); err != nil {
 				return err
 			}
 			report, err := o.Reset(cmd.Context(), options)

@@ -99,6 +99,7 @@ type transaction struct {
 	origins       []origin
 	endsInRemoval bool
 	results       []*changesv1.Result // empty if the response was lost
+	token         string              // of the response, if it was the only one in its batch
 }
 
 type origin struct {

@@ -273,7 +273,7 @@ func (s *Session) probeGrants(ctx context.Context, known holdings, r *row, renam
 		h := &holding{Grant: g}
 		if known[r.key][g].holding != nil {
 			h.Items = known[r.key][g].Items
-		} else if h.Items, err = s.outbox.readGrant(ctx, s.outbox.Project, g); mustNotWait(err) {
+		} else if h.Items, err = s.outbox.readGrant(ctx, g); mustNotWait(err) {
 			break
 		} else if err != nil {
 			return nil, err
@@ -284,17 +284,17 @@ func (s *Session) probeGrants(ctx context.Context, known holdings, r *row, renam
 	return held, nil
 }
 
-func (o *Outbox) readGrant(ctx context.Context, project string, g grantKey) (items []*item, err error) {
+func (o *Outbox) readGrant(ctx context.Context, g grantKey) (items []*item, err error) {
 	client := permissionsv1.NewPermissionsServiceClient(o.Conn)
 	grant, err := client.GetUserPermissionsAndRolesOnResource(ctx, &permissionsv1.GetUserPermissionsAndRolesOnResourceRequest{
-		ProjectName: project, UserId: g.Principal, ResourceUri: g.URI, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
+		ProjectName: o.Project, UserId: g.Principal, ResourceUri: g.URI, Consistency: permissionsv1.Consistency_FULLY_CONSISTENT,
 	})
 	for _, name := range grant.GetPermissions() {
 		items = append(items, &item{Names: []string{name}})
 	}
 	for _, id := range grant.GetRoles() {
 		role, err := client.GetRole(ctx, &permissionsv1.GetRoleRequest{
-			ProjectName: project, Id: id, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: grant.Token,
+			ProjectName: o.Project, Id: id, Consistency: permissionsv1.Consistency_AT_LEAST_AS_FRESH, Token: grant.Token,
 		})
 		if err != nil {
 			return nil, err

@@ -1,6 +1,7 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -103,6 +104,9 @@ func (o *Outbox) verify(ctx context.Context) (*changesv1.GetCursorResponse, erro
 
 // A Session writes to remit for as long as no other does. Do not use it after an error.
 type Session struct {
+	// AppliedToken is the revision token of the latest successful response to Apply.
+	AppliedToken string
+
 	outbox *Outbox
 	state
 	hasLock bool
@@ -167,7 +171,9 @@ func (r *Rejection) Unwrap() error { return r.Err }
 
 // Apply applies a transaction that is not in the outbox. Its token is stored for all ordering keys.
 func (s *Session) Apply(ctx context.Context, req *changesv1.ApplyRequest) error {
-	_, err := s.send(ctx, []*transaction{{request: req}})
+	t := &transaction{request: req}
+	_, err := s.send(ctx, []*transaction{t})
+	s.AppliedToken = cmp.Or(t.token, s.AppliedToken)
 	return err
 }
 
@@ -219,7 +225,7 @@ func (s *Session) call(ctx context.Context, all []*transaction) (token string, e
 	if len(all) == 1 {
 		requests[0].ProjectName = s.outbox.Project
 		resp, err := s.outbox.Remit.Apply(ctx, requests[0])
-		all[0].results = resp.GetResults()
+		all[0].results, all[0].token = resp.GetResults(), resp.GetToken()
 		return resp.GetToken(), err
 	}
 	resp, err := s.outbox.Remit.ApplySequence(ctx, &changesv1.ApplySequenceRequest{ProjectName: s.outbox.Project, Transactions: requests})
