@@ -12,7 +12,7 @@ type Order struct {
 	// NewRoles are not granted yet.
 	NewRoles []*Difference
 	// Replacements move resources to other parents, or change what a principal has on a resource. They interrupt nobody's access if they are in
-	// one transaction.
+	// one transaction. They can end with the deletion of the roles and permissions that they replace.
 	Replacements []*Difference
 	// Additions only give access. A caller can insert others that it has not compared.
 	Additions []*Difference
@@ -57,12 +57,18 @@ func (c *Comparison) Order(differences []*Difference) (o Order) {
 		}
 		*stage = append(*stage, d)
 	}
-	for _, d := range removals {
-		d.isImplied = d.Kind == Grant && deleted[Record{IsRole: d.IsRole, Name: d.Name}]
-	}
 	conditions = includedFirst(conditions, c.Stored.Role)
 	slices.Reverse(conditions)
 	removals, o.Replacements, additions = c.replacements(removals, additions)
+	isDeleted := func(d *Difference) bool { return d.Kind == Grant && deleted[Record{IsRole: d.IsRole, Name: d.Name}] }
+	// Deleting a role revokes all its grants at once, so one that is being replaced is deleted afterwards, if that is safe.
+	waits := len(conditions) == 0 && slices.ContainsFunc(o.Replacements, isDeleted) && !c.mayPassOn(o.Replacements, deleted)
+	for _, d := range slices.Concat(removals, o.Replacements) {
+		d.isImplied = !waits && isDeleted(d)
+	}
+	if waits {
+		o.Replacements, deletions = append(o.Replacements, deletions...), nil
+	}
 	o.Restrictions = slices.Concat(permissions, restrictions, deletions, conditions, removals, groupDeletions)
 	o.NewRoles = includedFirst(o.NewRoles, c.Desired.Role)
 	o.Additions = slices.Concat(additions, joins, liftings, includedFirst(widenings, c.Desired.Role))

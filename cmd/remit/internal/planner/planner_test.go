@@ -78,7 +78,13 @@ func TestOrder(t *testing.T) {
 			"stop ben; close /b; remove ben /a r; add carl /a r; start anna; open /a",
 		},
 		"another role": {"grant anna a /a; grant ben a /a", "grant anna b /a", "remove ben /a a; remove anna /a a & add anna /a b"},
-		"groups":       {"group old; member anna old", "group new; member anna new", "remove anna old; remove old; add new; add anna new"},
+		"a renamed role": {
+			"role a p; grant anna a /a", "role b p; grant anna b /a", "add b; remove anna /a a & add anna /a b; remove a",
+		},
+		"a replacement that may include the deleted role": {
+			"role a p; grant anna a /a", "grant anna b /a", "remove a; remove anna /a a & add anna /a b",
+		},
+		"groups": {"group old; member anna old", "group new; member anna new", "remove anna old; remove old; add new; add anna new"},
 		"display names": {
 			"name /a A; name /b B", "name /b C; name /c C; link /a /b", "add /a /b; remove /a; update /b; add /c",
 		},

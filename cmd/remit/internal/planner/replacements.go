@@ -52,6 +52,25 @@ func (c *Comparison) replacements(removals, additions []*Difference) (otherRemov
 	return slices.DeleteFunc(removals, placed), all, slices.DeleteFunc(additions, placed)
 }
 
+// mayPassOn reports whether some differences could give access through roles or permissions that are yet to be deleted. A link can pass
+// on any grant, and a role whose definition is unknown can contain anything.
+func (c *Comparison) mayPassOn(differences []*Difference, deleted map[Record]bool) bool {
+	var granted []string
+	for _, d := range differences {
+		if d.Kind == Link {
+			return true
+		}
+		if d.IsRole && !d.Restricts() {
+			granted = append(granted, d.Name)
+		}
+	}
+	return slices.ContainsFunc(Roles(c.FinalRole).IncludedFirst(granted), func(name string) bool {
+		role := c.FinalRole(name)
+		return role == nil || deleted[Record{IsRole: true, Name: name}] ||
+			slices.ContainsFunc(role.Permissions, func(permission string) bool { return deleted[Record{Name: permission}] })
+	})
+}
+
 // moves orders the links of the resources that change parents. Each loses its old parents first, so it stays within the limit. It gets its
 // new ones once their own links are final, so it inherits from all new ancestors at once, and no old link can close a cycle.
 func (c *Comparison) moves(moved []string, lost, gained map[Record][]*Difference) []*Difference {
