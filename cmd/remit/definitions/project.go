@@ -249,7 +249,9 @@ func (l looker) readRows(f *file, s span, pages int, withMembers bool) (isComple
 		l.mayHaveLinks = l.mayHaveLinks || answer.GetOmitsLinks()
 		for _, row := range answer.GetRows() {
 			if isDone = s.isPast(row.GetResourceUri()); row.GetGroup() != "" || f.owns(row.GetResourceUri()) {
-				l.AddRow(row)
+				for r := range planner.RecordsOf(row) {
+					l.Add(r, planner.Value{Until: planner.ExpiryOf(row.Until)})
+				}
 			}
 		}
 		if !isDone || answer.GetPagination().GetNextCursor() == "" {

@@ -156,8 +156,10 @@ func longest[T any, K comparable](all []T, what func(T) (K, time.Time)) (differe
 // A Definition is what gives a project the permissions, the roles and the groups of a store. Members and grants are not among it: there can
 // be millions.
 type Definition struct {
-	Calls   [][]*changesv1.Change
-	Changed []string // what happens to roles that the project has already, in words
+	Calls [][]*changesv1.Change
+	// Narrowed and Widenings are Calls in two parts. What is revoked between them never gets the access that existing roles gain.
+	Narrowed, Widenings [][]*changesv1.Change
+	Changed             []string // what happens to roles that the project has already, in words
 	// Warnings are about the conditions that roles gain.
 	Warnings []string
 	// TakesAway is whether one of these loses something.
@@ -193,6 +195,10 @@ func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientC
 			d.Changed = append(d.Changed, p.lines[i])
 			d.TakesAway = d.TakesAway || len(was.Permissions.Minus(role.Permissions))+len(was.Includes.Minus(role.Includes)) > 0
 		}
+	}
+	ordered := p.comparison.Order(p.differences).All()
+	if i := slices.IndexFunc(ordered, func(d *planner.Difference) bool { return d.Action == planner.Widen }); i >= 0 {
+		d.Narrowed, d.Widenings = inCalls(nil, ordered[:i]), inCalls(nil, ordered[i:])
 	}
 	d.Calls = p.parts()
 	return d, nil

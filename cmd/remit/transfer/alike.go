@@ -22,7 +22,7 @@ func lookAlikes(
 		}
 		for _, d := range links.linked {
 			for _, uri := range []string{d.Resource, d.Name} {
-				if !yield(namecheck.Use{Resource: namecheck.Mention{Name: uri, Line: links.lineOf(d)}}) {
+				if !yield(namecheck.Use{Resource: namecheck.Mention{Name: uri, Line: d.Row}}) {
 					return
 				}
 			}

@@ -2,7 +2,6 @@
 package transfer
 
 import (
-	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -236,9 +235,7 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	}
 	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], place: source.place, bar: &bar{cmd: cmd}}
 	var grants []*planner.Difference
-	if o.below == "" { // grants and memberships each take calls of their own, which are quicker
-		slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
-	} else if !o.columns.ofLinks {
+	if o.below != "" && !o.columns.ofLinks {
 		if grants, entries, err = o.replace(c, cmd, client, entries); err != nil {
 			return err
 		}
@@ -270,7 +267,11 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		}
 		return err
 	}
-	if err := w.define(cmd, source.definitions); err != nil {
+	first, last := source.definitions, [][]*changesv1.Change(nil)
+	if len(source.widenings) > 0 && slices.ContainsFunc(entries, func(e entry) bool { return e.revoked }) {
+		first, last = source.narrowed, source.widenings
+	}
+	if err := w.define(cmd, first); err != nil {
 		return err
 	}
 	if o.below == "" { // otherwise, what is done is not among them
@@ -281,6 +282,9 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		entries, w.operation = left, operation
 	}
 	if err := w.write(cmd, entries); err != nil {
+		return err
+	}
+	if err := w.define(cmd, last); err != nil {
 		return err
 	}
 	if canUndo {
@@ -295,11 +299,13 @@ type source struct {
 	links       linkPlan
 	names       *names
 	definitions [][]*changesv1.Change // of what the entries need, by call
-	model       string                // of a store, as far as it matters for the entries
-	rows, bad   int
-	expired     int    // rows that are left out since their expiry has passed
-	inactive    int    // rows that are left out since they are disabled, or start later
-	noun, place string // what a row is called, and what says where it is
+	// narrowed and widenings are the definitions in two parts, for before and after revocations.
+	narrowed, widenings [][]*changesv1.Change
+	model               string // of a store, as far as it matters for the entries
+	rows, bad           int
+	expired             int    // rows that are left out since their expiry has passed
+	inactive            int    // rows that are left out since they are disabled, or start later
+	noun, place         string // what a row is called, and what says where it is
 }
 
 // read reads the file, or standard input.

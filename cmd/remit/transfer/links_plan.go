@@ -12,7 +12,6 @@ import (
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
-	"github.com/remit-io/remit/fsm"
 )
 
 // A linkPlan compares the links and display names of a file with the stored ones. The zero value changes nothing.
@@ -22,16 +21,11 @@ type linkPlan struct {
 	stored             storedLinks
 	graph              planner.Graph
 	resources          map[string]listing // of the file
-	links              []listedLink       // of the file, in its order
 	wantsAny           bool               // whether the file has anything in the replaced subtree
 
 	planner.Comparison
-	differences, linked []*planner.Difference
-}
-
-type listedLink struct {
-	fsm.Link
-	line int
+	differences []*planner.Difference
+	linked      []*planner.Difference // the new links, in the order of the file; a row is a line
 }
 
 // A listing sums up the rows about one resource.
@@ -74,7 +68,13 @@ func (p *linkPlan) add(row linkRow) error {
 	p.resources[row.resource] = listing{cmp.Or(listed.line, row.line), listed.hasParent || len(row.parents) > 0, listed.removesName || row.removesName}
 	p.wantsAny = p.wantsAny || p.replaces(row.resource) && (len(added) > 0 || !p.hasLinks && row.name != "")
 	for _, uri := range added {
-		p.links = append(p.links, listedLink{fsm.Link{Child: row.resource, Parent: uri}, row.line})
+		link, value := planner.Record{Kind: planner.Link, Resource: row.resource, Name: uri}, planner.Value{Until: planner.Never, Row: row.line}
+		if p.below != "" {
+			p.Desired.Records[link] = value
+		}
+		if !slices.Contains(p.stored.parents[row.resource], uri) {
+			p.linked = append(p.linked, &planner.Difference{Action: planner.Add, Record: link, Value: value})
+		}
 	}
 	if earlier == "" && row.name != "" {
 		p.Desired.Names[row.resource] = planner.Label{Text: row.name, Row: row.line}
@@ -82,27 +82,15 @@ func (p *linkPlan) add(row linkRow) error {
 	return nil
 }
 
-// lineOf returns the line that a link or display name comes from, or 0 for one that is removed.
-func (p *linkPlan) lineOf(d *planner.Difference) int {
-	if d.Kind == planner.Link && d.Action == planner.Add {
-		return p.links[d.Row].line
-	}
-	return d.Row
-}
-
 // nameOf returns the display name that is set or removed.
 func (p *linkPlan) nameOf(d *planner.Difference) string {
 	return cmp.Or(d.DisplayName, p.stored.names[d.Resource].Text)
 }
 
-// compare finds the differences once all rows are added.
+// compare finds the differences once all rows are added. Unless the file replaces a subtree, the new links need no comparison.
 func (p *linkPlan) compare() {
-	p.graph = planner.Graph{} // the two sides take its place in memory
-	p.Desired.Records = make(map[planner.Record]planner.Value, len(p.links))
-	for i, l := range p.links {
-		p.Desired.Records[planner.Record{Kind: planner.Link, Resource: l.Child, Name: l.Parent}] = planner.Value{Until: planner.Never, Row: i}
-	}
-	p.Stored = planner.State{Records: make(map[planner.Record]planner.Value, len(p.stored.parents)), Names: p.stored.names}
+	p.graph = planner.Graph{} // to free its memory
+	p.Stored = planner.State{Records: map[planner.Record]planner.Value{}, Names: p.stored.names}
 	p.Boundary = func(r planner.Record) bool {
 		if r.Kind == planner.Link {
 			return p.hasLinks && p.replaces(r.Resource) || p.Desired.Has(r)
@@ -116,8 +104,9 @@ func (p *linkPlan) compare() {
 			}
 		}
 	}
-	p.differences = p.Differences()
-	p.linked = only(p.differences, planner.Link, planner.Add)
+	if p.differences = p.Differences(); p.below == "" {
+		p.differences = slices.Concat(p.linked, p.differences)
+	}
 }
 
 // reviewLinks warns about the changes of links, and asks before it removes any.
@@ -143,10 +132,10 @@ func (p *linkPlan) warn(cmd *cobra.Command, place string) {
 	var closed, shared []int
 	for _, d := range p.linked {
 		if p.stored.closed[d.Resource] {
-			closed = append(closed, p.lineOf(d))
+			closed = append(closed, d.Row)
 		}
 		if len(p.stored.parents[d.Resource]) > 0 && !p.replaces(d.Resource) {
-			shared = append(shared, p.lineOf(d))
+			shared = append(shared, d.Row)
 		}
 	}
 	if len(closed) > 0 {
@@ -180,7 +169,7 @@ func (p *linkPlan) noteUnknownParents(cmd *cobra.Command, place string) {
 	for _, d := range p.linked {
 		_, isListed := p.resources[d.Name]
 		if !isListed && path.Dir(d.Name) == path.Dir(d.Resource) && len(p.stored.parents[d.Name]) == 0 && p.stored.names[d.Name].Text == "" {
-			lines, example = append(lines, p.lineOf(d)), cmp.Or(example, d.Name)
+			lines, example = append(lines, d.Row), cmp.Or(example, d.Name)
 		}
 	}
 	if len(lines) > 0 {

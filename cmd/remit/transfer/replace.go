@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -27,13 +28,21 @@ func readGrants(cmd *cobra.Command, c *api.Connection, client clients, below str
 			ProjectName: c.Project, ResourceUri: below, GrantsOnly: true, Pagination: page, Consistency: organisationv1.Consistency_FULLY_CONSISTENT,
 		})
 		for _, row := range answer.GetRows() {
-			if row.Group == "" { // a node of an earlier release ignores grants_only
-				all.AddRow(row)
+			for r := range planner.Grants(cli.HolderOf(row), row.ResourceUri, row.Permissions, row.Roles) { // an older node also sends memberships
+				all.Add(r, planner.Value{Until: exactExpiry(row.Until.AsTime(), row.Until != nil)})
 			}
 		}
 		return 0, answer.GetPagination(), err
 	})
 	return all, err
+}
+
+// exactExpiry differs from planner.ExpiryAt in the year 9999: an import makes such a grant permanent if the file has no expiry for it.
+func exactExpiry(t time.Time, expires bool) planner.Expiry {
+	if !expires {
+		return planner.Never
+	}
+	return planner.Expiry(t.UnixMilli())
 }
 
 // replace compares the grants on and below a resource with the entries, and asks before it revokes any. It also returns the entries that
@@ -53,7 +62,7 @@ func (o *options) replace(c *api.Connection, cmd *cobra.Command, client clients,
 			continue
 		}
 		for r := range planner.Grants(e.principal, e.resource, list(e.permission), list(e.role)) {
-			desired.Add(r, planner.Value{Until: planner.ExpiryAt(e.until), Row: 2*i + one(!r.IsRole)})
+			desired.Add(r, planner.Value{Until: exactExpiry(e.until, !e.until.IsZero()), Row: 2*i + one(!r.IsRole)})
 		}
 	}
 	all = (&planner.Comparison{Stored: stored, Desired: desired, Boundary: isReplaced}).Differences()
@@ -88,25 +97,27 @@ func only(all []*planner.Difference, kind planner.Kind, actions ...planner.Actio
 	return some
 }
 
-// inOrder returns the entries for the differences of grants, links and display names, together with those that were not compared.
+// inOrder returns the entries for the differences of grants, links and display names, together with those that were not compared. These
+// can be millions, so they do not come between a revocation and the grant that makes up for it.
 func (s *source) inOrder(grants []*planner.Difference, others []entry) []entry {
+	// Grants and memberships each take calls of their own, which are quicker.
+	slices.SortStableFunc(others, func(a, b entry) int { return cmp.Compare(a.group, b.group) })
 	all := slices.Concat(grants, s.links.differences)
 	if len(all) == 0 {
 		return others
 	}
-	o, entries := s.links.Order(all), make([]entry, 0, len(all)+len(others))
-	add := func(differences []*planner.Difference) {
-		for i, d := range differences {
-			if i == 0 || !areOneGrant(differences[i-1], d) {
-				entries = append(entries, s.entryOf(d))
-			}
+	entries, last := make([]entry, 0, len(all)+len(others)), others
+	if len(grants) == 0 && s.links.below == "" { // no access is removed
+		entries, last = append(entries, others...), nil
+	} else {
+		all = s.links.Order(all).All()
+	}
+	for i, d := range all {
+		if i == 0 || !areOneGrant(all[i-1], d) {
+			entries = append(entries, s.entryOf(d))
 		}
 	}
-	add(slices.Concat(o.Restrictions, o.Replacements))
-	entries = append(entries, others...)
-	add(o.Additions)
-	add(o.Labels)
-	return entries
+	return append(entries, last...)
 }
 
 // areOneGrant reports whether two differences grant the role and the permission of one entry.
@@ -118,9 +129,9 @@ func (s *source) entryOf(d *planner.Difference) entry {
 	e := entry{principal: d.Principal, resource: d.Resource, revoked: d.Restricts() || d.Action == planner.Remove}
 	switch {
 	case d.Kind == planner.Link:
-		e.line, e.parent = s.links.lineOf(d), d.Name
+		e.line, e.parent = d.Row, d.Name
 	case d.Kind == planner.DisplayName:
-		e.line, e.name = s.links.lineOf(d), s.links.nameOf(d)
+		e.line, e.name = d.Row, s.links.nameOf(d)
 	case !e.revoked:
 		e = s.entries[d.Row/2]
 	case d.IsRole:

@@ -51,7 +51,7 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 			return err
 		}
 	}
-	s.model = fmt.Sprint(rights.Permissions, rights.Roles)
+	s.model, s.narrowed, s.widenings = fmt.Sprint(rights.Permissions, rights.Roles), defined.Narrowed, defined.Widenings
 	s.definitions, s.rows, s.bad, s.noun = defined.Calls, rights.Tuples, rights.LeftOut, "tuple"
 	for _, m := range rights.Members {
 		s.entries = append(s.entries, entry{line: m.Line, principal: m.Name, group: m.Group, until: m.Until})

@@ -93,7 +93,7 @@ func sortAsRecorded(call []*entry) {
 		slices.SortStableFunc(call, func(a, b *entry) int { return cmp.Or(cmp.Compare(a.group, b.group), a.until.Compare(b.until)) })
 		return
 	}
-	if call[len(call)-1].principal == "" { // links keep their order
+	if slices.ContainsFunc(call, func(e *entry) bool { return e.principal == "" }) { // links keep their order
 		return
 	}
 	rights := map[entry]bool{}

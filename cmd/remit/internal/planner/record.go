@@ -187,13 +187,6 @@ func (s State) Add(r Record, v Value) {
 // Put adds a permanent record. The definition may be nil.
 func (s State) Put(r Record, d *Definition) { s.Records[r] = Value{Until: Never, Definition: d} }
 
-// AddRow adds the records in a row of an export.
-func (s State) AddRow(row *changesv1.Row) {
-	for r := range RecordsOf(row) {
-		s.Add(r, Value{Until: ExpiryOf(row.Until)})
-	}
-}
-
 // Has reports whether a record exists.
 func (s State) Has(r Record) bool {
 	_, exists := s.Records[r]
