@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -35,31 +34,26 @@ type ApplyOptions struct {
 // Apply updates a project to match a policy file, or applies the saved plan that the argument names.
 func Apply(cmd *cobra.Command, c *api.Connection, o *ApplyOptions, args []string) error {
 	var f *file
-	var planned *plan
+	var p *plan
 	var err error
 	switch hasPlan := len(args) > 0 && args[0] != ""; {
 	case hasPlan && (o.Path != "" || o.Prune):
 		return cli.Usagef("a plan already contains all changes: it cannot be combined with -f or --prune")
 	case hasPlan:
-		if planned, err = readPlan(cmd, args[0]); err == nil {
-			err = choose(cmd, args[0], planned.project)
+		if p, err = readPlan(cmd, args[0]); err == nil {
+			err = choose(cmd, args[0], p.project)
 		}
 	default:
-		if f, err = readFile(cmd, o.Path); err == nil {
-			err = choose(cmd, o.Path, f.project.text)
-		}
+		f, err = readFile(cmd, o.Path)
 	}
 	if err != nil {
 		return err
 	}
 	return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
-		p := planned
-		if p == nil {
-			if p, err = makePlan(cmd.Context(), c, cmd, node, f, o.Prune); err != nil {
-				return err
-			}
-		} else {
+		if p != nil {
 			p.warnOfPatterns(cmd)
+		} else if p, err = makePlan(c, cmd, node, f, o.Prune); err != nil {
+			return err
 		}
 		if cmd.Flags().Changed("max-deletions") {
 			if err := p.limitDeletions(newLooker(cmd.Context(), node, p.project), o.MaxDeletions); err != nil {
@@ -151,7 +145,7 @@ func (m *maker) apply() error {
 	parts, operation := m.parts(), ""
 	if len(parts) > 1 {
 		operation = seed.NewID().String()
-		if err := cmp.Or(m.requireScopes(), m.requireLinks()); err != nil {
+		if err := m.requireFeatures(); err != nil {
 			return err
 		}
 	}
@@ -182,35 +176,33 @@ func (m *maker) apply() error {
 	return nil
 }
 
-// requireScopes fails if the changes need scopes, and the project cannot use them. Otherwise an apply in several calls would stop halfway.
-func (m *maker) requireScopes() error {
-	i := slices.IndexFunc(m.changes, func(c *changesv1.Change) bool {
+// requireFeatures fails if the changes need scopes, links or display names, and the project cannot have them. Otherwise an apply in several
+// calls would stop halfway.
+func (m *maker) requireFeatures() error {
+	err := m.probe(func(c *changesv1.Change) bool {
 		return c.GetCreateScopedRole() != nil || c.GetCreateScopedGroup() != nil
 	})
-	if i < 0 {
-		return nil
-	}
-	probe := proto.CloneOf(m.changes[i])
-	if role := probe.GetCreateScopedRole(); role != nil { // whose content may not exist yet
-		role.Permissions, role.IncludedRoles = nil, nil
-	}
-	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: []*changesv1.Change{probe}, DryRun: true})
 	if api.IsTooOld(err) || status.Code(err) == codes.FailedPrecondition {
+		return err
+	}
+	if err := m.probe(func(c *changesv1.Change) bool { return c.GetLinkResource() != nil || c.GetSetDisplayName() != nil }); api.IsTooOld(err) {
 		return err
 	}
 	return nil
 }
 
-// requireLinks is requireScopes for links and display names, which come last.
-func (m *maker) requireLinks() error {
-	i := slices.IndexFunc(m.changes, func(c *changesv1.Change) bool { return c.GetLinkResource() != nil || c.GetSetDisplayName() != nil })
+// probe dry-runs the first change of some kind, if there is one.
+func (m *maker) probe(isOfKind func(*changesv1.Change) bool) error {
+	i := slices.IndexFunc(m.changes, isOfKind)
 	if i < 0 {
 		return nil
 	}
-	if _, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: m.changes[i : i+1], DryRun: true}); api.IsTooOld(err) {
-		return err
+	change := proto.CloneOf(m.changes[i])
+	if role := change.GetCreateScopedRole(); role != nil { // whose content may not exist yet
+		role.Permissions, role.IncludedRoles = nil, nil
 	}
-	return nil
+	_, err := m.client.Apply(m.cmd.Context(), &changesv1.ApplyRequest{ProjectName: m.project, Changes: []*changesv1.Change{change}, DryRun: true})
+	return err
 }
 
 func effectUnchangedSince(token string) *changesv1.Change {
@@ -271,8 +263,6 @@ func summary(changes []*changesv1.Change) string {
 			kinds = append(kinds, kind)
 		}
 	}
-	for i, kind := range kinds {
-		kinds[i] = fmt.Sprintf("%s: %d", kind, counts[kind])
-	}
+	kinds = mapped(kinds, func(kind string) string { return fmt.Sprintf("%s: %d", kind, counts[kind]) })
 	return fmt.Sprintf("%s (%s)", cli.Count(len(changes), "change"), strings.Join(kinds, ", "))
 }

@@ -31,7 +31,7 @@ func firstCall(changes []*changesv1.Change) []*changesv1.Change {
 
 // parts returns the changes of each call that applies a plan. If it takes several, they are in an order that is safe to interrupt.
 func (p *plan) parts() (all [][]*changesv1.Change) {
-	if calls(p.changes) == 1 {
+	if len(p.changes) > 0 && fitsOneCall(p.changes) {
 		return [][]*changesv1.Change{p.changes}
 	}
 	o := p.comparison.Order(p.differences)
@@ -73,13 +73,7 @@ func withFewDefinitions(changes []*changesv1.Change) []*changesv1.Change {
 	return changes
 }
 
-// calls returns how many calls changes take.
-func calls(changes []*changesv1.Change) (count int) {
-	for ; len(changes) > 0; count++ {
-		changes = changes[len(firstCall(changes)):]
-	}
-	return count
-}
+func fitsOneCall(changes []*changesv1.Change) bool { return len(firstCall(changes)) == len(changes) }
 
 // namesIn counts the permissions, roles and members that a change names.
 func namesIn(c *changesv1.Change) int {

@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -20,13 +19,16 @@ const (
 	maxPlan = 64 << 20
 )
 
-// readFile reads a file that is right as far as that can be known without a node.
+// readFile reads a file, validates it as far as that is possible without a node, and selects the project that it names.
 func readFile(cmd *cobra.Command, path string) (*file, error) {
 	f, err := parseFile(cmd, path)
-	if err != nil || f.references().areMany() {
-		return f, err
+	if err == nil && !f.references().areMany() {
+		err = newModel(f, time.Now()).failure(cmd, f.path)
 	}
-	return f, newModel(f, time.Now()).failure(cmd, f.path)
+	if err != nil {
+		return nil, err
+	}
+	return f, choose(cmd, path, f.project.text)
 }
 
 // parseFile reads a file whose form is right.
@@ -72,17 +74,13 @@ func dialled(c *api.Connection, call api.Call[grpc.ClientConnInterface]) func(*c
 }
 
 // makePlan compares a file with its project.
-func makePlan(ctx context.Context, c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (*plan, error) {
+func makePlan(c *api.Connection, cmd *cobra.Command, node grpc.ClientConnInterface, f *file, prune bool) (*plan, error) {
 	if c.Project == api.AdminProject {
 		return nil, &cli.Failure{Message: "a policy file cannot define the project " + api.AdminProject, Hint: "remit admin --help shows how to manage keys and their admin permissions"}
 	}
 	var wrong mistakes
-	outside := f.references()
-	groups := slices.Clone(outside.groups)
-	for _, g := range f.groups {
-		groups = append(groups, g.name)
-	}
-	for _, g := range groups {
+	ctx, outside := cmd.Context(), f.references()
+	for _, g := range slices.Concat(outside.groups, mapped(f.groups, func(g group) name { return g.name })) {
 		provider, err := c.ProviderOf(ctx, g.text)
 		if err != nil {
 			return nil, err
@@ -110,7 +108,7 @@ func makePlan(ctx context.Context, c *api.Connection, cmd *cobra.Command, node g
 	append(f.uncompared(now, prune), f.warnings(ctx, c, node, now, prune)...).warn(cmd, f.path)
 	p := newPlan(f, now, prune, time.Now())
 	p.project = c.Project
-	if calls(p.changes[:p.strays]) > 1 { // an interruption would lose grants that the file cannot give again
+	if !fitsOneCall(p.changes[:p.strays]) { // an interruption would lose grants that the file cannot give again
 		return nil, &cli.Failure{
 			Message: fmt.Sprintf("the file owns but does not define %s, which is too much to delete in one request",
 				cli.NameList(f.strayGroups(now))),

@@ -21,16 +21,13 @@ func Diff(cmd *cobra.Command, c *api.Connection, path, out string, prune bool) e
 	if err != nil {
 		return err
 	}
-	if err := choose(cmd, path, f.project.text); err != nil {
-		return err
-	}
 	return dialled(c, func(cmd *cobra.Command, node grpc.ClientConnInterface, _ []string) error {
-		p, err := makePlan(cmd.Context(), c, cmd, node, f, prune)
+		p, err := makePlan(c, cmd, node, f, prune)
 		if err != nil {
 			return err
 		}
 		if out != "" {
-			if err := p.fitsOneCall(); err != nil {
+			if err := p.requireOneCall(); err != nil {
 				return err
 			}
 		}
@@ -46,19 +43,14 @@ func Diff(cmd *cobra.Command, c *api.Connection, path, out string, prune bool) e
 
 // show prints a plan, and who would gain and lose access. It fails if there is something to change.
 func (p *plan) show(cmd *cobra.Command, c *api.Connection, node grpc.ClientConnInterface) error {
-	var err error
-	if c.Output != cli.AsJSON {
-		err = p.print(cmd)
-	} else if saved, wrong := p.save(); wrong == nil {
-		err = cli.WriteIndented(cmd.OutOrStdout(), saved)
-	} else {
-		err = wrong
-	}
-	switch {
-	case err != nil || len(p.changes) == 0:
-		return err
-	case c.Output == cli.AsJSON:
+	if c.Output == cli.AsJSON {
+		if err := p.writeJSON(cmd.OutOrStdout()); err != nil || len(p.changes) == 0 {
+			return err
+		}
 		return cli.ErrDiffers
+	}
+	if err := p.print(cmd); err != nil || len(p.changes) == 0 {
+		return err
 	}
 	effect, err := p.try(cmd.Context(), c, node)
 	switch {

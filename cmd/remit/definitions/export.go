@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"maps"
@@ -53,9 +52,7 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 	for _, g := range page.GetDefinitions().GetScopedGroups() {
 		e.addGroup(g.GetGroup(), g.Scope)
 	}
-	for _, uri := range page.GetDefinitions().GetClosedResources() {
-		e.closed = append(e.closed, name{text: uri})
-	}
+	e.closed = append(e.closed, namesOf(page.GetDefinitions().GetClosedResources())...)
 	for _, link := range page.GetDefinitions().GetLinks() {
 		e.addLink(name{text: link.ResourceUri}, name{text: link.ParentUri})
 	}
@@ -68,18 +65,11 @@ func (e *Export) Add(page *changesv1.ExportResponse) {
 			e.members[row.Group] = append(e.members[row.Group], member{name{text: row.PrincipalId}, until})
 			continue
 		}
-		last := len(e.grants) - 1
-		if last < 0 || e.grants[last].principal.text != holder || e.grants[last].resource.text != row.ResourceUri {
-			e.grants = append(e.grants, grant{principal: name{text: holder}, resource: name{text: row.ResourceUri}})
-			last++
+		g := grant{principal: name{text: holder}, resource: name{text: row.ResourceUri}}
+		for r := range planner.RecordsOf(row) {
+			g.rights = append(g.rights, right{name{text: r.Name}, r.IsRole, until})
 		}
-		rights := &e.grants[last].rights
-		for _, role := range row.Roles {
-			*rights = append(*rights, right{name{text: role}, true, until})
-		}
-		for _, permission := range row.Permissions {
-			*rights = append(*rights, right{name{text: permission}, false, until})
-		}
+		e.addGrant(g)
 	}
 }
 
@@ -102,24 +92,19 @@ func (e *Export) Write(to io.Writer) (notes []string, err error) {
 		e.keepWhatIsUsed()
 	}
 	notes = e.leaveOutInherited()
-	if keys := e.keys(); keys > 0 {
+	if keys := len(slices.DeleteFunc(e.Principals(), func(name string) bool { return !fsm.IsKeyPrincipal(name) })); keys > 0 {
 		notes = append(notes, "the file refers to "+cli.Count(keys, "API key")+", which other organisations do not have")
 	}
-	slices.SortFunc(e.grants, func(a, b grant) int {
-		return cmp.Or(strings.Compare(a.resource.text, b.resource.text), strings.Compare(a.principal.text, b.principal.text))
-	})
+	slices.SortFunc(e.grants, grant.compare)
 	for _, g := range e.grants {
 		slices.SortFunc(g.rights, right.compare)
 	}
-	out := &counter{to: to}
-	if err := e.write(out); err != nil {
-		return nil, err
-	}
-	if out.bytes > maxFile {
+	size, err := e.write(to)
+	if size > maxFile {
 		notes = append(notes, fmt.Sprintf("the file is %d MiB, which exceeds the %d MiB limit of remit apply: export it in parts with --on, or use --format csv and remit import",
-			out.bytes>>20, maxFile>>20))
+			size>>20, maxFile>>20))
 	}
-	return notes, nil
+	return notes, err
 }
 
 // compare sorts roles before permissions.
@@ -158,18 +143,11 @@ func (e *Export) keepWhatIsUsed() {
 		}
 	}
 	roles := planner.SetOf(e.roleDefinitions().IncludedFirst(usedRoles))
-	groups := planner.SetOf(planner.PostOrder(usedGroups, func(group string) (members []string) {
-		for _, m := range e.members[group] {
-			members = append(members, m.text)
-		}
-		return members
-	}))
+	groups := planner.SetOf(planner.PostOrder(usedGroups, func(group string) []string { return textsOf(e.members[group]) }))
 	e.roles = slices.DeleteFunc(e.roles, func(r role) bool { return !roles.Has(r.text) })
 	e.groups = slices.DeleteFunc(e.groups, func(g group) bool { return !groups.Has(g.text) })
 	for _, r := range e.roles {
-		for _, p := range r.permissions {
-			permissions[p.text] = true
-		}
+		maps.Copy(permissions, setOfNames(r.permissions))
 	}
 	e.permissions = slices.DeleteFunc(e.permissions, func(p permission) bool { return !permissions[p.text] })
 }
@@ -177,7 +155,7 @@ func (e *Export) keepWhatIsUsed() {
 // leaveOutInherited leaves out the permissions that roles also have from those that they include: a role that is made with both has
 // them from these alone.
 func (e *Export) leaveOutInherited() (notes []string) {
-	inheritedBy := e.roleDefinitions().Inherited(e.roleNames())
+	inheritedBy := e.roleDefinitions().Inherited(textsOf(e.roles))
 	for i, r := range e.roles {
 		inherited := inheritedBy[r.text]
 		e.roles[i].permissions = slices.DeleteFunc(r.permissions, func(p name) bool {
@@ -194,30 +172,7 @@ func (e *Export) leaveOutInherited() (notes []string) {
 func (e *Export) Principals() []string {
 	all := e.principals()
 	for _, g := range e.groups {
-		for _, m := range g.members {
-			all[m.text] = true
-		}
+		maps.Copy(all, setOfNames(g.members))
 	}
-	return slices.Sorted(maps.Keys(all))
-}
-
-// keys counts the API keys among the principals.
-func (e *Export) keys() (keys int) {
-	for _, principal := range e.Principals() {
-		if fsm.IsKeyPrincipal(principal) {
-			keys++
-		}
-	}
-	return keys
-}
-
-// A counter counts what is written.
-type counter struct {
-	to    io.Writer
-	bytes int
-}
-
-func (c *counter) Write(b []byte) (int, error) {
-	c.bytes += len(b)
-	return c.to.Write(b)
+	return sorted(all)
 }

@@ -2,7 +2,9 @@
 package definitions
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/remit-io/remit/fsm"
@@ -110,14 +112,25 @@ func (f *file) addLink(child, parent name) {
 }
 
 // described returns the resources whose parents or display name the file declares.
-func (f *file) described() (all []name) {
-	for _, l := range f.links {
-		all = append(all, l.name)
+func (f *file) described() []name {
+	return append(mapped(f.links, func(l linked) name { return l.name }), mapped(f.displayNames, func(d displayName) name { return d.resource })...)
+}
+
+// granted returns the resource of each grant.
+func (f *file) granted() []name { return mapped(f.grants, func(g grant) name { return g.resource }) }
+
+// addGrant adds a grant. Those of one principal on one resource must be added together.
+func (f *file) addGrant(g grant) {
+	if n := len(f.grants); n > 0 && f.grants[n-1].compare(g) == 0 {
+		f.grants[n-1].rights = append(f.grants[n-1].rights, g.rights...)
+	} else {
+		f.grants = append(f.grants, grant{g.principal, g.resource, slices.Clip(g.rights)})
 	}
-	for _, d := range f.displayNames {
-		all = append(all, d.resource)
-	}
-	return all
+}
+
+// compare sorts by resource, and then by principal.
+func (g grant) compare(other grant) int {
+	return cmp.Or(strings.Compare(g.resource.text, other.resource.text), strings.Compare(g.principal.text, other.principal.text))
 }
 
 // A test is a group of questions with their answers, and with grants that only they see.

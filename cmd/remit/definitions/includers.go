@@ -26,7 +26,7 @@ func (l looker) includerNotes(f *file, p *plan) (notes []string, err error) {
 			}
 		}
 	}
-	_, defined, _ := f.defined()
+	defined := setOfNames(f.roles)
 	includers := map[string][]string{}
 	for text, r := range l.roles {
 		for _, included := range r.GetIncludedRoles().GetRoles() {

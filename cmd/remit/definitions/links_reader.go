@@ -45,12 +45,9 @@ func (r *reader) displayNames(n *yaml.Node) {
 	}
 	r.file.hasDisplayNames = true
 	r.plainResources(n, "resources to their display names", func(resource name, value *yaml.Node) {
-		text, ok := r.text(value, "a display name")
-		if !ok {
-			return
+		if text, ok := r.text(value, "a display name"); ok { // the plan compares it with the stored name, which is clean
+			r.file.displayNames = append(r.file.displayNames, displayName{resource, fsm.CleanDisplayName(text.text, fsm.MaxLevel)})
 		}
-		// The plan compares it with the stored name, which is clean.
-		r.file.displayNames = append(r.file.displayNames, displayName{resource, fsm.CleanDisplayName(text.text, fsm.MaxLevel)})
 	})
 }
 
@@ -58,9 +55,7 @@ func (r *reader) displayNames(n *yaml.Node) {
 func (r *reader) plainResources(n *yaml.Node, what string, each func(resource name, value *yaml.Node)) {
 	seen := map[string]bool{}
 	r.entries(n, what, func(key name, value *yaml.Node) {
-		if uri, err := index.ParseURI(key.text); err != nil {
-			r.add(key.at, "%v", err)
-		} else if key.text = uri; r.isFirst(seen, key) {
+		if r.canonical(&key, index.ParseURI) && r.isFirst(seen, key) {
 			each(key, value)
 		}
 	})
@@ -79,9 +74,8 @@ func (r *reader) requestParents(n *yaml.Node) (all []fsm.Link) {
 				}
 			}
 		} else if parent, ok := r.name(item, "a parent resource"); ok {
-			if _, err := index.ParseURI(parent.text); err != nil {
-				r.add(parent.at, "%v", err)
-			}
+			_, err := index.ParseURI(parent.text)
+			r.check(parent.at, err)
 			if strings.Contains(parent.text, "=/") && !isQuoted(item) { // the syntax of --parent, with which a "may not" test would always pass
 				r.doubt(parent, cli.Name(parent.text)+" is treated as one parent: write a link as {CHILD: PARENT}. If it is one path, quote it")
 			}

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
-	"github.com/remit-io/remit/server/lookalike"
 )
 
 // A mistake is what is wrong at a place of the file, and what to do.
@@ -33,6 +32,14 @@ func (m *mistakes) add(at place, format string, args ...any) {
 		text = strings.ToValidUTF8(text[:200]+" … "+text[len(text)-200:], "")
 	}
 	*m = append(*m, mistake{at, cli.InShellWords(text)})
+}
+
+// check adds an error as a mistake, and reports whether it is nil.
+func (m *mistakes) check(at place, err error) bool {
+	if err != nil {
+		m.add(at, "%v", err)
+	}
+	return err == nil
 }
 
 func (m mistakes) isFull() bool { return len(m) >= maxMistakes }
@@ -78,11 +85,10 @@ func where(path string, at place) string {
 	return fmt.Sprintf("%s:%d:%d", cli.Printable(path), at.line, at.column)
 }
 
-// didYouMean continues an error about a name, if one of the others looks like it.
-func didYouMean(wrong string, others *lookalike.Index) string {
-	best := others.Nearest(wrong)
-	if best == "" {
+// didYouMean continues an error about a name, if there is a similar one.
+func didYouMean(wrong, similar string) string {
+	if similar == "" {
 		return ""
 	}
-	return ": did you mean " + cli.Apart(best, wrong) + "?"
+	return ": did you mean " + cli.Apart(similar, wrong) + "?"
 }

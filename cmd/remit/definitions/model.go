@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"crypto/sha256"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -134,12 +133,8 @@ func (m *model) putPermission(n name, description string) {
 func (m *model) putRole(n name, description string, permissions, includes []name) {
 	m.roles[n.text] = seed.NewID()
 	put := &fsm.PutRole{Scope: m.scope, ID: m.roles[n.text], Name: n.text, Description: description, Includes: &fsm.IncludedRoles{}}
-	for _, p := range permissions {
-		put.Permissions = append(put.Permissions, m.permissions[p.text])
-	}
-	for _, r := range includes {
-		put.Includes.Roles = append(put.Includes.Roles, m.roles[r.text])
-	}
+	put.Permissions = mapped(permissions, func(p name) fsm.ID { return m.permissions[p.text] })
+	put.Includes.Roles = mapped(includes, func(r name) fsm.ID { return m.roles[r.text] })
 	if m.isScoped(n) {
 		m.try(n.at, (*fsm.PutScopedRole)(put))
 	} else {
@@ -207,19 +202,16 @@ func (r references) areMany() bool {
 
 func (f *file) references() (r references) {
 	permissions, roles, groups := f.defined()
-	note := func(known map[string]bool, into *[]name, n name) {
-		if !known[n.text] {
-			known[n.text] = true
-			*into = append(*into, n)
+	note := func(seen map[string]bool, into *[]name, names ...name) {
+		for _, n := range names {
+			if !seen[n.text] {
+				seen[n.text], *into = true, append(*into, n)
+			}
 		}
 	}
 	for _, role := range f.roles {
-		for _, p := range role.permissions {
-			note(permissions, &r.permissions, p)
-		}
-		for _, included := range role.includes {
-			note(roles, &r.roles, included)
-		}
+		note(permissions, &r.permissions, role.permissions...)
+		note(roles, &r.roles, role.includes...)
 	}
 	for _, g := range f.groups {
 		for _, m := range g.members {
@@ -228,7 +220,7 @@ func (f *file) references() (r references) {
 			}
 		}
 	}
-	for g := range f.allGrants() {
+	for _, g := range f.allGrants() {
 		for _, given := range g.rights {
 			if given.isRole {
 				note(roles, &r.roles, given.name)
@@ -240,48 +232,23 @@ func (f *file) references() (r references) {
 	return r
 }
 
-// allGrants yields the grants of the file, and those of its tests.
-func (f *file) allGrants() iter.Seq[grant] {
-	return func(yield func(grant) bool) {
-		all := [][]grant{f.grants}
-		for _, t := range f.tests {
-			all = append(all, t.given)
-		}
-		for _, g := range slices.Concat(all...) {
-			if !yield(g) {
-				return
-			}
-		}
+// allGrants returns the grants of the file, and those of its tests.
+func (f *file) allGrants() []grant {
+	all := slices.Clip(f.grants)
+	for _, t := range f.tests {
+		all = append(all, t.given...)
 	}
+	return all
 }
 
 // defined returns the names that a file defines.
 func (f *file) defined() (permissions, roles, groups map[string]bool) {
-	permissions, roles, groups = map[string]bool{}, map[string]bool{}, map[string]bool{}
-	for _, p := range f.permissions {
-		permissions[p.text] = true
-	}
-	for _, r := range f.roles {
-		roles[r.text] = true
-	}
-	for _, g := range f.groups {
-		groups[g.text] = true
-	}
-	return permissions, roles, groups
+	return setOfNames(f.permissions), setOfNames(f.roles), setOfNames(f.groups)
 }
 
 // resolve finds the references to what neither the file nor a project has. Where says who could have it.
 func (f *file) resolve(where string, now *project) (wrong mistakes) {
-	knownPermissions, knownRoles, knownGroups := f.defined()
-	for p := range now.permissions {
-		knownPermissions[p] = true
-	}
-	for r := range now.roles {
-		knownRoles[r] = true
-	}
-	for g := range now.groups {
-		knownGroups[g] = true
-	}
+	knownPermissions, knownRoles, knownGroups := known(f.permissions, now.permissions), known(f.roles, now.roles), known(f.groups, now.groups)
 	missing := f.references()
 	permissions, roles, groups := lazyIndex(knownPermissions), lazyIndex(knownRoles), lazyIndex(knownGroups)
 	for _, p := range missing.permissions {
@@ -312,6 +279,15 @@ func (f *file) resolve(where string, now *project) (wrong mistakes) {
 	return wrong
 }
 
+// known returns the names that a file defines or a project has.
+func known[T named, V any](defined []T, stored map[string]V) map[string]bool {
+	all := setOfNames(defined)
+	for name := range stored {
+		all[name] = true
+	}
+	return all
+}
+
 // lazyIndex indexes names once a mistake needs them.
 func lazyIndex(names map[string]bool) func() *catalogue.Suggestions {
 	return sync.OnceValue(func() *catalogue.Suggestions { return catalogue.NewSuggestions(maps.Keys(names)) })
@@ -322,34 +298,7 @@ func suggest(wrong string, others *catalogue.Suggestions) string {
 	if full := others.Scoped(wrong); full != "" {
 		return ": refer to a scoped one by its full name, such as " + cli.Name(full)
 	}
-	if best := others.Nearest(wrong); best != "" {
-		return ": did you mean " + cli.Apart(best, wrong) + "?"
-	}
-	return ""
-}
-
-func textsOf(names []name) (texts []string) {
-	for _, n := range names {
-		texts = append(texts, n.text)
-	}
-	return texts
-}
-
-func setOfNames(names []name) map[string]bool {
-	set := make(map[string]bool, len(names))
-	for _, n := range names {
-		set[n.text] = true
-	}
-	return set
-}
-
-func sorted(set map[string]bool) []string { return slices.Sorted(maps.Keys(set)) }
-
-func (f *file) roleNames() (all []string) {
-	for _, r := range f.roles {
-		all = append(all, r.text)
-	}
-	return all
+	return didYouMean(wrong, others.Nearest(wrong))
 }
 
 func (f *file) roleDefinitions() planner.Roles {
@@ -366,7 +315,7 @@ func (f *file) rolesInOrder(wrong *mistakes) (all []role) {
 	for _, r := range f.roles {
 		byName[r.text] = r
 	}
-	for _, text := range planner.PostOrder(f.roleNames(), func(role string) []string { return textsOf(byName[role].includes) }) {
+	for _, text := range planner.PostOrder(textsOf(f.roles), func(role string) []string { return textsOf(byName[role].includes) }) {
 		r, isHere := byName[text]
 		for _, included := range r.includes {
 			if !isDone[included.text] {

@@ -1,8 +1,6 @@
 package definitions
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
@@ -34,7 +32,7 @@ var limits = planner.Limits{planner.Grant: maxTogether, planner.Membership: maxT
 // newPlan compares a file with a project.
 func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	p := &plan{token: now.token}
-	for _, group := range slices.Sorted(maps.Keys(now.strays)) {
+	for _, group := range sorted(now.strays) {
 		p.deleteStray(group, now.strays[group])
 	}
 	p.strays = len(p.changes)
@@ -43,7 +41,7 @@ func newPlan(f *file, now *project, prune bool, today time.Time) *plan {
 	p.comparison = planner.Comparison{Stored: now.withDefinitions(), Desired: desired, Boundary: func(r planner.Record) bool {
 		return declared[r.List()] > 0 || prune && isPrunable(r)
 	}}
-	omitInherited(&p.comparison, f.roleNames())
+	omitInherited(&p.comparison, textsOf(f.roles))
 	p.differences = p.comparison.Differences()
 	sortAsListed(p.differences, declared)
 	for _, d := range p.differences {

@@ -62,13 +62,10 @@ func newLooker(ctx context.Context, node grpc.ClientConnInterface, name string) 
 
 // look reads what a file is about. With prune, that is all that it owns.
 func (l looker) look(f *file, prune bool) error {
-	owned, granted := f.spans(), []name{}
-	for _, g := range f.grants {
-		granted = append(granted, g.resource)
-	}
+	owned := f.spans()
 	withGrants, withClosed, withLinks := owned, owned, owned
 	if !prune {
-		withGrants, withLinks = spansWith(granted, owned), spansWith(f.described(), owned)
+		withGrants, withLinks = spansWith(f.granted(), owned), spansWith(f.described(), owned)
 		withClosed = spansWith(slices.Concat(f.closed, f.described()), owned)
 	}
 	steps := []func() error{func() error { return l.lookAtDefinitions(f, prune) }}
@@ -166,11 +163,7 @@ const requestsPerPage = 10
 
 // principals returns those that have grants in the file.
 func (f *file) principals() map[string]bool {
-	all := map[string]bool{}
-	for _, g := range f.grants {
-		all[g.principal.text] = true
-	}
-	return all
+	return setOfNames(mapped(f.grants, func(g grant) name { return g.principal }))
 }
 
 // lookAtPrincipals reads what each principal of a file has in the spans where the file grants to it.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 )
@@ -15,19 +16,18 @@ func (l looker) lookAtDefinitions(f *file, prune bool) error {
 		return err
 	}
 	l.token = l.names.Token()
-	permissions, roles, groups := f.defined()
 	outside := f.references()
 	var scopes []span
 	if prune && f.hasScopes {
 		scopes = f.scopeSpans()
 	}
-	if err := lookUp(l.names.Permissions, prune && f.ownsPermissions, nil, permissions, outside.permissions); err != nil {
+	if err := lookUp(l.names.Permissions, prune && f.ownsPermissions, nil, f.permissions, outside.permissions); err != nil {
 		return err
 	}
-	if err := lookUp(l.names.Roles, prune && f.ownsRoles, scopes, roles, outside.roles); err != nil {
+	if err := lookUp(l.names.Roles, prune && f.ownsRoles, scopes, f.roles, outside.roles); err != nil {
 		return err
 	}
-	if err := lookUp(l.names.Groups, prune && f.ownsGroups, scopes, groups, nil); err != nil {
+	if err := lookUp(l.names.Groups, prune && f.ownsGroups, scopes, f.groups, nil); err != nil {
 		return err
 	}
 	if err := l.lookAtMemberGroups(textsOf(outside.groups)); err != nil {
@@ -53,7 +53,7 @@ func (l looker) lookAtMemberGroups(groups []string) error {
 }
 
 // lookUp reads the records of one kind: all unscoped ones if they are owned, all in the scopes, and those with these names.
-func lookUp[T catalogue.Record](all *catalogue.Names[T], ownsUnscoped bool, scopes []span, defined map[string]bool, used []name) error {
+func lookUp[T catalogue.Record, D named](all *catalogue.Names[T], ownsUnscoped bool, scopes []span, defined []D, used []name) error {
 	if ownsUnscoped {
 		if err := all.ReadAll(catalogue.Unscoped); err != nil {
 			return err
@@ -71,7 +71,7 @@ func lookUp[T catalogue.Record](all *catalogue.Names[T], ownsUnscoped bool, scop
 			return err
 		}
 	}
-	return all.FindAll(append(sorted(defined), textsOf(used)...))
+	return all.FindAll(append(planner.SetOf(textsOf(defined)), textsOf(used)...))
 }
 
 // scopeSpans returns the spans in which the file owns scopes.
@@ -80,40 +80,34 @@ func (f *file) scopeSpans() []span {
 }
 
 // lookAtIncluded reads the roles that those of the file will include indirectly: what they inherit does not become their own.
-func (l looker) lookAtIncluded(f *file) error {
-	_, seen, _ := f.defined()
-	var next []string
-	for _, r := range f.roles {
-		next = append(next, textsOf(r.includes)...)
-	}
-	for len(next) > 0 {
-		role := next[0]
-		if next = next[1:]; seen[role] {
-			continue
+func (l looker) lookAtIncluded(f *file) (err error) {
+	defined := f.roleDefinitions()
+	planner.PostOrder(textsOf(f.roles), func(name string) []string {
+		if role := defined(name); role != nil {
+			return role.Includes
 		}
-		if _, err := l.names.Roles.Find(role); err != nil {
-			return err
+		if err == nil {
+			_, err = l.names.Roles.Find(name)
 		}
-		seen[role], next = true, append(next, l.roles[role].GetIncludedRoles().GetRoles()...)
-	}
-	return nil
+		return l.roles[name].GetIncludedRoles().GetRoles()
+	})
+	return err
 }
 
 // lookAround reads more of the unscoped names, for suggestions and warnings, if the file has one that the project lacks.
 func (l looker) lookAround(f *file) error {
-	permissions, roles, groups := f.defined()
 	outside := f.references()
-	if err := sampleIfNew(l.names.Permissions, permissions, outside.permissions); err != nil {
+	if err := sampleIfNew(l.names.Permissions, f.permissions, outside.permissions); err != nil {
 		return err
 	}
-	if err := sampleIfNew(l.names.Roles, roles, outside.roles); err != nil {
+	if err := sampleIfNew(l.names.Roles, f.roles, outside.roles); err != nil {
 		return err
 	}
-	return sampleIfNew(l.names.Groups, groups, outside.groups)
+	return sampleIfNew(l.names.Groups, f.groups, outside.groups)
 }
 
-func sampleIfNew[T catalogue.Record](all *catalogue.Names[T], defined map[string]bool, used []name) error {
-	for _, text := range append(sorted(defined), textsOf(used)...) {
+func sampleIfNew[T catalogue.Record, D named](all *catalogue.Names[T], defined []D, used []name) error {
+	for _, text := range append(planner.SetOf(textsOf(defined)), textsOf(used)...) {
 		if _, exists := all.Known[text]; !exists && api.ScopeInName(text) == catalogue.Unscoped {
 			_, err := all.Sample(catalogue.Unscoped, catalogue.SamplePages)
 			return err

@@ -32,7 +32,7 @@ func (f *file) strayGroups(now *project) (strays []string) {
 	if !f.ownsGroups && !f.hasScopes {
 		return nil
 	}
-	_, _, defined := f.defined()
+	defined := setOfNames(f.groups)
 	maps.Copy(defined, setOfNames(f.references().groups))
 	for _, principal := range sorted(f.principals()) {
 		if now.groups[principal] != nil && !defined[principal] && f.ownsGroup(now, principal) {

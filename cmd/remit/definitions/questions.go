@@ -3,7 +3,6 @@ package definitions
 import (
 	"fmt"
 	"iter"
-	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -29,7 +28,7 @@ func (q question) String() string {
 	if q.actor.text != "" {
 		text += " as " + cli.Name(q.actor.text)
 	}
-	for i, value := range slices.Sorted(maps.Keys(q.values)) {
+	for i, value := range sorted(q.values) {
 		text += [...]string{" with ", ", "}[min(i, 1)] + value + "=" + cli.ShellWord(q.values[value])
 	}
 	if len(q.parents) > 0 {
@@ -57,20 +56,13 @@ func (f *file) meanEveryone() {
 
 // names reports whether a principal has grants or a membership in the file.
 func (f *file) names(principal string) bool {
-	for g := range f.allGrants() {
-		if g.principal.text == principal {
-			return true
-		}
-	}
-	return slices.ContainsFunc(f.groups, func(g group) bool {
-		return slices.ContainsFunc(g.members, func(m member) bool { return m.text == principal })
-	})
+	return slices.ContainsFunc(f.allGrants(), func(g grant) bool { return g.principal.text == principal }) ||
+		slices.ContainsFunc(f.groups, func(g group) bool { return slices.Contains(textsOf(g.members), principal) })
 }
 
 // ask asks the questions of a file, and counts them and those whose answers surprise.
 func (f *file) ask(m *model, now time.Time) (asked, failed int, wrong mistakes) {
-	defined, _, _ := f.defined()
-	permissions := lazyIndex(defined)
+	permissions := lazyIndex(setOfNames(f.permissions))
 	for _, t := range f.tests {
 		of := m.with(t.given, now)
 		if len(of.mistakes) > 0 {
@@ -198,14 +190,12 @@ func firstPlaces(uris []string) string {
 
 // ancestorList names the first ancestors of a resource, and where inheritance ends.
 func ancestorList(p *fsm.Project, all []string) string {
-	var names []string
-	for _, uri := range all[:min(len(all), maxNear)] {
-		text := cli.Name(uri)
+	names := mapped(all[:min(len(all), maxNear)], func(uri string) string {
 		if closed := p.ClosedAbove(uri); closed != "" {
-			text += " (" + cli.Name(closed) + " is closed)"
+			return cli.Name(uri) + " (" + cli.Name(closed) + " is closed)"
 		}
-		names = append(names, text)
-	}
+		return cli.Name(uri)
+	})
 	if more := len(all) - maxNear; more > 0 {
 		names = append(names, fmt.Sprintf("and %d more", more))
 	}
@@ -241,15 +231,9 @@ func conditionsOf(by fsm.Source) string {
 	if ways == nil {
 		ways = []fsm.Way{{Conditions: by.Roles[0].Conditions()}}
 	}
-	var alternatives []string
-	for _, way := range ways {
-		var texts []string
-		for _, c := range way.Conditions {
-			texts = append(texts, c.String())
-		}
-		alternatives = append(alternatives, strings.Join(texts, " and "))
-	}
-	return strings.Join(alternatives, ", or if ")
+	return strings.Join(mapped(ways, func(way fsm.Way) string {
+		return strings.Join(mapped(way.Conditions, fsm.Condition.String), " and ")
+	}), ", or if ")
 }
 
 // maxNear is how much a reason names.

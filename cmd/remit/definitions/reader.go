@@ -42,14 +42,10 @@ func read(path string, text []byte) (*file, mistakes) {
 	}
 	r.root(root)
 	f.meanEveryone()
-	for _, c := range slices.Concat(f.closed, f.described()) {
-		if !r.isFull() && !f.owns(c.text) {
-			r.notOwned(c)
-		}
-	}
-	for _, g := range f.grants {
-		if !r.isFull() && !f.owns(g.resource.text) {
-			r.notOwned(g.resource)
+	for _, resource := range slices.Concat(f.closed, f.described(), f.granted()) {
+		if !r.isFull() && !f.owns(resource.text) { // advise the narrowest ownership, since --prune deletes what others have granted there
+			r.add(resource.at, "the file does not own %s: add {exactly: %s} to owns. --prune then deletes other grants on it, but none below it",
+				cli.Name(resource.text), scalar(resource.text))
 		}
 	}
 	if _, ok := f.firstScoped(); ok && !r.isFull() {
@@ -89,12 +85,6 @@ func (r *reader) root(root *yaml.Node) {
 	)
 }
 
-// notOwned advises the narrowest ownership, since --prune deletes what others have granted in all that the file owns.
-func (r *reader) notOwned(resource name) {
-	r.add(resource.at, "the file does not own %s: add {exactly: %s} to owns. --prune then deletes other grants on it, but none below it",
-		cli.Name(resource.text), scalar(resource.text))
-}
-
 // The words by which a file owns all permissions, roles or groups of a project.
 const allPermissions, allRoles, allGroups = "permissions", "roles", "groups"
 
@@ -121,19 +111,16 @@ func (r *reader) owns(n *yaml.Node) {
 				return
 			}
 			if !strings.HasPrefix(owned.text, "/") {
-				advice := didYouMean(owned.text, lookalike.NewIndex(slices.Values([]string{allPermissions, allRoles, allGroups})))
+				advice := didYouMean(owned.text, lookalike.NewIndex(slices.Values([]string{allPermissions, allRoles, allGroups})).Nearest(owned.text))
 				if advice == "" {
 					advice = ": expected a resource such as /workspace, or permissions, roles or groups. --prune deletes whatever the file owns but does not declare"
 				}
 				r.add(owned.at, "a file cannot own %s%s", cli.Name(owned.text), advice)
 				continue
 			}
-			uri, err := index.ParseURI(owned.text)
-			if err != nil {
-				r.add(owned.at, "%v", err)
-				continue
+			if r.canonical(&owned, index.ParseURI) {
+				r.file.ownsResources = append(r.file.ownsResources, owned.text)
 			}
-			r.file.ownsResources = append(r.file.ownsResources, uri)
 		}
 	}
 	slices.Sort(r.file.ownsResources)
@@ -146,10 +133,8 @@ func (r *reader) ownsExactly(n *yaml.Node) {
 	}
 	r.fields(n, field{"exactly", func(n *yaml.Node) {
 		for _, owned := range r.texts(n, "a resource") {
-			if pattern, err := index.ParsePattern(owned.text); err != nil {
-				r.add(owned.at, "%v", err)
-			} else {
-				r.file.ownsExactly[pattern] = true
+			if r.canonical(&owned, index.ParsePattern) {
+				r.file.ownsExactly[owned.text] = true
 			}
 		}
 	}})
@@ -192,27 +177,18 @@ func (r *reader) roles(n *yaml.Node, scope string) {
 			return
 		}
 		a := role{name: full, scope: scope}
-		permissions := func(n *yaml.Node) {
-			if !isNothing(n) {
-				a.permissions = r.texts(n, "a permission name")
-			}
-		}
 		switch {
 		case value.Kind == yaml.MappingNode:
 			r.fields(value,
 				field{"description", func(n *yaml.Node) { r.description(n, &a.description) }},
-				field{"permissions", permissions},
-				field{"includes", func(n *yaml.Node) {
-					if !isNothing(n) {
-						a.includes = r.texts(n, "a role name")
-					}
-				}},
+				field{"permissions", func(n *yaml.Node) { a.permissions = r.optionalTexts(n, "a permission name") }},
+				field{"includes", func(n *yaml.Node) { a.includes = r.optionalTexts(n, "a role name") }},
 				field{"if", func(n *yaml.Node) { a.conditions = r.conditions(n) }},
 			)
 		case value.Kind == yaml.ScalarNode && value.Value != "":
 			r.add(at(value), "expected a list of permissions, such as [%s]", cli.Printable(value.Value))
 		default:
-			permissions(value)
+			a.permissions = r.optionalTexts(value, "a permission name")
 		}
 		r.file.roles = append(r.file.roles, a)
 	})
@@ -230,8 +206,7 @@ func (r *reader) conditions(n *yaml.Node) (all []name) {
 			continue
 		}
 		comparisons, err := conditions.Parse(text.text)
-		if err != nil {
-			r.add(text.at, "%v", err)
+		if !r.check(text.at, err) {
 			continue
 		}
 		for _, c := range comparisons {
@@ -258,15 +233,10 @@ func (r *reader) groups(n *yaml.Node, scope string) {
 	lines := map[string]int{}
 	r.entries(n, "group names to members", func(key name, value *yaml.Node) {
 		full, ok := r.fullName(name{cli.GroupName(key.text), key.at}, scope)
-		if !ok {
+		if !ok || !r.isFirstKey(lines, full) {
 			return
 		}
 		g := group{name: full, scope: scope, isBare: isNothing(value)}
-		if before := lines[g.text]; before > 0 {
-			r.add(key.at, "%s is already defined on line %d: merge the two", g.text, before)
-			return
-		}
-		lines[g.text] = key.at.line
 		members := func(n *yaml.Node) {
 			if isNothing(n) {
 				r.add(at(n), "expected a list of members: write [] to remove all of them, or omit members if they are managed elsewhere")
@@ -339,16 +309,8 @@ func (r *reader) closed(n *yaml.Node) {
 	r.doubtAlone(n)
 	seen := map[string]bool{}
 	for _, item := range r.list(n) {
-		closed, ok := r.name(item, "a resource")
-		if !ok {
-			continue
-		}
-		uri, err := index.ParseURI(closed.text)
-		switch {
-		case err != nil:
-			r.add(closed.at, "%v", err)
-		case r.isFirst(seen, name{uri, closed.at}):
-			r.file.closed = append(r.file.closed, name{uri, closed.at})
+		if closed, ok := r.name(item, "a resource"); ok && r.canonical(&closed, index.ParseURI) && r.isFirst(seen, closed) {
+			r.file.closed = append(r.file.closed, closed)
 		}
 	}
 }
@@ -378,20 +340,13 @@ func (r *reader) grants(n *yaml.Node) (all []grant) {
 func (r *reader) resources(n *yaml.Node, what string, each func(resource name, value *yaml.Node)) {
 	lines := map[string]int{}
 	r.entries(n, what, func(key name, value *yaml.Node) {
-		uri, err := index.ParsePattern(key.text)
-		if err != nil {
-			r.add(key.at, "%v", err)
+		if !r.canonical(&key, index.ParsePattern) || !r.isFirstKey(lines, key) {
 			return
 		}
-		if before := lines[uri]; before > 0 {
-			r.add(key.at, "%s is already defined on line %d: merge the two", cli.Name(uri), before)
-			return
-		}
-		lines[uri] = key.at.line
 		if isNothing(value) && r.isWhole(value) {
-			r.add(key.at, "%s has no grants: add principals and their roles, or remove the line. Only --prune revokes existing grants there", cli.Name(uri))
+			r.add(key.at, "%s has no grants: add principals and their roles, or remove the line. Only --prune revokes existing grants there", cli.Name(key.text))
 		}
-		each(name{uri, key.at}, value)
+		each(key, value)
 	})
 }
 
@@ -468,10 +423,7 @@ func (r *reader) tests(n *yaml.Node) {
 
 // isCase reports whether an item of the tests has grants of its own.
 func isCase(n *yaml.Node) bool {
-	if n.Kind != yaml.MappingNode {
-		return false
-	}
-	for i := 0; i < len(n.Content); i += 2 {
+	for i := 0; n.Kind == yaml.MappingNode && i < len(n.Content); i += 2 {
 		if n.Content[i].Value == "given" || n.Content[i].Value == "then" {
 			return true
 		}
@@ -487,26 +439,23 @@ func (r *reader) questions(n *yaml.Node) []questions {
 	if n.Kind != yaml.MappingNode {
 		return r.sentence(n)
 	}
-	var who, may, mayNot, on []name
-	var actor name
-	var values map[string]string
-	var parents []fsm.Link
+	q := questions{at: at(n)}
 	r.fields(n,
-		field{"who", func(n *yaml.Node) { who = r.texts(n, "a principal name") }},
-		field{"may", func(n *yaml.Node) { may = r.texts(n, "a permission name") }},
-		field{"may not", func(n *yaml.Node) { mayNot = r.texts(n, "a permission name") }},
-		field{"on", func(n *yaml.Node) { on = r.texts(n, "a resource") }},
-		field{"as", func(n *yaml.Node) { actor, _ = r.text(n, "an actor name") }},
+		field{"who", func(n *yaml.Node) { q.who = r.texts(n, "a principal name") }},
+		field{"may", func(n *yaml.Node) { q.may = r.texts(n, "a permission name") }},
+		field{"may not", func(n *yaml.Node) { q.mayNot = r.texts(n, "a permission name") }},
+		field{"on", func(n *yaml.Node) { q.on = r.texts(n, "a resource") }},
+		field{"as", func(n *yaml.Node) { q.actor, _ = r.text(n, "an actor name") }},
 		field{"values", func(n *yaml.Node) {
-			values = map[string]string{}
+			q.values = map[string]string{}
 			r.entries(n, "names to values", func(key name, value *yaml.Node) {
 				text, _ := r.text(value, "a value")
-				values[key.text] = text.text
+				q.values[key.text] = text.text
 			})
 		}},
-		field{"parents", func(n *yaml.Node) { parents = r.requestParents(n) }},
+		field{"parents", func(n *yaml.Node) { q.parents = r.requestParents(n) }},
 	)
-	count := len(who) * (len(may) + len(mayNot)) * len(on)
+	count := len(q.who) * (len(q.may) + len(q.mayNot)) * len(q.on)
 	if r.isFull() || !r.isWhole(n) {
 		return nil
 	}
@@ -517,7 +466,7 @@ func (r *reader) questions(n *yaml.Node) []questions {
 	if r.asked += count; r.asked > maxAllQuestions && r.asked-count <= maxAllQuestions {
 		r.add(at(n), "the tests up to here have more than %d assertions: list fewer principals, permissions or resources in each", maxAllQuestions)
 	}
-	return []questions{{at(n), who, may, mayNot, on, actor, values, parents}}
+	return []questions{q}
 }
 
 func (r *reader) sentence(n *yaml.Node) []questions {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"strings"
 
@@ -30,26 +31,21 @@ const planVersion = 1
 
 const newPlanAdvice = "create a new plan and have it reviewed: remit diff -f FILE --out PLAN"
 
-func (p *plan) save() (*savedPlan, error) {
-	saved := &savedPlan{planVersion, p.project, p.token, append([]string{}, p.lines...), make([]json.RawMessage, len(p.changes))}
+// writeJSON writes a plan in the form in which it is saved.
+func (p *plan) writeJSON(to io.Writer) (err error) {
+	saved := savedPlan{planVersion, p.project, p.token, append([]string{}, p.lines...), make([]json.RawMessage, len(p.changes))}
 	for i, change := range p.changes {
-		text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(change)
-		if err != nil {
-			return nil, err
+		if saved.Changes[i], err = (protojson.MarshalOptions{UseProtoNames: true}).Marshal(change); err != nil {
+			return err
 		}
-		saved.Changes[i] = text
 	}
-	return saved, nil
+	return cli.WriteIndented(to, saved)
 }
 
 // write puts a plan into a file that only its owner can change.
 func (p *plan) write(path string) error {
-	saved, err := p.save()
-	if err != nil {
-		return err
-	}
 	var text bytes.Buffer
-	if err := cli.WriteIndented(&text, saved); err != nil {
+	if err := p.writeJSON(&text); err != nil {
 		return err
 	}
 	if err := os.WriteFile(path, text.Bytes(), 0o600); err != nil {
@@ -69,13 +65,9 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	noPlan := &cli.Failure{
-		Message: cli.Name(path) + " is not a plan saved by remit diff --out",
-		Hint:    "use remit apply -f FILE to apply a policy file",
-	}
 	var saved savedPlan
 	if err := json.Unmarshal([]byte(text), &saved); err != nil || saved.Version == 0 {
-		return nil, noPlan
+		return nil, &cli.Failure{Message: cli.Name(path) + " is not a plan saved by remit diff --out", Hint: "use remit apply -f FILE to apply a policy file"}
 	}
 	if saved.Version != planVersion || saved.Project == "" || saved.Compared == "" {
 		return nil, &cli.Failure{Message: cli.Name(path) + " is a plan from another version of remit", Hint: newPlanAdvice}
@@ -88,12 +80,12 @@ func readPlan(cmd *cobra.Command, path string) (*plan, error) {
 		}
 		p.changes = append(p.changes, change)
 	}
-	return p, p.fitsOneCall()
+	return p, p.requireOneCall()
 }
 
-// fitsOneCall fails if a plan could not be made as a whole or not at all.
-func (p *plan) fitsOneCall() error {
-	if calls(p.changes) <= 1 {
+// requireOneCall fails if a plan could not be made as a whole or not at all.
+func (p *plan) requireOneCall() error {
+	if fitsOneCall(p.changes) {
 		return nil
 	}
 	return &cli.Failure{

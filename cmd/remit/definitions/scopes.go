@@ -23,19 +23,14 @@ func (r *reader) scopes(n *yaml.Node) {
 	r.file.hasScopes = true
 	lines := map[string]int{}
 	r.entries(n, "scopes to their roles and groups", func(key name, value *yaml.Node) {
-		scope, err := index.ParseURI(key.text)
 		switch {
-		case err != nil:
-			r.add(key.at, "%v", err)
-		case scope == "/":
+		case !r.canonical(&key, index.ParseURI):
+		case key.text == "/":
 			r.add(key.at, "/ cannot be a scope: define the roles and groups of the whole project at the top level of the file")
-		case lines[scope] > 0:
-			r.add(key.at, "%s is already defined on line %d: merge the two", cli.Name(scope), lines[scope])
-		default:
-			lines[scope] = key.at.line
+		case r.isFirstKey(lines, key):
 			r.fields(value,
-				field{"roles", func(n *yaml.Node) { r.roles(n, scope) }},
-				field{"groups", func(n *yaml.Node) { r.groups(n, scope) }},
+				field{"roles", func(n *yaml.Node) { r.roles(n, key.text) }},
+				field{"groups", func(n *yaml.Node) { r.groups(n, key.text) }},
 			)
 		}
 	})
@@ -115,28 +110,23 @@ func (f *file) misplaced() (wrong mistakes) {
 
 // outsideScopes finds what breaks the rules of scopes, if the project uses them.
 func (f *file) outsideScopes() (wrong mistakes) {
-	check := func(at place, err error) {
-		if err != nil {
-			wrong.add(at, "%v", err)
-		}
-	}
 	for _, r := range f.roles {
 		for _, included := range r.includes {
-			check(included.at, catalogue.CheckIncluded(included.text, r.text))
+			wrong.check(included.at, catalogue.CheckIncluded(included.text, r.text))
 		}
 	}
 	for _, g := range f.groups {
 		for _, m := range g.members {
-			check(m.at, catalogue.CheckMember(m.text, g.text))
+			wrong.check(m.at, catalogue.CheckMember(m.text, g.text))
 		}
 	}
-	for g := range f.allGrants() {
+	for _, g := range f.allGrants() {
 		if len(g.rights) > 0 {
-			check(g.principal.at, catalogue.CheckPrincipalOn(g.principal.text, g.resource.text))
+			wrong.check(g.principal.at, catalogue.CheckPrincipalOn(g.principal.text, g.resource.text))
 		}
 		for _, r := range g.rights {
 			if r.isRole {
-				check(r.at, catalogue.CheckRoleOn(r.text, g.resource.text))
+				wrong.check(r.at, catalogue.CheckRoleOn(r.text, g.resource.text))
 			}
 		}
 	}
@@ -145,8 +135,8 @@ func (f *file) outsideScopes() (wrong mistakes) {
 
 // doubtShortGroups warns of grants to group:eng where the file defines group:eng@/ws/1. Short names are never resolved.
 func (r *reader) doubtShortGroups() {
-	_, _, defined := r.file.defined()
-	for g := range r.file.allGrants() {
+	defined := setOfNames(r.file.groups)
+	for _, g := range r.file.allGrants() {
 		if !fsm.IsGroup(g.principal.text) || defined[g.principal.text] {
 			continue
 		}

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 )
 
 // A span is a part of the resources that one listing reads, in order: a subtree or, if it has a last resource, the beginning of one.
@@ -67,11 +67,5 @@ func spansWith(resources []name, sorted []span) []span {
 
 // commonTop returns the lowest resource that all spans are on or below.
 func commonTop(spans []span) string {
-	top := spans[0].top
-	for _, s := range spans {
-		for !api.IsBelow(s.top, top) {
-			top = parentOf(top)
-		}
-	}
-	return top
+	return planner.CommonAncestor(mapped(spans, func(s span) string { return s.top }))
 }

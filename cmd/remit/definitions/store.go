@@ -1,7 +1,6 @@
 package definitions
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -29,9 +28,7 @@ type Store struct {
 // NewStore returns a store as a file of definitions.
 func NewStore(path string, rights *zanzibar.Rights) *Store {
 	s := &Store{file{path: path}, rights}
-	for _, p := range rights.Permissions {
-		s.permissions = append(s.permissions, permission{name: name{text: p}})
-	}
+	s.permissions = mapped(namesOf(rights.Permissions), func(n name) permission { return permission{name: n} })
 	for _, r := range rights.Roles {
 		s.roles = append(s.roles, role{name: name{text: r.Name}, permissions: namesOf(r.Permissions), conditions: namesOf(r.Conditions)})
 	}
@@ -61,14 +58,6 @@ func NewStore(path string, rights *zanzibar.Rights) *Store {
 	}
 	s.tests = []test{t}
 	return s
-}
-
-func namesOf(texts []string) []name {
-	names := make([]name, len(texts))
-	for i, text := range texts {
-		names[i].text = text
-	}
-	return names
 }
 
 // A Surprise is a question of a store with another answer than the store expects.
@@ -106,35 +95,23 @@ func (s *Store) Write(to io.Writer) error {
 	}
 	tops := map[string]bool{}
 	all := longest(s.grants, func(g grant) (planner.Record, time.Time) { return g.record(g.rights[0]), g.rights[0].until })
-	slices.SortStableFunc(all, func(a, b grant) int {
-		return cmp.Or(strings.Compare(a.resource.text, b.resource.text), strings.Compare(a.principal.text, b.principal.text))
-	})
+	slices.SortStableFunc(all, grant.compare)
 	for _, g := range all {
-		top, _, _ := strings.Cut(g.resource.text[1:], "/")
-		tops["/"+top] = true
-		last := len(written.grants) - 1
-		if last >= 0 && written.grants[last].resource.text == g.resource.text && written.grants[last].principal.text == g.principal.text {
-			written.grants[last].rights = append(written.grants[last].rights, g.rights...)
-		} else {
-			written.grants = append(written.grants, grant{g.principal, g.resource, slices.Clone(g.rights)})
-		}
+		written.addGrant(g)
 	}
-	for _, l := range s.links {
-		top, _, _ := strings.Cut(l.text[1:], "/")
+	for _, resource := range append(s.granted(), s.described()...) {
+		top, _, _ := strings.Cut(resource.text[1:], "/")
 		tops["/"+top] = true
 	}
 	written.ownsResources = sorted(tops)
-	out := &counter{to: to}
-	if err := written.write(out); err != nil {
-		return err
-	}
-	if out.bytes > maxFile {
+	size, err := written.write(to)
+	if size > maxFile {
 		return &cli.Failure{
-			Message: fmt.Sprintf("the file would be %d MiB, which exceeds the %d MiB limit of remit apply", out.bytes>>20, maxFile>>20),
+			Message: fmt.Sprintf("the file would be %d MiB, which exceeds the %d MiB limit of remit apply", size>>20, maxFile>>20),
 			Hint:    "import the store directly, without --out",
 		}
 	}
-	return nil
+	return err
 }
 
 // longest returns what is different, each with the last of its ends.
@@ -169,9 +146,7 @@ type Definition struct {
 // Define compares the store with a project. What the project has already keeps its description and conditions.
 func (s *Store) Define(ctx context.Context, c *api.Connection, node grpc.ClientConnInterface) (*Definition, error) {
 	wanted := &file{path: s.path, permissions: slices.Clone(s.permissions), roles: slices.Clone(s.roles)}
-	for _, g := range s.groups {
-		wanted.groups = append(wanted.groups, group{name: g.name})
-	}
+	wanted.groups = mapped(s.groups, func(g group) group { return group{name: g.name} })
 	l := newLooker(ctx, node, c.Project)
 	if err := l.look(wanted, false); err != nil {
 		return nil, err

@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"errors"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -122,6 +121,13 @@ func (r *reader) texts(n *yaml.Node, what string) (all []name) {
 	return all
 }
 
+func (r *reader) optionalTexts(n *yaml.Node, what string) []name {
+	if isNothing(n) {
+		return nil
+	}
+	return r.texts(n, what)
+}
+
 // isFirst notes an item of a list. It is a mistake if the list had it before.
 func (r *reader) isFirst(seen map[string]bool, item name) bool {
 	if seen[item.text] {
@@ -152,14 +158,27 @@ func (r *reader) entries(n *yaml.Node, what string, read func(key name, value *y
 			r.add(at(key), "YAML merge keys (<<) are not supported: use a role or a group to avoid repetition")
 			continue
 		}
-		text, ok := r.name(key, what)
-		if before := lines[text.text]; ok && before > 0 {
-			r.add(text.at, "%s is already defined on line %d: merge the two", cli.Name(text.text), before)
-		} else if ok {
-			lines[text.text] = text.at.line
+		if text, ok := r.name(key, what); ok && r.isFirstKey(lines, text) {
 			read(text, n.Content[i+1])
 		}
 	}
+}
+
+// isFirstKey notes the line of a key. It is a mistake if the map had the key before.
+func (r *reader) isFirstKey(lines map[string]int, key name) bool {
+	if before := lines[key.text]; before > 0 {
+		r.add(key.at, "%s is already defined on line %d: merge the two", cli.Name(key.text), before)
+		return false
+	}
+	lines[key.text] = key.at.line
+	return true
+}
+
+// canonical replaces a resource or a pattern with its canonical form, and reports whether it is valid.
+func (r *reader) canonical(resource *name, parse func(string) (string, error)) bool {
+	text, err := parse(resource.text)
+	resource.text = text
+	return r.check(resource.at, err)
 }
 
 // A field is a key that a form has, and what reads its value.
@@ -170,14 +189,11 @@ type field struct {
 
 // fields reads a map whose keys are known.
 func (r *reader) fields(n *yaml.Node, known ...field) {
-	names := make([]string, len(known))
-	for i, f := range known {
-		names[i] = f.name
-	}
+	names := mapped(known, func(f field) string { return f.name })
 	r.entries(n, strings.Join(names, ", "), func(key name, value *yaml.Node) {
 		i := slices.Index(names, key.text)
 		if i < 0 {
-			advice := didYouMean(key.text, lookalike.NewIndex(slices.Values(names)))
+			advice := didYouMean(key.text, lookalike.NewIndex(slices.Values(names)).Nearest(key.text))
 			if advice == "" && n.Style&yaml.FlowStyle != 0 && isNothing(value) && value.Value == "" && key.at != at(n.Content[0]) {
 				advice = ": in {…}, a comma ends the preceding value. Write one entry for each, or quote a string that contains a comma"
 			} else if advice == "" {
@@ -208,7 +224,5 @@ func (r *reader) truth(n *yaml.Node, into *bool) {
 		r.add(at(n), "expected true or false, but found %s", kindOf(n))
 		return
 	}
-	*into = trueText.MatchString(n.Value)
+	*into = strings.EqualFold(n.Value, "true")
 }
-
-var trueText = regexp.MustCompile(`(?i)^true$`)

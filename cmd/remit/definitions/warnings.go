@@ -2,7 +2,6 @@ package definitions
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
@@ -20,36 +19,20 @@ import (
 func (f *file) warnings(ctx context.Context, c *api.Connection, node grpc.ClientConnInterface, now *project, prune bool) (all mistakes) {
 	uses := f.newUses(now, time.Now())
 	added := namecheck.File{Uses: slices.Values(uses), Place: "line", Everyone: "the file's everyone section"}
-	var permissions, roles, groups []namecheck.Mention
-	for _, p := range f.permissions {
-		if now.permissions[p.text] == nil {
-			permissions = append(permissions, p.mention())
-		}
-	}
-	for _, r := range f.roles {
-		if now.roles[r.text] == nil {
-			roles = append(roles, r.mention())
-		}
-	}
-	for _, g := range f.groups {
-		if added.Groups = append(added.Groups, g.text); now.groups[g.text] == nil {
-			groups = append(groups, g.mention())
-		}
-	}
+	added.Groups = textsOf(f.groups)
 	var found []namecheck.Warning
 	if len(uses) > 0 {
 		found = added.Warnings(ctx, c, node)
 	}
 	if c.Output != cli.AsJSON {
 		all = append(f.openDoubts(now), f.closedLinks(now, prune)...)
-		definedPermissions, definedRoles, definedGroups := f.defined()
-		isPruned := func(defined map[string]bool, owns func(*project, string) bool) func(string) bool {
-			return func(name string) bool { return prune && !defined[name] && owns(now, name) }
+		mayPrune := func(owns func(*project, string) bool) func(string) bool {
+			return func(name string) bool { return prune && owns(now, name) }
 		}
 		found = slices.Concat(found,
-			added.DefinitionWarnings("permission", staying(now.permissions, isPruned(definedPermissions, f.ownsPermission)), permissions),
-			added.DefinitionWarnings("role", staying(now.roles, isPruned(definedRoles, f.ownsRole)), roles),
-			added.DefinitionWarnings("group", staying(now.groups, isPruned(definedGroups, f.ownsGroup)), groups))
+			definitionWarnings(&added, "permission", f.permissions, now.permissions, mayPrune(f.ownsPermission)),
+			definitionWarnings(&added, "role", f.roles, now.roles, mayPrune(f.ownsRole)),
+			definitionWarnings(&added, "group", f.groups, now.groups, mayPrune(f.ownsGroup)))
 	}
 	for _, w := range found {
 		if at := (place{w.Line, w.Column}); !all.has(at) {
@@ -86,9 +69,12 @@ func (p *plan) warnOfPatterns(cmd *cobra.Command) {
 	}
 }
 
-// staying returns the names that the project keeps. One that is pruned may well be replaced by one that looks like it.
-func staying[V any](existing map[string]V, isPruned func(name string) bool) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(existing)), isPruned)
+// definitionWarnings compares the new definitions of a kind with those that the project keeps. One that is pruned may well be replaced by
+// one that looks like it.
+func definitionWarnings[T named, V any](added *namecheck.File, kind string, defined []T, stored map[string]*V, mayPrune func(string) bool) []namecheck.Warning {
+	isDefined := setOfNames(defined)
+	kept := slices.DeleteFunc(sorted(stored), func(name string) bool { return !isDefined[name] && mayPrune(name) })
+	return added.DefinitionWarnings(kind, kept, slices.DeleteFunc(mapped(defined, T.mention), func(m namecheck.Mention) bool { return stored[m.Name] != nil }))
 }
 
 func (n name) mention() namecheck.Mention {

@@ -1,9 +1,8 @@
 package definitions
 
 import (
-	"bufio"
+	"bytes"
 	"io"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,8 +15,8 @@ import (
 
 // write writes a file as people would, but without a project, and without tests that have grants of their own. What may change alone has a
 // line of its own, so that Git shows what has changed.
-func (f *file) write(to io.Writer) error {
-	w := writer{bufio.NewWriter(to)}
+func (f *file) write(to io.Writer) (size int, err error) {
+	w := writer{new(bytes.Buffer)}
 	w.line(0, "# yaml-language-server: $schema="+schemaAddress)
 	w.line(0, "owns: "+inBrackets(f.owned()))
 	w.section("permissions", len(f.permissions))
@@ -47,7 +46,7 @@ func (f *file) write(to io.Writer) error {
 	if len(f.tests) > 0 && len(f.tests[0].given) == 0 { // the first has all questions without grants
 		w.questions(f)
 	}
-	return w.Flush()
+	return to.Write(w.Bytes())
 }
 
 const schemaAddress = "https://raw.githubusercontent.com/remit-io/remit/main/cmd/remit/definitions/rights.schema.json"
@@ -63,14 +62,11 @@ func (f *file) owned() (all []string) {
 	if f.ownsGroups {
 		all = append(all, allGroups)
 	}
-	for _, resource := range f.ownsResources {
-		all = append(all, scalar(resource))
-	}
-	return all
+	return append(all, mapped(f.ownsResources, scalar)...)
 }
 
-// A writer writes YAML. The first error stays until Flush returns it.
-type writer struct{ *bufio.Writer }
+// A writer writes YAML.
+type writer struct{ *bytes.Buffer }
 
 func (w writer) line(depth int, text string) {
 	w.WriteString(strings.Repeat("  ", depth))
@@ -137,11 +133,7 @@ func (w writer) links(f *file) {
 }
 
 func (w writer) rights(depth int, of string, all []right) {
-	rights := make([]string, len(all))
-	for i, r := range all {
-		rights[i] = r.written()
-	}
-	if len(rights) == 1 {
+	if rights := mapped(all, right.written); len(rights) == 1 {
 		w.line(depth, key(depth, of)+" "+rights[0])
 	} else {
 		w.line(depth, key(depth, of)+" "+inBrackets(rights))
@@ -193,11 +185,7 @@ func (w writer) role(depth int, r role) {
 		w.list(depth+1, "permissions:", written(r.permissions))
 	}
 	if len(r.conditions) > 0 {
-		all := make([]string, len(r.conditions))
-		for i, c := range r.conditions {
-			all[i] = scalar(conditions.Format(c.text))
-		}
-		w.list(depth+1, "if:", all)
+		w.list(depth+1, "if:", mapped(r.conditions, func(c name) string { return scalar(conditions.Format(c.text)) }))
 	}
 }
 
@@ -206,10 +194,7 @@ func (w writer) group(depth int, g group) {
 	if fsm.IsGroup(short) { // which would be another one
 		short = fsm.GroupPrefix + short
 	}
-	members := make([]string, len(g.members))
-	for i, m := range g.members {
-		members[i] = ending("member", m.text, m.until)
-	}
+	members := mapped(g.members, func(m member) string { return ending("member", m.text, m.until) })
 	switch {
 	case g.description == "" && !g.hasMembers:
 		w.line(depth, key(depth, short))
@@ -237,13 +222,7 @@ func (w writer) list(depth int, key string, items []string) {
 
 func inBrackets(items []string) string { return "[" + strings.Join(items, ", ") + "]" }
 
-func written(names []name) []string {
-	all := make([]string, len(names))
-	for i, n := range names {
-		all[i] = scalar(n.text)
-	}
-	return all
-}
+func written(names []name) []string { return mapped(textsOf(names), scalar) }
 
 func (r right) written() string {
 	switch {
@@ -269,11 +248,8 @@ func (q question) written() string {
 	if q.actor.text != "" {
 		text += ", as: " + scalar(q.actor.text)
 	}
-	var values []string
-	for _, value := range slices.Sorted(maps.Keys(q.values)) {
-		values = append(values, scalar(value)+": "+scalar(q.values[value]))
-	}
-	if len(values) > 0 {
+	if len(q.values) > 0 {
+		values := mapped(sorted(q.values), func(key string) string { return scalar(key) + ": " + scalar(q.values[key]) })
 		text += ", values: {" + strings.Join(values, ", ") + "}"
 	}
 	if len(q.parents) > 0 {

@@ -115,7 +115,7 @@ func TestWrite(t *testing.T) {
 	for _, text := range []string{sample, writtenSample} {
 		f, wrong := read("f", []byte(text))
 		var got bytes.Buffer
-		if err := f.write(&got); err != nil || len(wrong) > 0 || got.String() != writtenSample {
+		if _, err := f.write(&got); err != nil || len(wrong) > 0 || got.String() != writtenSample {
 			t.Errorf("%v %v\n%s", err, wrong, got.String())
 		}
 	}

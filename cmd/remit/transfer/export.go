@@ -109,11 +109,9 @@ remit import removes.`,
 		if err = cmp.Or(err, isPossible(format, c.Project)); err != nil {
 			return err
 		}
-		below := "/"
-		if on != "" {
-			if below, err = index.ParseURI(string(on)); err != nil {
-				return cli.Usagef("--on %s: %v", cli.ShellWord(string(on)), err)
-			}
+		below, err := index.ParseURI(cmp.Or(string(on), "/"))
+		if err != nil {
+			return cli.Usagef("--on %s: %v", cli.ShellWord(string(on)), err)
 		}
 		return writeSaved(cmd, format, below, links, p)
 	}
@@ -211,7 +209,8 @@ func write(cmd *cobra.Command, format, below string, links bool, all pages, name
 	case format == asYAML:
 		notes, err = writePolicy(out, below, all, &left, named)
 	default:
-		if err = writeRows(out, format, naming(left.of(all), named)); left.scoped != "" {
+		left.named = named
+		if err = writeRows(out, format, left.of(all)); left.scoped != "" {
 			notes = append(notes, fmt.Sprintf("a table has only the names of scoped roles and groups, such as %s: create them with --scope in the copy, "+
 				"or use --format yaml, which includes them", cli.Name(left.scoped)))
 		}
@@ -223,24 +222,8 @@ func write(cmd *cobra.Command, format, below string, links bool, all pages, name
 		notes = append(notes, fmt.Sprintf("an import trims the whitespace around names such as %s, which can change access: --format yaml preserves it",
 			cli.Name(left.padded)))
 	}
-	for _, note := range append(notes, left.notes(below, maxPlaces)...) {
-		cmd.PrintErrln("note: " + note)
-	}
+	tell(cmd, "note: ", append(notes, left.notes(maxPlaces)...)...)
 	return out.Flush()
-}
-
-// naming yields the same pages, and calls named with the principal of each row.
-func naming(all pages, named func(principal string)) pages {
-	return func(yield func(*changesv1.ExportResponse, error) bool) {
-		for page, err := range all {
-			for _, row := range page.GetRows() {
-				named(row.PrincipalId)
-			}
-			if !yield(page, err) {
-				return
-			}
-		}
-	}
 }
 
 // writePolicy writes a policy file. What it leaves out is in comments, for whoever applies it later.
@@ -261,14 +244,14 @@ func writePolicy(out io.Writer, below string, all pages, left *dropped, named fu
 	if left.restrictions == nil {
 		return notes, nil
 	}
-	separator := "\n"
-	for _, note := range left.notes(below, math.MaxInt) {
-		if _, err := fmt.Fprintf(out, "%s# %s\n", separator, cli.Printable(note)); err != nil {
-			return nil, err
-		}
-		separator = ""
+	comments := left.notes(math.MaxInt)
+	for i, note := range comments {
+		comments[i] = "\n# " + cli.Printable(note)
 	}
-	return notes, nil
+	if len(comments) > 0 {
+		_, err = fmt.Fprintln(out, strings.Join(comments, ""))
+	}
+	return notes, err
 }
 
 // projectIn returns a project of a backup.
@@ -301,65 +284,47 @@ func projectIn(path, organisation, name string) (*fsm.Project, error) {
 	return nil, &cli.Failure{Message: fmt.Sprintf("%d organisations have a project named %s: %s", len(found), cli.Name(name), strings.Join(owners, ", ")), Hint: "choose one with --organisation"}
 }
 
-// A tableWriter writes lines as CSV. It has a column for everyone only if there is such a line, which then comes first: programs know the
-// others.
-type tableWriter struct {
-	*csv.Writer
-	begun, hasEveryone bool
-}
-
-func (w *tableWriter) begin(first *changesv1.Line) error {
-	if w.begun {
-		return nil
+// writeRows writes a table of grants and memberships. It has a column for everyone only if there is such a line, which then comes first:
+// applications know the other columns.
+func writeRows(w io.Writer, format string, all pages) error {
+	if format == asJSONLines {
+		return eachExported(all, lines.NewWriter(w).Write)
 	}
-	w.begun, w.hasEveryone = true, first.Everyone
-	return w.add("everyone", "principal", "role", "permission", "resource", "group", "until")
-}
-
-func (w *tableWriter) add(everyone string, cells ...string) error {
-	if w.hasEveryone {
-		cells = append(cells, everyone)
+	out, width := csv.NewWriter(w), 0
+	begin := func(hasEveryone bool) {
+		if width == 0 {
+			width = len(exportColumns) - one(!hasEveryone)
+			_ = out.Write(exportColumns[:width]) // the next write or the flush reports an error
+		}
 	}
-	return w.Write(cells)
-}
-
-func (w *tableWriter) line(l *changesv1.Line) error {
-	if err := w.begin(l); err != nil {
+	err := eachExported(all, func(row *changesv1.Row) (err error) {
+		for _, l := range lines.Of(row) {
+			begin(l.Everyone)
+			cells := []string{table.Text(l.Principal), table.Text(l.Role), l.Permission, l.Resource, table.Text(l.Group), l.Until, ""}
+			if l.Everyone {
+				cells[len(cells)-1] = "true"
+			}
+			err = cmp.Or(err, out.Write(cells[:width]))
+		}
+		return err
+	})
+	if err != nil {
 		return err
 	}
-	everyone := ""
-	if l.Everyone {
-		everyone = "true"
-	}
-	return w.add(everyone, table.Text(l.Principal), table.Text(l.Role), l.Permission, l.Resource, table.Text(l.Group), l.Until)
+	begin(false)
+	out.Flush()
+	return out.Error()
 }
 
-func writeRows(w io.Writer, format string, all pages) error {
-	asTable, asObjects := &tableWriter{Writer: csv.NewWriter(w)}, lines.NewWriter(w)
+// eachExported passes on the rows of all pages, until there is an error.
+func eachExported(all pages, write func(*changesv1.Row) error) error {
 	for page, err := range all {
+		for i := 0; err == nil && i < len(page.Rows); i++ {
+			err = write(page.Rows[i])
+		}
 		if err != nil {
 			return err
 		}
-		for _, row := range page.Rows {
-			if format == asJSONLines {
-				if err := asObjects.Write(row); err != nil {
-					return err
-				}
-				continue
-			}
-			for _, l := range lines.Of(row) {
-				if err := asTable.line(l); err != nil {
-					return err
-				}
-			}
-		}
 	}
-	if format == asJSONLines {
-		return nil
-	}
-	if err := asTable.begin(&changesv1.Line{}); err != nil {
-		return err
-	}
-	asTable.Flush()
-	return asTable.Error()
+	return nil
 }

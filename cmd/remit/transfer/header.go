@@ -28,7 +28,6 @@ const maxColumnName = 200
 // find matches a header with the flags first, and then with the names that columns usually have.
 func (c *columns) find(header []string) *match {
 	m := &match{columns: c, header: header, found: map[field][]int{}, taken: map[int]bool{}}
-	m.names = make([]columnName, 0, len(header))
 	for i, column := range header {
 		if column != "" && len(column) <= maxColumnName {
 			m.names = append(m.names, columnName{i, plain(column), bare(column)})

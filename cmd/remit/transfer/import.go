@@ -25,23 +25,18 @@ import (
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 	historyv1 "github.com/remit-io/remit/proto/history/v1"
-	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
 )
 
 // clients are those of the services that an import calls.
 type clients struct {
 	node grpc.ClientConnInterface
-	permissionsv1.PermissionsServiceClient
 	accessv1.AccessServiceClient
 	changes changesv1.ChangesServiceClient
 	history historyv1.HistoryServiceClient
 }
 
 func newClients(conn grpc.ClientConnInterface) clients {
-	return clients{
-		conn, permissionsv1.NewPermissionsServiceClient(conn), accessv1.NewAccessServiceClient(conn), changesv1.NewChangesServiceClient(conn),
-		historyv1.NewHistoryServiceClient(conn),
-	}
+	return clients{conn, accessv1.NewAccessServiceClient(conn), changesv1.NewChangesServiceClient(conn), historyv1.NewHistoryServiceClient(conn)}
 }
 
 // options are the flags of an import.
@@ -211,10 +206,11 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 	if err != nil {
 		return err
 	}
-	if o.columns.ofRoles {
-		return o.createRoles(c, cmd, client, addresses, path, content)
-	}
 	source := &source{noun: "row", place: "line", names: newNames(cmd.Context(), c, client)}
+	w := &writer{c: c, addresses: addresses, client: client.changes, bar: &bar{cmd: cmd}}
+	if o.columns.ofRoles {
+		return o.createRoles(c, cmd, client, path, content, source, w)
+	}
 	if o.isStore(content) {
 		err = o.readStore(c, cmd, client, path, string(content), source)
 	} else {
@@ -230,10 +226,8 @@ func (o *options) run(c *api.Connection, cmd *cobra.Command, client clients, add
 		return err
 	}
 	source.links.compare()
-	for _, warning := range lookAlikes(cmd.Context(), c, client, source.place, entries, &source.links, source.definitions...) {
-		cmd.PrintErrln("warning: " + warning)
-	}
-	w := &writer{c: c, addresses: addresses, client: client.changes, operation: operations[0], place: source.place, bar: &bar{cmd: cmd}}
+	tell(cmd, "warning: ", lookAlikes(cmd.Context(), c, client, source.place, entries, &source.links, source.definitions...)...)
+	w.operation, w.place = operations[0], source.place
 	var grants []*planner.Difference
 	if o.below != "" && !o.columns.ofLinks {
 		if grants, entries, err = o.replace(c, cmd, client, entries); err != nil {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/table"
 )
 
@@ -64,13 +65,11 @@ func (c *columns) choose(t *table.Table) (*layout, error) {
 var exportColumns = []string{"principal", "role", "permission", "resource", "group", "until", "everyone"}
 
 func isExport(t *table.Table, ofLinks bool) bool {
+	all, required := exportColumns, exportColumns[:len(exportColumns)-1]
 	if ofLinks {
-		return slices.Equal(t.Columns, linkColumns) || t.IsJSON() && every(t.Columns, func(name string) bool { return slices.Contains(linkColumns, name) })
+		all, required = linkColumns, linkColumns
 	}
-	if t.IsJSON() {
-		return every(t.Columns, func(name string) bool { return slices.Contains(exportColumns, name) })
-	}
-	return slices.Equal(t.Columns, exportColumns) || slices.Equal(t.Columns, exportColumns[:len(exportColumns)-1])
+	return slices.Equal(t.Columns, all) || slices.Equal(t.Columns, required) || t.IsJSON() && every(t.Columns, planner.SetOf(all).Has)
 }
 
 func twice(column string) error {

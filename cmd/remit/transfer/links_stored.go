@@ -40,12 +40,7 @@ func (s *storedLinks) read(ctx context.Context, c *api.Connection, client client
 		if len(resources) == 0 {
 			return nil
 		}
-		top, pages = resources[0], 1+len(resources)/maxDescribed
-		for _, uri := range resources {
-			for !api.IsBelow(uri, top) {
-				top = path.Dir(top)
-			}
-		}
+		top, pages = planner.CommonAncestor(resources), 1+len(resources)/maxDescribed
 	}
 	isComplete, err := s.readSubtree(ctx, c, client, top, pages)
 	if err != nil && (replaced != "" || !api.IsDenied(err)) {

@@ -89,7 +89,7 @@ func (o *options) readLinks(c *api.Connection, cmd *cobra.Command, client client
 	if err := s.links.load(cmd.Context(), c, client, named); err != nil {
 		return err
 	}
-	return o.eachRow(c, cmd, path, t, l, s.names, s, func(r *reader, row table.Row) ([]string, error) {
+	return o.eachRow(c, cmd, path, t, l, s, func(r *reader, row table.Row) ([]string, error) {
 		read, causes := r.readLink(row)
 		if len(causes) == 0 {
 			if err := s.links.add(read); err != nil {

@@ -48,12 +48,6 @@ func newNames(ctx context.Context, c *api.Connection, client clients) *names {
 	}
 }
 
-func (n *names) fail(err error) {
-	if n.failed == nil {
-		n.failed = err
-	}
-}
-
 // search returns the name of the role, permission, group or principal that a text stands for, or nothing.
 func (n *names) search(text string, f field) (string, error) {
 	switch {
@@ -84,7 +78,7 @@ func (n *names) lookUp(text string, f field) string {
 func (n *names) exists(text string, f field) bool {
 	name, err := n.search(text, f)
 	if !api.IsDenied(err) {
-		n.fail(err)
+		n.failed = cmp.Or(n.failed, err)
 	}
 	return name != ""
 }
@@ -112,7 +106,7 @@ func (n *names) find(text *string, f field) error {
 			return fmt.Errorf("%w: a path is read as one name; create that group, or separate multiple groups with commas", missing)
 		}
 	}
-	if near := n.nearest(*text, f); near != "" {
+	if near := n.of[f].Nearest(*text); near != "" {
 		return fmt.Errorf("%w: did you mean %s?", missing, cli.Apart(near, *text))
 	}
 	if f != permission && api.ScopeInName(*text) != catalogue.Unscoped {
@@ -122,6 +116,3 @@ func (n *names) find(text *string, f field) error {
 	n.lacksOne = true
 	return fmt.Errorf("%w: create it first", missing)
 }
-
-// nearest returns the name that is most like a text, or nothing if none is.
-func (n *names) nearest(text string, f field) string { return n.of[f].Nearest(text) }

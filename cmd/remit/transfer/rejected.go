@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/cobra"
+
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/table"
 )
@@ -115,3 +117,10 @@ func shortened(text string) string {
 
 // quoted is a cell in a message.
 func quoted(cell string) string { return cli.Name(shortened(cell)) }
+
+// tell prints each line on standard error, after a prefix such as "note: ".
+func tell(cmd *cobra.Command, prefix string, lines ...string) {
+	for _, line := range lines {
+		cmd.PrintErrln(prefix + cli.Printable(line))
+	}
+}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 
 	changesv1 "github.com/remit-io/remit/proto/changes/v1"
 )
@@ -67,16 +68,16 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 	// One call has all of a principal, so it says what the principal gains and loses in the end.
 	slices.SortStableFunc(entries, func(a, b entry) int { return cmp.Compare(a.principal, b.principal) })
 	w.most, w.bar.total = maxChanges, len(entries)
-	limit, cut := int(w.c.DifferencePage().GetLimit()), false
-	isPartial := false
+	limit, cut, isPartial := int(w.c.DifferencePage().GetLimit()), false, false
 	for done := 0; len(entries)+len(needed.others) > 0; {
 		if some, omitsLinks := previewable(entries, w.most); omitsLinks {
 			entries, isPartial = some, true
 		}
 		w.bar.show(done)
-		n := wholePrincipals(entries[done:], w.most)
+		left := entries[done:]
+		n := planner.Cut(min(len(left), w.most), len(left), func(i int) bool { return left[i].principal == left[i-1].principal })
 		tried, err := w.client.Apply(cmd.Context(), &changesv1.ApplyRequest{
-			ProjectName: w.c.Project, Changes: needed.before(entries[done : done+n]), DryRun: true, Pagination: w.c.DifferencePage(),
+			ProjectName: w.c.Project, Changes: needed.before(left[:n]), DryRun: true, Pagination: w.c.DifferencePage(),
 		})
 		if isTooLarge(err) && n > 1 {
 			w.most = n / 2
@@ -85,7 +86,7 @@ func (w *writer) try(cmd *cobra.Command, definitions [][]*changesv1.Change, entr
 		if err != nil {
 			w.bar.end()
 			if len(definitions) == 0 {
-				err = w.withLine(err, entries[done:done+n])
+				err = w.withLine(err, left[:n])
 			}
 			return false, api.ExplainLook(err, "--dry-run reads whose access changes; the import itself may not require that permission")
 		}
@@ -142,20 +143,6 @@ func (p prerequisites) before(entries []entry) []*changesv1.Change {
 		}
 	}
 	return append(changes, changesFor(entries)...)
-}
-
-// wholePrincipals returns how many of the first entries, up to a limit, have all entries of their principals. If one principal has
-// more, it is in parts.
-func wholePrincipals(entries []entry, most int) int {
-	if len(entries) <= most {
-		return len(entries)
-	}
-	for n := most; n > 0; n-- {
-		if entries[n].principal != entries[n-1].principal {
-			return n
-		}
-	}
-	return most
 }
 
 // add adds the effect of more entries, with so many differences at most. The cursor goes: there is no call that has all entries.

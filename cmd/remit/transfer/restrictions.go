@@ -16,9 +16,10 @@ import (
 // dropped collects the restrictions that an exported file leaves out.
 type dropped struct {
 	restrictions   *changesv1.Restrictions // nil if the node is too old to report them
-	granted        map[string]bool         // for each role with conditions, whether a row has it
+	granted        map[string]bool         // the roles that some row has
 	scoped         string                  // the first scoped role or group that a row names
 	padded         string                  // the first name with surrounding whitespace, which an import trims
+	named          func(principal string)  // if set, it is called for each row
 	omitsLinks     bool
 	below, outside string // the exported resource, and the first linked parent outside it
 }
@@ -38,7 +39,9 @@ func (d *dropped) of(all pages) pages {
 func (d *dropped) add(page *changesv1.ExportResponse) {
 	d.omitsLinks = d.omitsLinks || page.GetOmitsLinks()
 	for _, row := range page.GetRows() {
-		d.findPadded(row.PrincipalId, row.ResourceUri)
+		if d.findPadded(row.PrincipalId, row.ResourceUri); d.named != nil {
+			d.named(row.PrincipalId)
+		}
 	}
 	for _, r := range page.GetDefinitions().GetDisplayNames() {
 		d.findPadded(r.ResourceUri, r.DisplayName)
@@ -55,20 +58,13 @@ func (d *dropped) add(page *changesv1.ExportResponse) {
 	if d.restrictions == nil {
 		d.restrictions, d.granted = &changesv1.Restrictions{}, map[string]bool{}
 	}
+	proto.Merge(d.restrictions, page.Restrictions)
 	for _, row := range page.Rows {
 		if d.scoped == "" && page.GetUsesScopes() {
 			d.scoped, _ = scopedName(row.PrincipalId, row.Group, row.Roles...)
 		}
-	}
-	proto.Merge(d.restrictions, page.Restrictions)
-	for _, role := range page.Restrictions.ConditionalRoles {
-		d.granted[role] = false
-	}
-	for _, row := range page.Rows {
 		for _, role := range row.Roles {
-			if _, isConditional := d.granted[role]; isConditional {
-				d.granted[role] = true
-			}
+			d.granted[role] = true
 		}
 	}
 }
@@ -82,8 +78,8 @@ func (d *dropped) findPadded(names ...string) {
 }
 
 // notes has a line for each restriction, up to so many of each kind.
-func (d *dropped) notes(below string, most int) (notes []string) {
-	r := d.restrictions
+func (d *dropped) notes(most int) (notes []string) {
+	r, below := d.restrictions, d.below
 	if r == nil {
 		return []string{"this node is too old to report the closed resources, stopped principals and deactivated users that the file may omit"}
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/remit-io/remit/cmd/remit/cli"
 	"github.com/remit-io/remit/cmd/remit/definitions"
 	"github.com/remit-io/remit/cmd/remit/internal/catalogue"
+	"github.com/remit-io/remit/cmd/remit/internal/planner"
 	"github.com/remit-io/remit/cmd/remit/table"
 	"github.com/remit-io/remit/cmd/remit/zanzibar"
 	"github.com/remit-io/remit/fsm"
@@ -47,31 +48,27 @@ type rolesResult struct {
 }
 
 // createRoles creates the roles of a table that the project lacks, and the permissions that they need.
-func (o *options) createRoles(c *api.Connection, cmd *cobra.Command, client clients, addresses, path string, content []byte) error {
+func (o *options) createRoles(c *api.Connection, cmd *cobra.Command, client clients, path string, content []byte, s *source, w *writer) error {
 	t, l, err := o.open(cmd, content)
 	if err != nil {
 		return err
 	}
-	known := newNames(cmd.Context(), c, client)
-	set, err := newRoleSet(t, l, known)
+	set, err := newRoleSet(t, l, s.names)
 	if err != nil {
 		return err
 	}
 	if set.crossDenies {
 		cmd.PrintErrln("note: the matrix has check marks, so x is read as no")
 	}
-	s := &source{}
-	if err := o.eachRow(c, cmd, path, t, l, known, s, set.add); err != nil {
+	if err := o.eachRow(c, cmd, path, t, l, s, set.add); err != nil {
 		return err
 	}
 	wanted, conflicts := set.missing()
 	warnings := set.warnings(t.Columns, wanted)
-	if known.failed != nil {
-		return known.failed
+	if s.names.failed != nil {
+		return s.names.failed
 	}
-	for _, line := range slices.Concat(warnings, conflicts) {
-		cmd.PrintErrln(cli.Printable(line))
-	}
+	tell(cmd, "", slices.Concat(warnings, conflicts)...)
 	if len(conflicts) > 0 && !o.skipBad {
 		return &cli.Failure{
 			Message: "nothing changed: an import never changes an existing role",
@@ -85,7 +82,6 @@ func (o *options) createRoles(c *api.Connection, cmd *cobra.Command, client clie
 	if len(defined.Changed) > 0 {
 		return &cli.Failure{Message: "nothing changed: one of these roles was created concurrently", Hint: "run the same command again"}
 	}
-	w := &writer{c: c, addresses: addresses, client: client.changes, bar: &bar{cmd: cmd}}
 	w.operation = operationOf(content, c.Project, "roles"+o.columns.given(), time.Now())
 	if !o.dryRun {
 		if err := w.define(cmd, defined.Calls); err != nil {
@@ -113,7 +109,7 @@ func (o *options) reportRoles(c *api.Connection, cmd *cobra.Command, w *writer, 
 	for _, role := range made.Roles {
 		r.Roles[role.Name] = append([]string{}, role.Permissions...)
 		if len(lines) <= maxShown {
-			lines = append(lines, fmt.Sprintf("  %s: %s", cli.Name(role.Name), permissionList(role.Permissions)))
+			lines = append(lines, fmt.Sprintf("  %s: %s", cli.Name(role.Name), cmp.Or(someNames(role.Permissions), "no permissions")))
 		}
 	}
 	if c.Output == cli.AsJSON {
@@ -123,13 +119,6 @@ func (o *options) reportRoles(c *api.Connection, cmd *cobra.Command, w *writer, 
 		lines = append(lines, "  … -o json shows all")
 	}
 	return cli.WriteLines(cmd, lines)
-}
-
-func permissionList(names []string) string {
-	if len(names) == 0 {
-		return "no permissions"
-	}
-	return someNames(names)
 }
 
 // remarks are the columns of a matrix that describe its rows.
@@ -154,27 +143,20 @@ func newRoleSet(t *table.Table, l *layout, known *names) (*roleSet, error) {
 	if set.axis = role; l.has(permission) {
 		set.axis = permission
 	}
-	var others []int
-	for _, place := range l.others {
-		if slices.Contains(remarks, plain(l.header[place])) {
-			others = append(others, place)
-			continue
-		}
-		set.marks = append(set.marks, place)
-		set.crossDenies = set.crossDenies || slices.ContainsFunc(t.Rows, func(row table.Row) bool {
-			return row.Problem == "" && slices.Contains(checkMarks, row.Cells[place])
-		})
-	}
-	if l.others = others; len(set.marks) == 0 {
+	isRemark := func(place int) bool { return slices.Contains(remarks, plain(l.header[place])) }
+	set.marks = slices.DeleteFunc(slices.Clone(l.others), isRemark)
+	l.others = slices.DeleteFunc(l.others, func(place int) bool { return !isRemark(place) })
+	if len(set.marks) == 0 {
 		return nil, &cli.Failure{Message: fmt.Sprintf("the table has only a %s column", set.axis), Hint: rolesHint}
 	}
-	set.crossDenies = set.crossDenies && slices.ContainsFunc(t.Rows, func(row table.Row) bool {
-		return row.Problem == "" && slices.ContainsFunc(set.marks, func(place int) bool { return strings.EqualFold(row.Cells[place], "x") })
-	})
+	has := func(marks ...string) bool {
+		return slices.ContainsFunc(t.Rows, func(row table.Row) bool {
+			return row.Problem == "" && slices.ContainsFunc(set.marks, func(place int) bool { return slices.Contains(marks, row.Cells[place]) })
+		})
+	}
+	set.crossDenies = has("✓", "✔", "✔️", "☑", "✅") && has("x", "X")
 	return set, nil
 }
-
-var checkMarks = []string{"✓", "✔", "✔️", "☑", "✅"}
 
 // add adds what a row says, unless it has causes to be wrong.
 func (set *roleSet) add(r *reader, row table.Row) (causes []string, err error) {
@@ -306,12 +288,12 @@ func (set *roleSet) missing() (wanted *zanzibar.Rights, conflicts []string) {
 			maps.Copy(needed, set.roles[name])
 			continue
 		}
-		has := slices.Compact(slices.Sorted(slices.Values(set.known.holds(name))))
+		has := planner.SetOf(set.known.holds(name))
 		var differences []string
-		if lacks := slices.DeleteFunc(permissions, func(p string) bool { _, found := slices.BinarySearch(has, p); return found }); len(lacks) > 0 {
+		if lacks := planner.Set(permissions).Minus(has); len(lacks) > 0 {
 			differences = append(differences, "lacks "+someNames(lacks))
 		}
-		if more := slices.DeleteFunc(has, func(p string) bool { return set.roles[name][p] }); len(more) > 0 {
+		if more := has.Minus(permissions); len(more) > 0 {
 			differences = append(differences, "also has "+someNames(more))
 		}
 		if len(differences) > 0 {
@@ -328,7 +310,7 @@ func (set *roleSet) warnings(header []string, wanted *zanzibar.Rights) (lines []
 		if len(lines) == maxPlaces {
 			return
 		}
-		if near := set.known.nearest(name, f); near != "" {
+		if near := set.known.of[f].Nearest(name); near != "" {
 			lines = append(lines, fmt.Sprintf("warning: %s %s is new, and looks like %s, which already exists", f, cli.Apart(name, near), cli.Apart(near, name)))
 		}
 	}

@@ -29,7 +29,7 @@ func (o *options) readTable(c *api.Connection, cmd *cobra.Command, client client
 		return o.readLinks(c, cmd, client, path, t, l, s)
 	}
 	s.entries = make([]entry, 0, len(t.Rows))
-	return o.eachRow(c, cmd, path, t, l, s.names, s, func(r *reader, row table.Row) ([]string, error) {
+	return o.eachRow(c, cmd, path, t, l, s, func(r *reader, row table.Row) ([]string, error) {
 		all, causes := r.readAll(row)
 		if len(causes) > 0 {
 			return causes, nil
@@ -52,9 +52,7 @@ func (o *options) open(cmd *cobra.Command, content []byte) (*table.Table, *layou
 	if err != nil {
 		return nil, nil, o.explain(err)
 	}
-	for _, note := range t.Notes {
-		cmd.PrintErrln("note: " + cli.Printable(note))
-	}
+	tell(cmd, "note: ", t.Notes...)
 	for _, name := range o.columns.ignored {
 		if len(placesOf(t.Columns, name)) == 0 {
 			cmd.PrintErrf("warning: %s: the table has no such column\n", ignoring(name))
@@ -66,8 +64,8 @@ func (o *options) open(cmd *cobra.Command, content []byte) (*table.Table, *layou
 
 // explain says which flag settles what is wrong with a file.
 func (o *options) explain(err error) error {
-	unreadable := (*table.Error)(nil)
-	if !errors.As(err, &unreadable) {
+	unreadable, ok := errors.AsType[*table.Error](err)
+	if !ok {
 		return err
 	}
 	failure := &cli.Failure{Message: cli.Printable(unreadable.Message), Cause: err}
@@ -89,10 +87,10 @@ func (o *options) explain(err error) error {
 }
 
 // eachRow passes on the rows that mean "grant this now". It reports the others, and those for which take returns causes.
-func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t *table.Table, l *layout, known *names, s *source,
+func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t *table.Table, l *layout, s *source,
 	take func(r *reader, row table.Row) (causes []string, err error),
 ) error {
-	r, warning, err := o.newReader(t, l, known, time.Now())
+	r, warning, err := o.newReader(t, l, s.names, time.Now())
 	if err != nil {
 		return err
 	}
@@ -102,9 +100,7 @@ func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t 
 	if warning != "" {
 		cmd.PrintErrln("warning: " + warning)
 	}
-	for _, warning := range overruled(t, o.columns.ignored) {
-		cmd.PrintErrln("warning: " + warning)
-	}
+	tell(cmd, "warning: ", overruled(t, o.columns.ignored)...)
 	var bad []rejected
 	omitted := map[omission][]int{}
 	for _, row := range t.Rows {
@@ -118,8 +114,8 @@ func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t 
 				return err
 			}
 		}
-		if known.failed != nil {
-			return known.failed
+		if s.names.failed != nil {
+			return s.names.failed
 		}
 		if len(causes) > 0 {
 			bad = append(bad, rejected{row, causes})
@@ -137,7 +133,7 @@ func (o *options) eachRow(c *api.Connection, cmd *cobra.Command, path string, t 
 		cmd.PrintErrf("warning: %s: a cell that may be a list is read as one name: %s\n", places(t.Place(), lines), splitHint(","))
 	}
 	s.rows, s.bad, s.place = len(t.Rows), len(bad), t.Place()
-	return o.tell(cmd, path, t, bad, r.advice(t))
+	return o.reportInvalid(cmd, path, t, bad, r.advice(t))
 }
 
 // note names the rows that are left out.
@@ -172,14 +168,12 @@ func (r *reader) tellColumns(cmd *cobra.Command) {
 	}
 }
 
-// tell names the rows that are wrong, and keeps them. Without --skip-bad, that is an error.
-func (o *options) tell(cmd *cobra.Command, path string, t *table.Table, bad []rejected, advice []string) error {
+// reportInvalid lists the invalid rows, and saves them if asked. Without --skip-bad, that is an error.
+func (o *options) reportInvalid(cmd *cobra.Command, path string, t *table.Table, bad []rejected, advice []string) error {
 	if len(bad) == 0 {
 		return nil
 	}
-	for _, cause := range causes(t.Place(), bad) {
-		cmd.PrintErrln(cli.Printable(cause))
-	}
+	tell(cmd, "", causes(t.Place(), bad)...)
 	if o.rejected != "" {
 		if err := keepSource("rejected", o.rejected, path); err != nil {
 			return err

@@ -1,6 +1,7 @@
 package transfer
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
@@ -18,7 +19,7 @@ import (
 // to have access to one of the resources.
 func (n *names) hasScopes(resources ...string) bool {
 	usesScopes, err := n.usesScopes(resources...)
-	n.fail(err)
+	n.failed = cmp.Or(n.failed, err)
 	return usesScopes
 }
 

@@ -33,19 +33,12 @@ func (o *options) readStore(c *api.Connection, cmd *cobra.Command, client client
 	if err != nil {
 		return err
 	}
-	if err := o.judge(cmd, path, store, rights); err != nil {
-		return err
-	}
 	defined, err := store.Define(cmd.Context(), c, client.node)
 	if err != nil {
 		return api.ExplainLook(err, "an import first reads the existing permissions, roles and groups")
 	}
-	for _, warning := range defined.Warnings {
-		cmd.PrintErrln("warning: " + warning)
-	}
-	for _, line := range defined.Changed {
-		cmd.PrintErrln(cli.Printable(line))
-	}
+	tell(cmd, "warning: ", defined.Warnings...)
+	tell(cmd, "", defined.Changed...)
 	if defined.TakesAway && !o.dryRun {
 		if err := o.confirm.Agree(cmd, "This removes permissions from existing roles.", "this removes permissions from existing roles"); err != nil {
 			return err
@@ -99,7 +92,7 @@ func (o *options) planStoreLinks(c *api.Connection, cmd *cobra.Command, client c
 	return nil
 }
 
-// translate says what a store comes to in remit.
+// translate converts a store to remit's model, and reports what it cannot convert.
 func (o *options) translate(cmd *cobra.Command, path, text string, isTooOld func(fsm.Link) bool) (*definitions.Store, *zanzibar.Rights, error) {
 	for _, flag := range forTables {
 		if cmd.Flags().Changed(flag) {
@@ -126,7 +119,8 @@ func (o *options) translate(cmd *cobra.Command, path, text string, isTooOld func
 			rights, err = store.TranslateWithoutLinks(time.Now())
 		}
 		if err == nil {
-			return definitions.NewStore(path, rights), rights, nil
+			translated := definitions.NewStore(path, rights)
+			return translated, rights, o.reportMisfits(cmd, path, translated, rights)
 		}
 	}
 	failure := &cli.Failure{Message: cli.Printable(err.Error()), Cause: err}
@@ -148,11 +142,8 @@ func (o *options) writeDefinitions(cmd *cobra.Command, path string) error {
 	if !o.isStore(content) {
 		return cli.Usagef("--out applies only to OpenFGA and SpiceDB stores, and %s is not one", cli.Name(path))
 	}
-	store, rights, err := o.translate(cmd, path, string(content), func(fsm.Link) bool { return false })
+	store, _, err := o.translate(cmd, path, string(content), func(fsm.Link) bool { return false })
 	if err != nil {
-		return err
-	}
-	if err := o.judge(cmd, path, store, rights); err != nil {
 		return err
 	}
 	var file bytes.Buffer
@@ -165,8 +156,8 @@ func (o *options) writeDefinitions(cmd *cobra.Command, path string) error {
 // maxShown is how much people see at once of what does not fit.
 const maxShown = 50
 
-// judge says what does not fit. Without --skip-bad, that is an error. It is always one if somebody would have more than in the store.
-func (o *options) judge(cmd *cobra.Command, path string, store *definitions.Store, rights *zanzibar.Rights) error {
+// reportMisfits says what does not fit. Without --skip-bad, that is an error. It is always one if somebody would have more than in the store.
+func (o *options) reportMisfits(cmd *cobra.Command, path string, store *definitions.Store, rights *zanzibar.Rights) error {
 	for flag, target := range map[string]string{"out": o.out, "rejected": o.rejected} {
 		if err := keepSource(flag, target, rights.Files...); err != nil {
 			return err
@@ -191,10 +182,9 @@ func (o *options) judge(cmd *cobra.Command, path string, store *definitions.Stor
 	for _, q := range surprises {
 		if q.IsAllowed {
 			misfits = append(misfits, fmt.Sprintf("%s: %s would lose %s on %s", q.Where, q.Principal, q.Permission, q.Resource))
-			continue
+		} else {
+			gained, misfits = true, append(misfits, fmt.Sprintf("%s: %s would gain %s on %s: %s", q.Where, q.Principal, q.Permission, q.Resource, q.Why))
 		}
-		gained = true
-		misfits = append(misfits, fmt.Sprintf("%s: %s would gain %s on %s: %s", q.Where, q.Principal, q.Permission, q.Resource, q.Why))
 	}
 	show(cmd, misfits, rights.MoreMisfits)
 	show(cmd, notes, 0)
@@ -216,7 +206,7 @@ func (o *options) judge(cmd *cobra.Command, path string, store *definitions.Stor
 	case gained:
 		return &cli.Failure{Message: "nothing changed: a principal would gain access that the store denies", Hint: "check that the store's assertions are correct, with fga model test or zed validate"}
 	}
-	failure := &cli.Failure{Message: "nothing changed: " + doNotFit(len(misfits)+rights.MoreMisfits)}
+	failure := &cli.Failure{Message: "nothing changed: " + cli.Count(len(misfits)+rights.MoreMisfits, "item") + " cannot be translated"}
 	if o.below == "" {
 		failure.Hint = "--skip-bad imports the rest"
 	}
@@ -226,19 +216,10 @@ func (o *options) judge(cmd *cobra.Command, path string, store *definitions.Stor
 // show prints the first lines, and how many others there are, with those that were only counted.
 func show(cmd *cobra.Command, lines []string, counted int) {
 	shown := min(len(lines), maxShown)
-	for _, line := range lines[:shown] {
-		cmd.PrintErrln(cli.Printable(line))
-	}
+	tell(cmd, "", lines[:shown]...)
 	if more := len(lines) - shown + counted; more > 0 {
 		cmd.PrintErrf("… and %d more\n", more)
 	}
-}
-
-func doNotFit(n int) string {
-	if n == 1 {
-		return "1 item cannot be translated"
-	}
-	return fmt.Sprintf("%d items cannot be translated", n)
 }
 
 // define makes changes that others need.

@@ -58,15 +58,14 @@ func (r *reader) parseExpiry(cell string) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, r.withOrder(err)
 	}
-	zone := time.Local
-	if name := plain(r.header[r.places[until][0]]); strings.HasSuffix(name, "utc") || strings.HasSuffix(name, "gmt") {
+	zone, column := time.Local, r.header[r.places[until][0]]
+	if name := plain(column); strings.HasSuffix(name, "utc") || strings.HasSuffix(name, "gmt") {
 		zone = time.UTC
 	}
 	at, err := moment.ParseEnd(day, r.now, zone)
-	if name := r.header[r.places[until][0]]; err == nil && strings.Contains(day, "T") && otherZone.MatchString(name) && !hasOffset.MatchString(day) {
-		return time.Time{}, fmt.Errorf("the column %s names a time zone: use offsets, as in 17:00-08:00, or rename it and set TZ to that zone", quoted(name))
-	}
 	switch {
+	case err == nil && strings.Contains(day, "T") && otherZone.MatchString(column) && !hasOffset.MatchString(day):
+		return time.Time{}, fmt.Errorf("the column %s names a time zone: use offsets, as in 17:00-08:00, or rename it and set TZ to that zone", quoted(column))
 	case errors.Is(err, moment.ErrPassed):
 		return time.Time{}, fmt.Errorf("the expiry %s %w", quoted(cell), errPassed)
 	case errors.Is(err, moment.ErrUnknown):
@@ -230,8 +229,7 @@ func (r *reader) contradiction(t *table.Table, places []int) (against *proof, is
 
 // withOrder adds to the error about an ambiguous date the flag that settles it, and what another date suggests.
 func (r *reader) withOrder(err error) error {
-	unclear := (*table.Error)(nil)
-	if !errors.As(err, &unclear) || unclear.Option == "" {
+	if unclear, ok := errors.AsType[*table.Error](err); !ok || unclear.Option == "" {
 		return err
 	}
 	if p := r.suggested; p != nil {

@@ -77,11 +77,9 @@ func (c *Comparison) moves(moved []string, lost, gained map[Record][]*Difference
 	before, after := c.Stored.hierarchy(), c.Desired.hierarchy()
 	ancestors := PostOrder(moved, after.above)
 	gaining := slices.DeleteFunc(slices.Clone(ancestors), func(uri string) bool { return gained[linksOf(uri)] == nil })
-	gains, top := map[string]bool{}, gaining[0]
+	gains, top := map[string]bool{}, CommonAncestor(gaining)
 	for _, uri := range gaining {
-		for gains[uri] = true; !index.Covers(top, uri); {
-			top = path.Dir(top)
-		}
+		gains[uri] = true
 	}
 	oldAncestors := PostOrder(gaining, before.above)
 	for _, uri := range oldAncestors {
@@ -114,6 +112,17 @@ func join(parts ...[]*Difference) []*Difference {
 		d.Joined = i > 0
 	}
 	return all
+}
+
+// CommonAncestor returns the lowest resource that some canonical ones are on or below, by path.
+func CommonAncestor(uris []string) string {
+	top := uris[0]
+	for _, uri := range uris {
+		for !index.Covers(top, uri) {
+			top = path.Dir(top)
+		}
+	}
+	return top
 }
 
 func linksOf(uri string) Record { return Record{Kind: Link, Resource: uri} }

@@ -4,6 +4,7 @@ package reconcile
 import (
 	"context"
 	"maps"
+	"slices"
 
 	"github.com/jackc/pgx/v5"
 
@@ -48,7 +49,7 @@ func (d *Desired) Plan(ctx context.Context) (*Plan, error) {
 	// remit is about to remove what has expired.
 	maps.DeleteFunc(stored.Records, func(r planner.Record, v planner.Value) bool { return v.Until <= d.now && !d.Has(r) })
 	p := newPlan(stored.State, d.State, d.On, d.failures)
-	p.Rows, p.NotCompared = d.rows, stored.notCompared()
+	p.Rows, p.NotCompared = d.rows, slices.Sorted(maps.Keys(stored.ignored))
 	return p, nil
 }
 

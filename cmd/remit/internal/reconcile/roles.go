@@ -20,10 +20,7 @@ func patternWarnings(d *planner.Difference) (all []string) {
 	if d.Definition == nil {
 		return nil
 	}
-	added := d.Definition.Conditions
-	if d.StoredDefinition != nil {
-		added = added.Minus(d.StoredDefinition.Conditions)
-	}
+	added := d.Definition.Conditions.Minus(cmp.Or(d.StoredDefinition, &planner.Definition{}).Conditions)
 	for _, warning := range lookalike.ConditionWarnings(added...) {
 		all = append(all, "role "+cli.Name(d.Name)+": "+warning)
 	}

@@ -2,9 +2,7 @@ package reconcile
 
 import (
 	"context"
-	"maps"
 	"math"
-	"slices"
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/internal/planner"
@@ -22,8 +20,6 @@ type stored struct {
 	planner.State
 	ignored map[string]bool // what else remit stores there
 }
-
-func (s *stored) notCompared() []string { return slices.Sorted(maps.Keys(s.ignored)) }
 
 func (d *Desired) stored(ctx context.Context) (*stored, error) {
 	s := &stored{d.Comparison, planner.NewState(), map[string]bool{}}

@@ -47,26 +47,15 @@ func (t Tenants) areBelow(uri string) bool {
 }
 
 // A graph has edges between tenants.
-type graph map[string]map[string]bool
-
-func (g graph) add(from, to string) {
-	if g[from] == nil {
-		g[from] = map[string]bool{}
-	}
-	g[from][to] = true
-}
+type graph map[string][]string
 
 // from returns the tenants that one or more edges lead to.
-func (g graph) from(next ...string) []string {
-	seen := map[string]bool{}
-	for ; len(next) > 0; next = next[1:] {
-		for tenant := range g[next[0]] {
-			if !seen[tenant] {
-				seen[tenant], next = true, append(next, tenant)
-			}
-		}
+func (g graph) from(tenants ...string) []string {
+	var next []string
+	for _, tenant := range tenants {
+		next = append(next, g[tenant]...)
 	}
-	return slices.Collect(maps.Keys(seen))
+	return planner.PostOrder(next, func(tenant string) []string { return g[tenant] })
 }
 
 // A Skipped is a tenant that does not get all of its changes.
@@ -146,6 +135,7 @@ func (f *failures) fatal(on string) error {
 
 // connect notes which tenants inherit from each other.
 func (f *failures) connect(side planner.State) {
+	seen := map[[2]string]bool{}
 	for r := range side.Records {
 		if r.Kind != planner.Link {
 			continue
@@ -154,9 +144,9 @@ func (f *failures) connect(side planner.State) {
 		if f.tenants.areBelow(r.Resource) {
 			heir = everyTenant
 		}
-		if source := f.tenants.of(r.Name); source != heir {
-			f.sources.add(heir, source)
-			f.heirs.add(source, heir)
+		if source := f.tenants.of(r.Name); source != heir && !seen[[2]string{heir, source}] {
+			seen[[2]string{heir, source}] = true
+			f.sources[heir], f.heirs[source] = append(f.sources[heir], source), append(f.heirs[source], heir)
 		}
 	}
 }

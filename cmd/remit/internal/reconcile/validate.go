@@ -56,13 +56,11 @@ func (d *Desired) validate(ctx context.Context) error {
 	return d.failures.fatal(d.On)
 }
 
-// distinct returns the sorted values of some fields.
-func distinct(all []planner.Record, fields ...func(columns) string) []string {
+// distinct returns the sorted values of a field.
+func distinct(all []planner.Record, field func(columns) string) []string {
 	values := map[string]bool{}
 	for _, r := range all {
-		for _, field := range fields {
-			values[field(columnsOf(r))] = true
-		}
+		values[field(columnsOf(r))] = true
 	}
 	delete(values, "")
 	return slices.Sorted(maps.Keys(values))
@@ -127,7 +125,7 @@ func (n *resolver) fail(of planner.Record, err error) {
 
 // addGroups adds every group that a query names. That includes those with only grants, so that the application can add their first member.
 func (d *Desired) addGroups(ctx context.Context, names *catalogue.Catalogue, all []planner.Record, groupsOf map[string][]string) error {
-	groups := distinct(all, func(c columns) string { return c.Group }, func(c columns) string { return c.Principal })
+	groups := planner.SetOf(distinct(all, func(c columns) string { return c.Group }), distinct(all, func(c columns) string { return c.Principal }))
 	groups = slices.DeleteFunc(groups, func(name string) bool { return !fsm.IsGroup(name) })
 	if err := names.Groups.FindAll(groups); err != nil {
 		return err
