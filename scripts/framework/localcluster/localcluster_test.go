@@ -362,6 +362,8 @@ func TestCluster(t *testing.T) {
 	c.refuses("start 1", "node 1 is already running")
 	c.refuses("continue 1", "not paused")
 	c.refuses("addr 1 nonsense", "invalid address kind")
+	c.refuses("down --help", `unexpected argument "--help"`)
+	c.refuses("kill 2 3", `unexpected argument "3"`)
 
 	leader := c.number("leader")
 	c.cluster("kill leader", "killed node "+leader)

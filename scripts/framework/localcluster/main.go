@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -32,7 +33,7 @@ const usage = `usage: %s COMMAND
   replica         add a non-voting replica
   leave NODE      remove a node from the cluster
   env [NODE]      print environment variables for the CLI, to eval (default: any)
-  addr NODE KIND  print an address of a node: http, grpc, raft or gossip
+  addr NODE KIND  print an address of a node: http, grpc, raft, gossip or metrics
   log NODE        print a node's log
   down            stop all nodes and delete their data
 
@@ -66,7 +67,15 @@ func arg(args []string, i int) string {
 	return ""
 }
 
+// maxArgs has the commands that take arguments. members passes its own on to the CLI.
+var maxArgs = map[string]int{
+	"up": 1, "kill": 1, "stop": 1, "pause": 1, "continue": 1, "wipe": 1, "leave": 1, "env": 1, "log": 1, "addr": 2, "start": math.MaxInt, "members": math.MaxInt,
+}
+
 func run(ctx context.Context, command string, args []string) error {
+	if most := maxArgs[command]; len(args) > most { // "down --help" must not delete the cluster
+		return fmt.Errorf("unexpected argument %q after %q: see %s help", args[most], command, self)
+	}
 	name := fmt.Sprint("remit-cluster-", os.Getuid())
 	if command == "demo" { // it runs beside that cluster
 		name = "remit-run-" + rand.Text()[:10]
