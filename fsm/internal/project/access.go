@@ -122,9 +122,6 @@ func (p *Project) mayGive(wanted *Permission) index.Wanted {
 	return p.evaluator(&AnyCondition).MayGive(wanted.number)
 }
 
-// HoldingSteps is the cost of finding a grant.
-const HoldingSteps = 6
-
 // GrantsOf yields what the subject was granted where: first its principal and then each of its groups, in order of
 // resource, starting after the given grant. It skips many grants that have no effect on the canonical URI below, nor on
 // anything below it, and many that do not give the wanted permission, if there is one.
@@ -163,15 +160,8 @@ func (p *Project) GranteesNear(uri string, below, members bool, wanted *Permissi
 			return
 		}
 		expand := func(grant index.Grant, after Grantee) bool {
-			if !members || !IsGroup(grant.Principal) || !p.gives(&AnyCondition, grant, uri, below, wanted) {
-				return true
-			}
-			for m := range p.AllMembers(grant.Principal, after.Membership) {
-				if !yield(Grantee{Principal: m.Member, Grant: grant, Membership: m}) {
-					return false
-				}
-			}
-			return true
+			expands := members && IsGroup(grant.Principal) && p.gives(&AnyCondition, grant, uri, below, wanted)
+			return !expands || p.yieldMembers(grant, "", after.Membership, yield)
 		}
 		if after.Principal != "" && !expand(after.Grant, after) {
 			return
@@ -182,6 +172,16 @@ func (p *Project) GranteesNear(uri string, below, members bool, wanted *Permissi
 			}
 		}
 	}
+}
+
+// yieldMembers yields the members of a grant's group as grantees, starting after the given one, and reports whether to continue.
+func (p *Project) yieldMembers(grant index.Grant, inheritedOn string, after Membership, yield func(Grantee) bool) bool {
+	for m := range p.AllMembers(grant.Principal, after) {
+		if !yield(Grantee{Principal: m.Member, Grant: grant, Membership: m, InheritedOn: inheritedOn}) {
+			return false
+		}
+	}
+	return true
 }
 
 // RolesWith yields the roles that have a permission, in order of name.
@@ -195,8 +195,16 @@ func (r *Role) AsPermission() *Permission {
 	return &Permission{ID: r.ID, Name: r.Name, number: r.number}
 }
 
-// Size is about how many permissions the role has itself: deleted ones may be among them for a while. See also Project.RoleSize.
-func (r *Role) Size() int { return len(r.own) }
+// A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
+type Pair struct {
+	Principal   string
+	Own, Acting index.Grant
+	// OwnOn and ActingOn are the Grantee.InheritedOn of each.
+	OwnOn, ActingOn string
+}
+
+// HasActing reports whether the pair has something of who acts.
+func (p Pair) HasActing() bool { return p.Acting.Principal != "" || p.ActingOn != "" }
 
 // BothHolding finds where a subject and who acts for it both hold a permission, as a page of a list has it: wherever a place of the one
 // meets a place of the other.
@@ -209,17 +217,6 @@ type BothHolding struct {
 	lastIsHolding bool
 	descendants   Descendants // of the actor, in the last holding
 }
-
-// A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
-type Pair struct {
-	Principal   string
-	Own, Acting index.Grant
-	// OwnOn and ActingOn are the Grantee.InheritedOn of each.
-	OwnOn, ActingOn string
-}
-
-// HasActing reports whether the pair has something of who acts.
-func (p Pair) HasActing() bool { return p.Acting.Principal != "" || p.ActingOn != "" }
 
 // BothHolding returns one for subjects with an actor, on the parent and below it. They differ in their principals only.
 func (p *Project) BothHolding(who Subject, parent string, wanted *Permission) *BothHolding {

@@ -86,7 +86,7 @@ func (o *Organisation) IsOwner(key *Key) bool {
 }
 
 // resourceURI is where the admin permissions on a resource of the project are granted.
-func (p *Project) resourceURI(organisation ID, pattern string) string {
+func (p View) ResourceURI(organisation ID, pattern string) string {
 	var space [256]byte
 	return string(append(appendManagementURI(space[:0], organisation, "project", p.Name, "resource"), strings.TrimSuffix(pattern, "/")...))
 }
@@ -94,7 +94,7 @@ func (p *Project) resourceURI(organisation ID, pattern string) string {
 // RoleURI is the same for a role.
 func (p View) RoleURI(organisation ID, role *Role) string {
 	if scope := p.ScopeOf(role.Name); scope != "" {
-		return p.resourceURI(organisation, scope)
+		return p.ResourceURI(organisation, scope)
 	}
 	return ManagementURI(organisation, "role", role.ID.String())
 }
@@ -102,7 +102,7 @@ func (p View) RoleURI(organisation ID, role *Role) string {
 // GroupURI is the same for a group. An unscoped one is changed as a "group", and read as a "principal".
 func (p View) GroupURI(organisation ID, kind, name string) string {
 	if scope := p.ScopeOfPrincipal(name); scope != "" {
-		return p.resourceURI(organisation, scope)
+		return p.ResourceURI(organisation, scope)
 	}
 	return ManagementURI(organisation, kind, name)
 }
@@ -114,35 +114,3 @@ func (p View) ReachOf(group string) string {
 	}
 	return "/"
 }
-
-// A memberFilter says which groups have members in one read.
-type memberFilter struct {
-	isShown     func(group string) bool
-	keepsAccess bool // the others still count for the principals in them
-}
-
-// WithMembersOf returns the project as it would be if only some groups had members. It is for lists, never for checks.
-func (p *Project) WithMembersOf(isShown func(group string) bool) *Project {
-	return p.withFilter(&memberFilter{isShown: isShown})
-}
-
-// KeepingAccess lets the groups that WithMembersOf has emptied give access again. Their members still cannot be listed.
-func (p *Project) KeepingAccess() *Project {
-	if p.members == nil {
-		return p
-	}
-	return p.withFilter(&memberFilter{isShown: p.members.isShown, keepsAccess: true})
-}
-
-func (p *Project) withFilter(f *memberFilter) *Project {
-	read := *p
-	read.members = f
-	return &read
-}
-
-// HidesMembers reports whether WithMembersOf has left out the members of a group.
-func (p *Project) HidesMembers(group string) bool {
-	return p.members != nil && !p.members.isShown(group)
-}
-
-func (p *Project) hidesMemberships() bool { return p.members != nil && !p.members.keepsAccess }

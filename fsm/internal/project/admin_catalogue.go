@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"iter"
 	"math/bits"
+	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
@@ -156,19 +157,20 @@ func newManagementCatalogue() *managementCatalogue {
 }
 
 func (b builtIn) includes(permission string) bool {
-	for _, g := range b.grants {
-		if g == permission || strings.HasSuffix(g, "*") && strings.HasPrefix(permission, strings.TrimSuffix(g, "*")) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(b.grants, func(g string) bool {
+		prefix, isWildcard := strings.CutSuffix(g, "*")
+		return g == permission || isWildcard && strings.HasPrefix(permission, prefix)
+	})
 }
 
 // builtInID returns an id that is the same in every cluster.
-func builtInID(kind, name string) ID {
-	sum := sha256.Sum256([]byte("remit built-in " + kind + " " + name))
+func builtInID(kind, name string) ID { return derivedID("remit built-in " + kind + " " + name) }
+
+// derivedID hashes a text to a UUID of version 8, which is for custom formats. No API key has an ID of that version.
+func derivedID(text string) ID {
+	sum := sha256.Sum256([]byte(text))
 	id := ID(sum[:16])
-	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // a UUID of version 8, for custom formats
+	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80
 	return id
 }
 

@@ -70,6 +70,9 @@ func parseConditions(texts []string, level uint32) (all []eval.Condition, err *E
 // Conditions returns what a request has to meet for the role to give its permissions.
 func (r *Role) Conditions() []Condition { return ConditionsOf(r.conditions) }
 
+// HasConditions reports whether any role has conditions.
+func (p *Project) HasConditions() bool { return p.conditional.Len() > 0 }
+
 // ConditionTexts returns the conditions as they are stored.
 func ConditionTexts(r *Role) (all []string) {
 	for _, c := range r.conditions {

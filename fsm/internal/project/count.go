@@ -6,6 +6,9 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
+// Totals say how much the cluster has, in all organisations together.
+type Totals struct{ Organisations, Projects, Principals, Grants, Keys int64 }
+
 // Principals returns how many principals hold something, counted in each project.
 func (o *Organisation) Principals() (n int64) {
 	for p := range o.Projects("") {
@@ -22,9 +25,6 @@ func (p *Project) Counts() (permissions, roles, principals int) {
 	return p.permissions.names.Len(), p.roles.names.Len(), principals
 }
 
-// Totals say how much the cluster has, in all organisations together.
-type Totals struct{ Organisations, Projects, Principals, Grants, Keys int64 }
-
 // RoleGrants counts the grants that have the role. If the budget ends early, so does the
 // count.
 func (p *Project) RoleGrants(r *Role) (grants int) {
@@ -40,9 +40,6 @@ func (p *Project) RoleGrants(r *Role) (grants int) {
 	}
 	return grants
 }
-
-// HasConditions reports whether any role has conditions.
-func (p *Project) HasConditions() bool { return p.conditional.Len() > 0 }
 
 // PermissionGrants counts the grants that have the permission, directly or through a role.
 func (p *Project) PermissionGrants(permission *Permission) int {

@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -40,15 +39,6 @@ func (r CursorRecord) Validate() *Error {
 			return base.CursorInvalid.With(base.Excerpt(text), maxCursorText)
 		}
 	}
-	return nil
-}
-
-func (b *Loader) addCursor(r *CursorRecord) error {
-	p := b.project
-	if i, _ := p.findCursor(r.Name); b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || i < len(p.cursors) || i >= maxCursors {
-		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
-	}
-	p.cursors, p.resourceBytes = append(p.cursors, *r), p.resourceBytes+cursorBytes
 	return nil
 }
 

@@ -3,13 +3,11 @@ package project
 import (
 	"cmp"
 	"encoding/binary"
-	"maps"
 	"slices"
 
 	"github.com/tidwall/btree"
 
 	"github.com/remit-io/remit/fsm/internal/base"
-	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
 // deletions are the permissions and roles of a project that were deleted, and that everybody still has
@@ -171,6 +169,21 @@ func (d *Draft) forgetDeletion(one *Deletion) {
 	d.editDeletions(d.deletions.epoch).remove(one)
 }
 
+// Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
+func (p *Project) Keeps(id ID, epoch base.Epoch, revision uint64) bool {
+	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *Deletion) bool {
+		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
+	})
+}
+
+// DeletionOf returns the kept deletion of a permission or role, or nil if there is none in this epoch.
+func (p View) DeletionOf(id ID, epoch base.Epoch) *Deletion {
+	if all := p.deletions.withID(id); len(all) > 0 && p.deletions.epoch == epoch {
+		return all[0]
+	}
+	return nil
+}
+
 // IsDeletedForGood returns a function that reports whether a permission or role was deleted and is not kept.
 func (p View) IsDeletedForGood() func(number) bool {
 	return func(n number) bool { return p.isDeleted(n) && p.deletions.Of(n) == nil }
@@ -205,57 +218,10 @@ func (p *Project) withNewestDeleted(numbers []number) []number {
 	})
 }
 
-// HeldBy returns the ids of the permissions and roles that a principal has anywhere in the project, and of
-// deleted ones that it had.
-func (p *Project) HeldBy(principal string) map[ID]bool {
-	numbers, ids := map[number]bool{}, map[ID]bool{}
-	for _, value := range p.grantsOf(principal).Held(principal, "") {
-		n := number(0)
-		for r := packed.Set(value); r != ""; {
-			if !p.budget.Spend(1) {
-				return nil
-			}
-			n, r = r.Next(n)
-			numbers[n] = true
-		}
-	}
-	for _, id := range p.idsOf(slices.Collect(maps.Keys(numbers))) {
-		ids[id] = true
-	}
-	return ids
-}
-
-// OwnOf returns the ids of what a role has itself, with what was deleted and is kept. The role can be deleted, too.
-func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
-	if role, ok := p.roles.ByID(id); ok {
-		return p.idsOf(role.own), p.idsOf(role.includes)
-	}
-	for _, d := range slices.Backward(p.deletions.withID(id)) {
-		if d.Role != nil {
-			return p.idsOf(d.Role.Own), p.idsOf(d.Role.Includes)
-		}
-	}
-	return nil, nil
-}
-
 // ScopeOfDeleted returns the scope of a deleted role, or "" for an unscoped role or a permission, if the project keeps the deletion.
 func (p *Project) ScopeOfDeleted(id ID) (scope string, kept bool) {
 	if all := p.deletions.withID(id); len(all) > 0 {
 		return all[0].Scope(), true
 	}
 	return "", false
-}
-
-// idsOf returns the ids of permissions and roles. Of deleted ones, it has those that the project keeps.
-func (p *Project) idsOf(numbers []number) (ids []ID) {
-	for _, n := range numbers {
-		if permission, ok := p.permissions.ByNumber(n); ok {
-			ids = append(ids, permission.ID)
-		} else if role, ok := p.roles.ByNumber(n); ok {
-			ids = append(ids, role.ID)
-		} else if one := p.deletions.Of(n); one != nil {
-			ids = append(ids, one.ID)
-		}
-	}
-	return ids
 }

@@ -2,10 +2,43 @@ package project
 
 import (
 	"encoding/binary"
+	"fmt"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/index"
 )
+
+// DigestOrganisation adds an organisation with its providers and projects.
+func DigestOrganisation(d base.Digest, o *Organisation, level uint32) {
+	d.Add("organisation", o.ID[:], []byte(o.Name), base.Number64(o.Created), base.Number64(o.Updated))
+	if q := o.quotas; q != (Quotas{}) {
+		d.Add("quotas", base.Number64(q.Grants), base.Number64(q.Bytes), base.Number64(q.Keys), base.Number64(q.Projects))
+	}
+	for _, p := range o.providers {
+		digestProvider(d, p)
+	}
+	for p := range o.Projects("") {
+		digestProject(d, p, level)
+	}
+}
+
+func digestProvider(d base.Digest, p *Provider) {
+	d.Add("provider", []byte(p.Name), []byte(p.String()), []byte(p.ClientSecret), []byte(p.CLIClientSecret))
+	for e := range p.entries() {
+		d.Add("pushed", e.ID[:], []byte(p.Principal(e)), []byte(e.Name), []byte(e.ExternalID), []byte(e.Attributes),
+			base.Number64(e.Created), base.Number64(e.Updated), base.Number64(e.Version))
+	}
+	if r := p.renaming; r != nil {
+		d.Add("renaming", r.ID[:], fmt.Appendf(nil, "%+q %+q %+q %t", r.Becoming.Name, r.Becoming.ExternalID, r.Becoming.Attributes, r.Becoming.Deactivated))
+	}
+	for principal := range p.deactivated.From("") {
+		d.Add("deactivated", []byte(principal))
+	}
+	for m := range p.memberships.Grants(index.Grant{}) {
+		d.Add("member", []byte(m.Principal), []byte(m.Pattern))
+	}
+}
 
 func digestProject(d base.Digest, p *Project, level uint32) {
 	d.Add("project", p.ID[:], []byte(p.Name), base.Number64(p.Created))
@@ -95,18 +128,4 @@ func SortedIDs[T CatalogueRecord](records []T) [][]byte {
 	}
 	slices.SortFunc(all, slices.Compare)
 	return append(all, binary.BigEndian.AppendUint64(nil, uint64(len(all))))
-}
-
-// DigestOrganisation adds an organisation with its providers and projects.
-func DigestOrganisation(d base.Digest, o *Organisation, level uint32) {
-	d.Add("organisation", o.ID[:], []byte(o.Name), base.Number64(o.Created), base.Number64(o.Updated))
-	if q := o.quotas; q != (Quotas{}) {
-		d.Add("quotas", base.Number64(q.Grants), base.Number64(q.Bytes), base.Number64(q.Keys), base.Number64(q.Projects))
-	}
-	for _, p := range o.providers {
-		digestProvider(d, p)
-	}
-	for p := range o.Projects("") {
-		digestProject(d, p, level)
-	}
 }

@@ -81,9 +81,3 @@ func (d *Draft) ChangeLinks(removed, added []Link, admit func(growth Usage) *Err
 
 // RemoveLinks removes stored links.
 func (d *Draft) RemoveLinks(links []Link) { d.links = d.links.Change(links, nil) }
-
-// UseScopes turns scopes on.
-func (d *Draft) UseScopes() { d.useScopes() }
-
-// StoreRole adds a role, or replaces the one with the same id.
-func (d *Draft) StoreRole(r *Role) { d.storeRole(r) }

@@ -17,9 +17,6 @@ func (d *Draft) ChangingExpiry(principal, pattern string, numbers []number, chan
 	})
 }
 
-// IsLater reports whether something that was given until one expiry lasts longer if it is given again. No expiry is the latest.
-func IsLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
-
 // GroupByExpiry yields permissions and roles of a grant in groups with the same expiry, the earliest first.
 func (d *Draft) GroupByExpiry(principal, pattern string, numbers []number) iter.Seq2[int64, []number] {
 	return func(yield func(int64, []number) bool) {
@@ -45,6 +42,17 @@ func (d *Draft) GroupByExpiry(principal, pattern string, numbers []number) iter.
 			}
 		}
 	}
+}
+
+// ValidateGrantee fails if nothing can be granted to a principal.
+func ValidateGrantee(p *Project, principal string, level uint32) *Error {
+	if principal != base.Everyone || level < base.LevelOfEveryone {
+		return base.ValidatePrincipal(principal, level)
+	}
+	if p.IsBuiltIn() {
+		return base.EveryoneInBuiltIn.With(base.BuiltInProject)
+	}
+	return nil
 }
 
 // CheckSize fails if a grant would have too much.
@@ -139,14 +147,7 @@ func (d *Draft) AtOnce(most int, grants iter.Seq[index.Grant]) (first []Share, l
 
 // GrantsIn yields the grants on a resource and below it.
 func (d *Draft) GrantsIn(uri string) iter.Seq[index.Grant] {
-	return func(yield func(index.Grant) bool) {
-		for pattern, principal := range d.Builder.Within(uri) {
-			value, _ := d.Builder.Get(principal, pattern)
-			if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
-				return
-			}
-		}
-	}
+	return withValues(d.Builder.Within(uri), d.Builder.Get)
 }
 
 // HeldWithin yields one principal's grants on a resource and below it.
@@ -165,12 +166,7 @@ func (d *Draft) HeldWithin(principal, uri string) iter.Seq[index.Grant] {
 }
 
 // HasGrantsWithin is Project.IsUsed with the changes of this batch.
-func (d *Draft) HasGrantsWithin(uri string) bool {
-	for range d.Builder.Within(uri) {
-		return true
-	}
-	return false
-}
+func (d *Draft) HasGrantsWithin(uri string) bool { return hasAny(base.KeysOf(d.Builder.Within(uri))) }
 
 // RemoveWithin removes up to limit grants on a URI and below it. It is done if there are no
 // others.
@@ -180,36 +176,4 @@ func (d *Draft) RemoveWithin(uri string, limit int) (removed int, done bool) {
 		d.SetItems(a.Principal, a.Pattern, nil)
 	}
 	return len(found), !d.HasGrantsWithin(uri)
-}
-
-// KeysStoppedWith returns the principals of the keys that cannot call while a principal is stopped.
-func (p View) KeysStoppedWith(principal string) (keys []string) {
-	if IsKeyPrincipal(principal) {
-		keys = append(keys, principal)
-	}
-	for k := range p.Keys("") {
-		if k.Actor == principal && !k.Invalidated {
-			keys = append(keys, KeyPrincipal(k.ID))
-		}
-	}
-	return keys
-}
-
-// GrantsReaching returns the grants of a principal, of its groups and of everyone.
-func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedGrants {
-	search := MembershipSearch{Left: base.MaxSearched}
-	holders, _, err := search.Reach(principal, func(member string) iter.Seq[string] { return d.GroupsOf(member, "") })
-	if err != nil {
-		return CombinedGrants{More: true}
-	}
-	if provider := o.providers.Of(principal); provider != nil && provider.SCIMKey != (ID{}) {
-		holders = slices.AppendSeq(holders, provider.Related(principal, ""))
-	} else if provider != nil { // a token can name any of the provider's groups
-		groups, _ := base.Take(base.WithPrefix(new(d.Builder.Index()), provider.Group("")), base.MaxInspected+1)
-		if len(groups) > base.MaxInspected {
-			return CombinedGrants{More: true}
-		}
-		holders = append(holders, groups...)
-	}
-	return d.CombinedGrants(append(holders, principal, base.Everyone))
 }

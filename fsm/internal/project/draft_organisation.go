@@ -1,6 +1,8 @@
 package project
 
 import (
+	"iter"
+
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
@@ -43,6 +45,29 @@ func (o *OrganisationDraft) Edit(p *Project) *Draft {
 // EditBuiltIn returns the draft of the built-in project.
 func (o *OrganisationDraft) EditBuiltIn() *Draft {
 	return o.Edit(base.Must(o.Project(base.BuiltInProject)))
+}
+
+// Current yields the projects as they are in this batch, the built-in one last: who removes admin permissions may need its own until then.
+func (o *OrganisationDraft) Current() iter.Seq[*Project] {
+	return func(yield func(*Project) bool) {
+		for p := range o.Projects("") {
+			if !p.IsBuiltIn() && !yield(o.current(p)) {
+				return
+			}
+		}
+		yield(o.current(base.Must(o.Project(base.BuiltInProject))))
+	}
+}
+
+// current returns a project with the changes of this batch.
+func (o *OrganisationDraft) current(p *Project) *Project {
+	d, ok := o.ProjectDrafts[p.ID]
+	if !ok {
+		return p
+	}
+	changed := d.own
+	changed.grants = d.Builder.Index()
+	return &changed
 }
 
 // Finish returns the organisation with all changes, and passes each changed project to a function, with its previous earliest expiry.

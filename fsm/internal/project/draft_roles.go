@@ -37,10 +37,25 @@ func (d *Draft) NumberRole(role *Role) (err *Error) {
 	return err
 }
 
+// PutPermission adds a permission, or replaces the one with the same id.
+func (d *Draft) PutPermission(permission *Permission) {
+	d.permissions.put(permission)
+	d.sensitive = withNumber(d.sensitive, permission.number, permission.Sensitive)
+}
+
 // RemovePermission removes a permission. Its number stays in roles and grants.
 func (d *Draft) RemovePermission(permission *Permission) {
 	d.permissions.remove(permission)
 	d.sensitive = packed.Without(d.sensitive, []number{permission.number})
+}
+
+// StoreRole adds a role, or replaces the one with the same id.
+func (d *Draft) StoreRole(r *Role) { d.storeRole(r) }
+
+func (d *Draft) RemoveRole(r *Role) {
+	d.roles.remove(r)
+	d.indexRole(r.number, r, &Role{})
+	d.reflatten(r.number)
 }
 
 // EmptyVersion returns a role with the identity of another one and a new description, but without permissions, included roles or conditions.
@@ -66,18 +81,6 @@ func NumbersOf[T CatalogueRecord](c catalogue[T], notFound *base.Problem, ids []
 	return numbers, nil
 }
 
-// IncludedRoles are the roles that a role includes.
-type IncludedRoles struct {
-	Roles []ID `msgpack:"roles"`
-}
-
-// Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
-func (p *Project) Keeps(id ID, epoch base.Epoch, revision uint64) bool {
-	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *Deletion) bool {
-		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
-	})
-}
-
 // Restorable returns the deletion of a permission or role, or an error if it cannot be undone in this epoch.
 func (d *Draft) Restorable(id ID, isRole bool, epoch base.Epoch, level uint32) (*Deletion, *Error) {
 	if err := base.RequireLevel(level, base.LevelOfTransactions); err != nil {
@@ -90,14 +93,6 @@ func (d *Draft) Restorable(id ID, isRole bool, epoch base.Epoch, level uint32) (
 		return nil, base.DeletionNotKept.With(id)
 	}
 	return deleted, nil
-}
-
-// DeletionOf returns the kept deletion of a permission or role, or nil if there is none in this epoch.
-func (p View) DeletionOf(id ID, epoch base.Epoch) *Deletion {
-	if all := p.deletions.withID(id); len(all) > 0 && p.deletions.epoch == epoch {
-		return all[0]
-	}
-	return nil
 }
 
 // UndeletePermission stores a permission under the number that it had.
@@ -140,7 +135,7 @@ func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Erro
 			return base.ConditionNotIncluded.With(included.Name)
 		}
 	}
-	if including := d.including(role.number); including != nil && len(role.conditions) > 0 && level < base.LevelOfComparisons {
+	if including := d.Including(role.number); including != nil && len(role.conditions) > 0 && level < base.LevelOfComparisons {
 		return base.ConditionIncluded.With(role.Name, including.Name)
 	}
 	switch {

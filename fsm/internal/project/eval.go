@@ -84,6 +84,17 @@ func (p *Project) WithBudget(b *Budget) *Project {
 	return &read
 }
 
+// The costs of common operations, in steps of a budget.
+const (
+	LookSteps       = 2  // reading the next grant or member, and testing or recording it
+	MembershipSteps = 4  // finding the groups of a principal
+	ResolveSteps    = 4  // finding a permission or role by its number, and sorting it
+	ResourceSteps   = 4  // reading the next resource
+	HoldingSteps    = 6  // finding a grant
+	SortSteps       = 6  // sorting one name among very many
+	PrincipalSteps  = 24 // comparing the access of one principal, at least
+)
+
 // AnyCondition is a subject that meets all conditions.
 var AnyCondition = Subject{OnConditions: true}
 
@@ -139,18 +150,3 @@ func (p *Project) walk(principal, uri string) iter.Seq2[string, string] {
 func (p *Project) patternsAbove(uri string) iter.Seq[string] {
 	return p.closed.Patterns(&p.grants, uri, p.budget)
 }
-
-// Metered yields values as long as the project's budget has so many steps for each.
-func Metered[T any](p *Project, steps int, all iter.Seq[T]) iter.Seq[T] {
-	return func(yield func(T) bool) {
-		all(func(v T) bool { return p.budget.Spend(steps) && yield(v) })
-	}
-}
-
-// LookSteps is the cost of reading the next grant or member, and of testing it or noting it.
-const LookSteps = 2
-
-const (
-	// SortSteps is what it takes to put one name in order among very many, and PrincipalSteps the least that it takes to compare a principal.
-	SortSteps, PrincipalSteps = 6, 24
-)

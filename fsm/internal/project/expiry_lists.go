@@ -105,6 +105,9 @@ func earlier(a, b int64) int64 {
 	return a
 }
 
+// IsLater reports whether something that was given until one expiry lasts longer if it is given again. No expiry is the latest.
+func IsLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
+
 // SourceEnd returns when what a source gives a principal expires, or 0 if it does not: with the last of what the
 // grant has, or with a membership through which the principal has it.
 func (p *Project) SourceEnd(principal string, by Source) (expiry int64) {

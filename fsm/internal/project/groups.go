@@ -47,6 +47,21 @@ func (g *Group) bytes() int64 {
 
 func newGroups() *groups { return &groups{records: base.OrderedMap[*Group]{}.Copy()} }
 
+func (p *Project) groupRecords() (records base.OrderedMap[*Group]) {
+	if p.groups != nil {
+		records = p.groups.records
+	}
+	return records
+}
+
+// memberships returns the stored memberships, with those of deleted groups. The index is empty if there never was a group.
+func (p *Project) memberships() *index.Index {
+	if p.groups == nil {
+		return new(index.Index)
+	}
+	return &p.groups.memberships
+}
+
 // editGroups replaces the groups by a copy, and returns it to be changed.
 func (d *Draft) editGroups() *groups {
 	next := newGroups()
@@ -78,34 +93,6 @@ func (g *groups) remove(order nameOrder, name string) {
 	}
 }
 
-// sweepGroups removes up to limit memberships and grants of deleted groups.
-func (d *Draft) sweepGroups(limit int) {
-	next := d.editGroups()
-	memberships := next.memberships.Build()
-	for next.deleted.newest != nil && limit > 0 {
-		name := next.deleted.newest.name
-		var members, groups, patterns []string
-		members, limit = base.Take(memberships.On(name, ""), limit)
-		groups, limit = base.Take(base.KeysOf(memberships.Held(name)), limit)
-		patterns, limit = base.Take(base.KeysOf(d.Builder.Held(name)), limit)
-		for _, member := range members {
-			memberships.Delete(member, name)
-			d.SetExpiry(MembershipExpiry(member, name), 0)
-		}
-		for _, group := range groups {
-			memberships.Delete(name, group)
-			d.SetExpiry(MembershipExpiry(name, group), 0)
-		}
-		for _, pattern := range patterns {
-			d.SetItems(name, pattern, nil)
-		}
-		if limit > 0 { // otherwise there may be more
-			next.deleted.pop()
-		}
-	}
-	next.memberships = memberships.Index()
-}
-
 // Group returns the group of this name: the project's own, or one that a provider has provisioned.
 func (p *Project) Group(name string) (*Group, bool) {
 	if provider := p.providers.Of(name); provider != nil {
@@ -114,18 +101,12 @@ func (p *Project) Group(name string) (*Group, bool) {
 		}
 		return nil, false
 	}
-	if p.groups == nil {
-		return nil, false
-	}
-	return p.groups.records.Get(p.groupKey(name))
+	return p.groupRecords().Get(p.groupKey(name))
 }
 
 // Groups yields the project's own groups in order of name, starting after the given name. Scoped groups come last, in order of scope.
 func (p *Project) Groups(after string) iter.Seq[*Group] {
-	if p.groups == nil {
-		return func(func(*Group) bool) {}
-	}
-	return p.groups.records.After(p.groupKey(after))
+	return p.groupRecords().After(p.groupKey(after))
 }
 
 // GroupsOf yields the names of the groups that a principal is in directly, in order, starting after the given one.
@@ -174,41 +155,22 @@ func (p *Project) IsMember(principal, group string) bool {
 // Members yields the direct members of a group in order, starting after the given one.
 func (p *Project) Members(group, after string) iter.Seq[string] {
 	if p.HidesMembers(group) {
-		return func(func(string) bool) {}
+		return none
 	}
 	if provisioned := p.directoryOf(group); provisioned != nil {
 		return provisioned.On(group, after)
 	}
-	return func(yield func(string) bool) {
-		if p.groups == nil || p.isDeletedGroup(group) {
-			return
-		}
-		for member := range p.groups.memberships.On(group, after) {
-			if !p.isDeletedGroup(member) && !yield(member) {
-				return
-			}
-		}
+	if p.groups == nil || p.isDeletedGroup(group) {
+		return none
 	}
+	return base.Where(p.groups.memberships.On(group, after), func(member string) bool { return !p.isDeletedGroup(member) })
 }
 
 // GroupMembers yields the principals that are in any group, in order, starting after the given one.
 func (p *Project) GroupMembers(after string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		if p.groups == nil {
-			return
-		}
-		for member := range p.groups.memberships.Principals(after) {
-			if !p.budget.Spend(1) {
-				return
-			}
-			for range p.GroupsOf(member, "") { // it may be in deleted groups only
-				if !yield(member) {
-					return
-				}
-				break
-			}
-		}
-	}
+	return base.Where(Metered(p, 1, p.memberships().Principals(after)), func(member string) bool {
+		return hasAny(p.GroupsOf(member, "")) // all its groups may be deleted
+	})
 }
 
 // groupsIn yields the groups that are direct members of a group.
@@ -220,14 +182,6 @@ func (p *Project) groupsIn(group string) iter.Seq[string] {
 			}
 		}
 	}
-}
-
-// grantsOf returns the index with the grants of a principal. It is empty for a deleted group.
-func (p *Project) grantsOf(principal string) *index.Index {
-	if p.isDeletedGroup(principal) {
-		return new(index.Index)
-	}
-	return &p.grants
 }
 
 // A Membership is a member of a group, directly.
@@ -291,6 +245,34 @@ func (d *Draft) DeleteGroup(name string) {
 	next.remove(d.roles.order, name)
 	next.deleted.push(name)
 	d.sweepGroups(base.MaxRemovedAtOnce)
+}
+
+// sweepGroups removes up to limit memberships and grants of deleted groups.
+func (d *Draft) sweepGroups(limit int) {
+	next := d.editGroups()
+	memberships := next.memberships.Build()
+	for next.deleted.newest != nil && limit > 0 {
+		name := next.deleted.newest.name
+		var members, groups, patterns []string
+		members, limit = base.Take(memberships.On(name, ""), limit)
+		groups, limit = base.Take(base.KeysOf(memberships.Held(name)), limit)
+		patterns, limit = base.Take(base.KeysOf(d.Builder.Held(name)), limit)
+		for _, member := range members {
+			memberships.Delete(member, name)
+			d.SetExpiry(MembershipExpiry(member, name), 0)
+		}
+		for _, group := range groups {
+			memberships.Delete(name, group)
+			d.SetExpiry(MembershipExpiry(name, group), 0)
+		}
+		for _, pattern := range patterns {
+			d.SetItems(name, pattern, nil)
+		}
+		if limit > 0 { // otherwise there may be more
+			next.deleted.pop()
+		}
+	}
+	next.memberships = memberships.Index()
 }
 
 // deletedGroups are groups that were deleted, and still have members or grants. A sweep removes those, beginning with the newest group, so

@@ -86,3 +86,54 @@ func (d *Draft) CombinedGrants(principals []string) (g CombinedGrants) {
 	g.Numbers = slices.Compact(g.Numbers)
 	return g
 }
+
+// GrantsReaching returns the grants of a principal, of its groups and of everyone.
+func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedGrants {
+	search := MembershipSearch{Left: base.MaxSearched}
+	holders, _, err := search.Reach(principal, func(member string) iter.Seq[string] { return d.GroupsOf(member, "") })
+	if err != nil {
+		return CombinedGrants{More: true}
+	}
+	if provider := o.providers.Of(principal); provider != nil && provider.SCIMKey != (ID{}) {
+		holders = slices.AppendSeq(holders, provider.Related(principal, ""))
+	} else if provider != nil { // a token can name any of the provider's groups
+		groups, _ := base.Take(base.WithPrefix(new(d.Builder.Index()), provider.Group("")), base.MaxInspected+1)
+		if len(groups) > base.MaxInspected {
+			return CombinedGrants{More: true}
+		}
+		holders = append(holders, groups...)
+	}
+	return d.CombinedGrants(append(holders, principal, base.Everyone))
+}
+
+// A memberFilter says which groups have members in one read.
+type memberFilter struct {
+	isShown     func(group string) bool
+	keepsAccess bool // the others still count for the principals in them
+}
+
+// WithMembersOf returns the project as it would be if only some groups had members. It is for lists, never for checks.
+func (p *Project) WithMembersOf(isShown func(group string) bool) *Project {
+	return p.withFilter(&memberFilter{isShown: isShown})
+}
+
+// KeepingAccess lets the groups that WithMembersOf has emptied give access again. Their members still cannot be listed.
+func (p *Project) KeepingAccess() *Project {
+	if p.members == nil {
+		return p
+	}
+	return p.withFilter(&memberFilter{isShown: p.members.isShown, keepsAccess: true})
+}
+
+func (p *Project) withFilter(f *memberFilter) *Project {
+	read := *p
+	read.members = f
+	return &read
+}
+
+// HidesMembers reports whether WithMembersOf has left out the members of a group.
+func (p *Project) HidesMembers(group string) bool {
+	return p.members != nil && !p.members.isShown(group)
+}
+
+func (p *Project) hidesMemberships() bool { return p.members != nil && !p.members.keepsAccess }

@@ -345,11 +345,7 @@ func (l *Holdings) groupsAmong(member string, all ...givers) iter.Seq[string] {
 		slices.SortFunc(rest, func(a, b string) int {
 			return cmp.Or(l.place(member, a)-l.place(member, b), afterOthers(a)-afterOthers(b), strings.Compare(a, b))
 		})
-		for _, group := range rest {
-			if !yield(group) {
-				return
-			}
-		}
+		slices.Values(rest)(yield)
 	}
 }
 
@@ -371,14 +367,9 @@ func (l *Holdings) place(member, group string) int {
 
 // groupsOf yields the groups that a member is in directly. Those that the caller named for the subject come first.
 func (l *Holdings) groupsOf(member string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		if member == l.subject.Principal {
-			for _, group := range l.subject.Groups {
-				if !yield(group) {
-					return
-				}
-			}
-		}
-		l.project.aboveIn(&l.subject)(member)(yield)
+	stored := l.project.aboveIn(&l.subject)(member)
+	if member != l.subject.Principal {
+		return stored
 	}
+	return base.Chained(slices.Values(l.subject.Groups), stored)
 }

@@ -19,6 +19,30 @@ func ParseLink(child, parent string) (Link, error) {
 	return link, base.OrNil(err)
 }
 
+func CanonicalLink(child, parent string) (Link, *Error) {
+	uri, err := index.ParseURI(child)
+	if err != nil {
+		return Link{}, base.InvalidURI(err)
+	}
+	return parseParent(uri, parent)
+}
+
+// parseParent is CanonicalLink for a canonical child.
+func parseParent(child, parent string) (Link, *Error) {
+	link := Link{Child: child}
+	if parent == "" {
+		return link, base.ParentNotNamed.With(base.Excerpt(child))
+	}
+	var err error
+	if link.Parent, err = index.ParseURI(parent); err != nil {
+		return link, base.InvalidURI(err)
+	}
+	if link.Child == "/" || link.Parent == "/" {
+		return link, base.RootLinked.With(base.Excerpt(link.Child), base.Excerpt(link.Parent))
+	}
+	return link, nil
+}
+
 // RequestLinks are links that apply to one request, in addition to the stored ones. nil has none.
 type RequestLinks struct{ sorted []Link }
 
@@ -68,6 +92,14 @@ func (r *RequestLinks) All() []Link {
 		return nil
 	}
 	return r.sorted
+}
+
+// children returns the child of each link, in order.
+func (r *RequestLinks) children() (all []string) {
+	for _, link := range r.All() {
+		all = append(all, link.Child)
+	}
+	return all
 }
 
 // LinkCount returns the number of stored links.
@@ -202,33 +234,9 @@ func (p *Project) WithRedaction(r *Redaction) *Project {
 	return &read
 }
 
-func CanonicalLink(child, parent string) (Link, *Error) {
-	uri, err := index.ParseURI(child)
-	if err != nil {
-		return Link{}, base.InvalidURI(err)
-	}
-	return parseParent(uri, parent)
-}
-
-// parseParent is CanonicalLink for a canonical child.
-func parseParent(child, parent string) (Link, *Error) {
-	link := Link{Child: child}
-	if parent == "" {
-		return link, base.ParentNotNamed.With(base.Excerpt(child))
-	}
-	var err error
-	if link.Parent, err = index.ParseURI(parent); err != nil {
-		return link, base.InvalidURI(err)
-	}
-	if link.Child == "/" || link.Parent == "/" {
-		return link, base.RootLinked.With(base.Excerpt(link.Child), base.Excerpt(link.Parent))
-	}
-	return link, nil
-}
-
 // RequireNoLinks fails if a link has an end on or below a resource. A path move works in parts, so it could not keep links consistent.
 func (p View) RequireNoLinks(uri string) *Error {
-	for range base.Chained(p.links.From(uri, Link{}), p.links.To(uri, Link{})) {
+	if hasAny(p.links.From(uri, Link{})) || hasAny(p.links.To(uri, Link{})) {
 		return base.LinksMoved.With(base.Excerpt(uri))
 	}
 	return nil

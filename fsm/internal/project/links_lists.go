@@ -19,28 +19,13 @@ func (p *Project) LinkedWithin(uri string, requested *RequestLinks, after string
 		if !p.followsLinks(requested) || uri > after && !yield(uri) {
 			return
 		}
-		last, rest := max(uri, after), requested.All()
-		next := func(child string) bool {
-			if child <= last || !index.Covers(uri, child) {
-				return true
-			}
-			last = child
-			return yield(child)
-		}
-		p.budget.Spend(len(rest) / 4)
-		for child := range Metered(p, LookSteps, p.links.ChildrenBelow(uri, after)) {
-			for ; len(rest) > 0 && rest[0].Child < child; rest = rest[1:] {
-				if !next(rest[0].Child) {
+		p.budget.Spend(len(requested.All()) / 4)
+		last := max(uri, after)
+		for child := range merged(Metered(p, LookSteps, p.links.ChildrenBelow(uri, after)), requested.children()) {
+			if child > last && index.Covers(uri, child) {
+				if last = child; !yield(child) {
 					return
 				}
-			}
-			if !next(child) {
-				return
-			}
-		}
-		for _, link := range rest {
-			if !next(link.Child) {
-				return
 			}
 		}
 	}
@@ -78,15 +63,8 @@ func (p *Project) InheritedGrantees(in Inheritance, after Grantee) iter.Seq[Gran
 func (p *Project) granteesOn(in *Inheritance, after Grantee, yield func(Grantee) bool) bool {
 	on := after.InheritedOn
 	members := func(grant index.Grant, after Membership) bool {
-		if in.Expands == nil || !IsGroup(grant.Principal) || !in.Expands(grant) {
-			return true
-		}
-		for m := range p.AllMembers(grant.Principal, after) {
-			if !yield(Grantee{Principal: m.Member, Grant: grant, Membership: m, InheritedOn: on}) {
-				return false
-			}
-		}
-		return true
+		expands := in.Expands != nil && IsGroup(grant.Principal) && in.Expands(grant)
+		return !expands || p.yieldMembers(grant, on, after, yield)
 	}
 	if after.Principal != "" && !members(after.Grant, after.Membership) {
 		return false
@@ -214,10 +192,7 @@ func (d *Descendants) find(p *Project) *descendants {
 	if d.IsReused {
 		search.most = maxSurveyed
 	}
-	var linked []string
-	for _, link := range d.Subject.Parents.All() {
-		linked = append(linked, link.Child)
-	}
+	linked := d.Subject.Parents.children()
 	patterns, rules := slices.Clone(linked), p.evaluator(&d.Subject)
 	for holder := range p.Holders(d.Subject) {
 		for pattern, value := range p.grantsOf(holder).Held(holder, "") {

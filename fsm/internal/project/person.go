@@ -2,7 +2,6 @@ package project
 
 import (
 	"cmp"
-	"crypto/sha256"
 	"iter"
 	"slices"
 
@@ -44,9 +43,7 @@ func AdmitPerson(o *Organisation, shown *Person, builtIn *Project) (*Person, *Ke
 	if builtIn.HasStop(person.Principal) || builtIn.HasStop(shown.Principal) {
 		return nil, nil, base.PersonStopped.With()
 	}
-	sum := sha256.Sum256(append(append([]byte("remit person "), o.ID[:]...), person.Principal...))
-	id := ID(sum[:16])
-	id[6], id[8] = id[6]&0x0f|0x80, id[8]&0x3f|0x80 // a UUID of version 8, which no key has
+	id := derivedID("remit person " + string(o.ID[:]) + person.Principal)
 	return person, &Key{ID: id, Name: cmp.Or(person.Name, person.Principal), Organisation: o.ID, Project: base.BuiltInProject, ProjectID: builtIn.ID}, nil
 }
 

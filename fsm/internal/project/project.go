@@ -87,18 +87,7 @@ type Grant struct {
 func (o *Organisation) Project(name string) (*Project, bool) { return o.projects.Get(name) }
 
 // ProjectByID returns the organisation's project with this id.
-func (o *Organisation) ProjectByID(id ID) (*Project, bool) {
-	name, ok := o.names.Get(base.MapKey(id))
-	if !ok {
-		return nil, false
-	}
-	return o.Project(name)
-}
-
-// NeedsSweep reports whether a project needs Sweep commands now or later.
-func NeedsSweep(o *Organisation, p *Project) bool {
-	return p.sweep.isRunning() || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
-}
+func (o *Organisation) ProjectByID(id ID) (*Project, bool) { return o.Project(ProjectNameOf(o, id)) }
 
 // Projects yields the projects in order of name, starting after the given name.
 func (o *Organisation) Projects(after string) iter.Seq[*Project] { return o.projects.After(after) }
@@ -136,6 +125,14 @@ func (p *Project) RolePermissions(r *Role) []*Permission {
 	return p.permissions.Existing(all)
 }
 
+// grantsOf returns the index with the grants of a principal. It is empty for a deleted group.
+func (p *Project) grantsOf(principal string) *index.Index {
+	if p.isDeletedGroup(principal) {
+		return new(index.Index)
+	}
+	return &p.grants
+}
+
 // Grant returns what the principal was granted on exactly this canonical URI. It is empty if
 // that is nothing.
 func (p *Project) Grant(principal, uri string) Grant {
@@ -161,6 +158,33 @@ func (p *Project) Grants(principal, after string) iter.Seq[Grant] {
 // index.ReachesBelow finds the others.
 func (p *Project) AllGrants(principal, below, after string) iter.Seq[Grant] {
 	return p.resolved(principal, p.grantsOf(principal).HeldBelow(principal, below, nil, after))
+}
+
+// GrantsWithin yields the principal's grants on the canonical URI and below it, in order, starting after the given pattern. A wildcard
+// counts as text. Like AllGrants, it yields empty ones too.
+func (p *Project) GrantsWithin(principal, uri, after string) iter.Seq[Grant] {
+	return p.resolved(principal, func(yield func(pattern, value string) bool) {
+		grants, after := p.grantsOf(principal), after
+		if uri != "/" {
+			if value, ok := grants.Get(principal, uri); ok && uri > after && !yield(uri, value) {
+				return
+			}
+			after = max(after, uri+"/")
+		}
+		for pattern, value := range grants.Held(principal, after) {
+			if !index.Covers(uri, pattern) || !yield(pattern, value) {
+				return
+			}
+		}
+	})
+}
+
+// grantsWithin yields the stored grants on the canonical URI and below it, as long as the budget lasts. A wildcard counts as text.
+func (p *Project) grantsWithin(uri string) iter.Seq[index.Grant] {
+	if uri == "/" {
+		return Metered(p, 1, p.grants.Grants(index.Grant{}))
+	}
+	return Metered(p, HoldingSteps, withValues(p.grants.Within(uri), p.grants.Get))
 }
 
 // Reaching yields the principal's grants that apply to the canonical URI: those on it and on
@@ -190,12 +214,7 @@ func (a Grant) HoldsAnything() bool { return len(a.Permissions)+len(a.Roles) > 0
 
 // IsUsed reports whether there is a grant on the canonical URI or below it. A wildcard counts
 // as text.
-func (p *Project) IsUsed(uri string) bool {
-	for range p.grants.Within(uri) {
-		return true
-	}
-	return false
-}
+func (p *Project) IsUsed(uri string) bool { return hasAny(base.KeysOf(p.grants.Within(uri))) }
 
 // Children yields the canonical URIs one segment below the given one for which IsUsed is true,
 // starting after the given child.
@@ -210,9 +229,6 @@ const childSteps = 12
 func (p *Project) Resources(after string) iter.Seq[string] {
 	return Metered(p, ResourceSteps, p.grants.Patterns(after))
 }
-
-// ResourceSteps is the cost of one of them.
-const ResourceSteps = 4
 
 // IsGranted reports whether anybody holds anything on the canonical URI or below it. If it is too much to look at all
 // grants there, it says yes.
@@ -257,9 +273,6 @@ func (p *Project) HoldsAnything(principal string) bool {
 	}
 	return false
 }
-
-// ResolveSteps is the cost of finding a permission or role by its number, and of sorting it.
-const ResolveSteps = 4
 
 func (p *Project) grant(principal, uri string, r packed.Set) Grant {
 	a := Grant{Principal: principal, URI: uri}

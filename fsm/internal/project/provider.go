@@ -129,6 +129,26 @@ func (o *OrganisationDraft) shareProviders() {
 
 func (p *Provider) content() Content { return Content{Name: p.Name, Description: p.String()} }
 
+// PrincipalSet yields those of some principals that an index has.
+type PrincipalSet func(*index.Index) iter.Seq[string]
+
+// PrincipalsOf are the principals of the provider's people and groups.
+func PrincipalsOf(p *Provider) PrincipalSet {
+	return func(x *index.Index) iter.Seq[string] {
+		return base.Chained(base.WithPrefix(x, p.Person("")), base.WithPrefix(x, p.Group("")))
+	}
+}
+
+// FirstHolding returns the first project in which one of the names has a grant or a membership, or nil.
+func (o *OrganisationDraft) FirstHolding(these PrincipalSet) (*Project, string) {
+	for p := range o.Current() {
+		for principal := range base.Chained(these(&p.grants), these(p.memberships())) {
+			return p, principal
+		}
+	}
+	return nil, ""
+}
+
 // FirstUsing is firstHolding for the names of a provider, and also looks at the groups that projects have.
 func (o *OrganisationDraft) FirstUsing(provider *Provider) (*Project, string) {
 	prefix := provider.Group("")
@@ -148,73 +168,15 @@ func (o *OrganisationDraft) FirstUsing(provider *Provider) (*Project, string) {
 	return o.FirstHolding(PrincipalsOf(provider))
 }
 
-// PrincipalsOf are the principals of the provider's people and groups.
-func PrincipalsOf(p *Provider) PrincipalSet {
-	return func(x *index.Index) iter.Seq[string] {
-		return func(yield func(string) bool) {
-			for _, prefix := range [...]string{p.Person(""), p.Group("")} {
-				for principal := range base.WithPrefix(x, prefix) {
-					if !yield(principal) {
-						return
-					}
-				}
-			}
-		}
-	}
-}
-
-// PrincipalSet yields those of some principals that an index has.
-type PrincipalSet func(*index.Index) iter.Seq[string]
-
-// Current yields the projects as they are in this batch, the built-in one last: who removes admin permissions may need its own until then.
-func (o *OrganisationDraft) Current() iter.Seq[*Project] {
-	return func(yield func(*Project) bool) {
-		now := func(p *Project) *Project {
-			d, ok := o.ProjectDrafts[p.ID]
-			if !ok {
-				return p
-			}
-			changed := d.own
-			changed.grants = d.Builder.Index()
-			return &changed
-		}
-		for p := range o.Projects("") {
-			if !p.IsBuiltIn() && !yield(now(p)) {
-				return
-			}
-		}
-		yield(now(base.Must(o.Project(base.BuiltInProject))))
-	}
-}
-
-// FirstHolding returns the first project in which one of the names has a grant or a membership, or nil.
-func (o *OrganisationDraft) FirstHolding(these PrincipalSet) (*Project, string) {
-	for p := range o.Current() {
-		for principal := range these(&p.grants) {
-			return p, principal
-		}
-		if p.groups != nil {
-			for member := range these(&p.groups.memberships) {
-				return p, member
-			}
-		}
-	}
-	return nil, ""
-}
-
 // MayMerge fails if a principal would have too many admin permissions with those of another, which may be empty.
 func (o *OrganisationDraft) MayMerge(from, to string) *Error {
 	if from == "" {
 		return nil
 	}
-	for p := range o.Current() {
-		if !p.IsBuiltIn() {
-			continue
-		}
-		moving, room := base.Take(base.KeysOf(p.grants.Held(from, "")), base.MaxBuiltInGrants)
-		if there, _ := base.Take(base.KeysOf(p.grants.Held(to, "")), base.MaxBuiltInGrants); len(moving) > 0 && len(there) > room {
-			return base.TooManyGrants.With(base.Excerpt(to), base.MaxBuiltInGrants, base.BuiltInProject)
-		}
+	p := o.current(base.Must(o.Project(base.BuiltInProject)))
+	moving, room := base.Take(base.KeysOf(p.grants.Held(from, "")), base.MaxBuiltInGrants)
+	if there, _ := base.Take(base.KeysOf(p.grants.Held(to, "")), base.MaxBuiltInGrants); len(moving) > 0 && len(there) > room {
+		return base.TooManyGrants.With(base.Excerpt(to), base.MaxBuiltInGrants, base.BuiltInProject)
 	}
 	return nil
 }

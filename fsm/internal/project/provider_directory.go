@@ -85,11 +85,16 @@ func (d *directory) Count(isGroup bool) int { return d.of(isGroup).byID.Len() }
 // Pushed yields the users or groups in order of their ids, but the first ones.
 func (d *directory) Pushed(isGroup bool, skip int) iter.Seq[*Pushed] {
 	if skip >= d.Count(isGroup) {
-		return func(func(*Pushed) bool) {}
+		return none
 	}
 	byID := d.of(isGroup).byID
 	first, _, _ := byID.Tree.GetAt(skip)
 	return byID.From(first)
+}
+
+// entries yields all users, and then all groups, in order of ID.
+func (d *directory) entries() iter.Seq[*Pushed] {
+	return base.Chained(d.Pushed(false, 0), d.Pushed(true, 0))
 }
 
 // PushedWithID returns the user or group with an id.
@@ -216,6 +221,9 @@ func MovePushedMemberships(p *Provider, from, to string) {
 	p.memberships = next.Index()
 }
 
+// IsProvisioned reports whether a principal is a user or a group of an identity provider.
+func (p *Project) IsProvisioned(principal string) bool { return p.providers.Of(principal) != nil }
+
 // directoryOf returns the memberships of the provider whose person or group a principal is, or nil.
 func (p *Project) directoryOf(principal string) *index.Index {
 	if provider := p.providers.Of(principal); provider != nil {
@@ -246,28 +254,6 @@ func RequireSpelling(o *Organisation, principal string) *Error {
 		}
 	}
 	return nil
-}
-
-// merged yields the texts of two sequences that are in order, in order. The second one is short.
-func merged(long iter.Seq[string], short []string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		rest := short
-		for text := range long {
-			for ; len(rest) > 0 && rest[0] < text; rest = rest[1:] {
-				if !yield(rest[0]) {
-					return
-				}
-			}
-			if !yield(text) {
-				return
-			}
-		}
-		for _, text := range rest {
-			if !yield(text) {
-				return
-			}
-		}
-	}
 }
 
 // KeepDirectory gives a new version of a provider the users and groups of the old one.
@@ -329,7 +315,7 @@ func (o *OrganisationDraft) GivesEscalation(principal string) bool {
 		}
 		for _, value := range p.grants.Held(principal, "") {
 			numbers := packed.Set(value).Numbers()
-			if inspected += 1 + len(numbers); inspected > base.MaxInspected || p.escalates(numbers) {
+			if inspected += 1 + len(numbers); inspected > base.MaxInspected || ViewOf(p).Escalates(numbers) {
 				return true
 			}
 		}

@@ -188,18 +188,14 @@ func (o *Organisation) HoldDefaults(quotas Quotas) Quotas {
 }
 
 func ReplaceDefaults(o *Organisation, quotas Quotas, parts int64, by Quotas) Quotas {
-	for _, f := range []struct {
-		quota               *int64
-		used, byDefault, by int64
-	}{
-		{&quotas.Grants, o.usage.Grants, defaultQuotas.Grants, by.Grants},
-		{&quotas.Bytes, o.usage.Bytes, defaultQuotas.Bytes, by.Bytes},
-		{&quotas.Keys, o.usage.Keys, defaultQuotas.Keys, by.Keys},
-		{&quotas.Projects, o.usage.Projects, defaultQuotas.Projects, by.Projects},
-	} {
-		if *f.quota == 0 && f.used > f.byDefault/parts {
-			*f.quota = f.by
+	replace := func(quota *int64, used, byDefault, by int64) {
+		if *quota == 0 && used > byDefault/parts {
+			*quota = by
 		}
 	}
+	replace(&quotas.Grants, o.usage.Grants, defaultQuotas.Grants, by.Grants)
+	replace(&quotas.Bytes, o.usage.Bytes, defaultQuotas.Bytes, by.Bytes)
+	replace(&quotas.Keys, o.usage.Keys, defaultQuotas.Keys, by.Keys)
+	replace(&quotas.Projects, o.usage.Projects, defaultQuotas.Projects, by.Projects)
 	return quotas
 }

@@ -31,10 +31,23 @@ type DeltaRecords struct {
 	undeleted map[string][]number
 }
 
+type deltaKey struct {
+	kind delta.Kind
+	a, b string
+}
+
 // NewDeltaRecords returns all records of a project, or else none.
 func NewDeltaRecords(p *Project, level uint32, isWhole bool) DeltaRecords {
 	return DeltaRecords{p, level, isWhole, map[deltaKey]struct{}{}, map[string][]number{}}
 }
+
+// Touch adds a record.
+func (d *DeltaRecords) Touch(kind delta.Kind, a, b string) {
+	d.touched[deltaKey{kind, a, b}] = struct{}{}
+}
+
+// IsEmpty reports whether there are no records.
+func (d *DeltaRecords) IsEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
 
 // IsTooLarge reports whether a replica should reload instead.
 func (d *DeltaRecords) IsTooLarge() bool { return len(d.touched) > maxDeltaKeys }
@@ -58,31 +71,17 @@ func (d *DeltaRecords) Undelete(id ID) {
 // TouchHolders touches whatever has an undeleted permission or role, and reports whether that fits.
 func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
 	for scope, numbers := range d.undeleted {
-		if !d.noteHolders(d.project.WithBudget(budget), scope, numbers) {
-			return false
+		roles, grants := d.project.WithBudget(budget).having(scope, slices.Sorted(slices.Values(numbers)))
+		for r := range roles {
+			d.Touch(delta.DropItem, base.MapKey(r.ID), "")
+			if d.Touch(delta.Role, base.MapKey(r.ID), ""); d.IsTooLarge() {
+				return false
+			}
 		}
-	}
-	return true
-}
-
-type deltaKey struct {
-	kind delta.Kind
-	a, b string
-}
-
-// noteHolders touches the roles and grants that have undeleted numbers, and reports whether they fit. A replica cannot know them: it does
-// not follow what happens to the numbers of deleted permissions and roles.
-func (d *DeltaRecords) noteHolders(p *Project, scope string, numbers []number) (ok bool) {
-	roles, grants := p.having(scope, slices.Sorted(slices.Values(numbers)))
-	for r := range roles {
-		d.Touch(delta.DropItem, base.MapKey(r.ID), "")
-		if d.Touch(delta.Role, base.MapKey(r.ID), ""); d.IsTooLarge() {
-			return false
-		}
-	}
-	for g := range grants {
-		if d.Touch(delta.Grant, g.Principal, g.Pattern); d.IsTooLarge() {
-			return false
+		for g := range grants {
+			if d.Touch(delta.Grant, g.Principal, g.Pattern); d.IsTooLarge() {
+				return false
+			}
 		}
 	}
 	return true
@@ -90,7 +89,7 @@ func (d *DeltaRecords) noteHolders(p *Project, scope string, numbers []number) (
 
 // having yields the roles and grants that have one of some sorted numbers. For the roles of a scope, it reads nothing outside that scope.
 func (p *Project) having(scope string, numbers []number) (iter.Seq[*Role], iter.Seq[index.Grant]) {
-	hasAny := func(all []number) bool {
+	hasOne := func(all []number) bool {
 		return p.budget.Spend(1+len(all)/16) && slices.ContainsFunc(all, among(numbers))
 	}
 	roles, grants := p.roles.ids.From(""), p.grants.Grants(index.Grant{})
@@ -103,24 +102,9 @@ func (p *Project) having(scope string, numbers []number) (iter.Seq[*Role], iter.
 		}
 		roles, grants = slices.Values(includers), withinAfter(p.grants, scope, index.Grant{Pattern: scope})
 	}
-	return base.Where(Metered(p, 0, roles), func(r *Role) bool { return hasAny(r.own) || hasAny(r.includes) }),
-		base.Where(Metered(p, 0, grants), func(g index.Grant) bool { return hasAny(NumbersIn(g)) })
+	return base.Where(Metered(p, 0, roles), func(r *Role) bool { return hasOne(r.own) || hasOne(r.includes) }),
+		base.Where(Metered(p, 0, grants), func(g index.Grant) bool { return hasOne(NumbersIn(g)) })
 }
-
-func among(sorted []number) func(number) bool {
-	return func(n number) bool {
-		_, found := slices.BinarySearch(sorted, n)
-		return found
-	}
-}
-
-// Touch adds a record.
-func (d *DeltaRecords) Touch(kind delta.Kind, a, b string) {
-	d.touched[deltaKey{kind, a, b}] = struct{}{}
-}
-
-// IsEmpty reports whether there are no records.
-func (d *DeltaRecords) IsEmpty() bool { return !d.isWhole && len(d.touched) == 0 }
 
 // Encode passes the current values of the records to flush in chunks, and returns the last chunk.
 func (d *DeltaRecords) Encode(flush func(chunk []byte) error) (last []byte, err error) {
@@ -174,11 +158,9 @@ func (w *deltaWriter) whole() {
 	p.grants.Grants(index.Grant{})(func(g index.Grant) bool {
 		return p.isDeletedGroup(g.Principal) || w.Add(delta.Grant, g.Principal, g.Pattern, g.Value)
 	})
-	if p.groups != nil {
-		p.groups.memberships.Grants(index.Grant{})(func(m index.Grant) bool {
-			return p.isDeletedGroup(m.Principal) || p.isDeletedGroup(m.Pattern) || w.Add(delta.Membership, m.Principal, m.Pattern, yes)
-		})
-	}
+	p.memberships().Grants(index.Grant{})(func(m index.Grant) bool {
+		return p.isDeletedGroup(m.Principal) || p.isDeletedGroup(m.Pattern) || w.Add(delta.Membership, m.Principal, m.Pattern, yes)
+	})
 	p.LinksFrom("/", Link{})(func(l Link) bool { return w.Add(delta.Link, l.Child, l.Parent, yes) })
 	p.ClosedBelow("/", "")(func(uri string) bool { return w.Add(delta.Closed, uri, yes) })
 	p.Stopped("")(func(principal string) bool { return w.Add(delta.Stopped, principal, yes) })
@@ -214,11 +196,8 @@ func (w *deltaWriter) current(key deltaKey) {
 		value, _ := p.grantsOf(a).Get(a, b)
 		w.Add(key.kind, a, b, value)
 	case delta.Membership:
-		exists := false
-		if p.groups != nil && !p.isDeletedGroup(a) && !p.isDeletedGroup(b) {
-			_, exists = p.groups.memberships.Get(a, b)
-		}
-		w.Add(key.kind, a, b, delta.Flag(exists))
+		_, isStored := p.memberships().Get(a, b)
+		w.Add(key.kind, a, b, delta.Flag(isStored && !p.isDeletedGroup(a) && !p.isDeletedGroup(b)))
 	case delta.Link:
 		w.Add(key.kind, a, b, delta.Flag(p.HasLink(Link{Child: a, Parent: b})))
 	case delta.Closed:

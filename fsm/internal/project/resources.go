@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
 // IsClosed reports whether exactly this canonical URI is closed.
@@ -45,6 +46,11 @@ func (p *Project) WithClosed(uris []string) *Project {
 		}
 	}
 	return &read
+}
+
+// OnlyClosed returns a project that has nothing but some closed resources.
+func OnlyClosed(closed *eval.Closed, budget *eval.Budget) *Project {
+	return &Project{closed: closed, budget: budget}
 }
 
 // ClosedBelow yields the closed resources on the canonical URI and below it, in order, starting after the given one.

@@ -28,9 +28,9 @@ func (p View) BypassesConditions(role *Role, old *Project, was *Role) bool {
 			added.includes = append(added.includes, included.number)
 		}
 	}
-	given, _ := p.flatten(added)
-	had, _ := old.flatten(was)
-	return slices.ContainsFunc(old.permissions.Existing(packed.Without(had, old.flattenUnconditional(was))), func(x *Permission) bool {
+	given, _ := p.Flatten(added)
+	had, _ := ViewOf(old).Flatten(was)
+	return slices.ContainsFunc(old.permissions.Existing(packed.Without(had, ViewOf(old).FlattenUnconditional(was))), func(x *Permission) bool {
 		same, ok := SameRecord(p.permissions, x)
 		return ok && p.isAmong(same, given)
 	})

@@ -68,7 +68,7 @@ func (x *roleIndexes) includersOf(n number) iter.Seq[number] {
 }
 
 // including returns a role that includes the one with this number, or nil.
-func (p *Project) including(n number) *Role {
+func (p View) Including(n number) *Role {
 	for includer := range p.includersOf(n) {
 		return base.Must(p.roles.ByNumber(includer))
 	}
@@ -86,12 +86,6 @@ func (p *Project) storeRole(r *Role) {
 	}
 	p.roles.put(r)
 	p.indexRole(r.number, old, r)
-	p.reflatten(r.number)
-}
-
-func (p *Draft) RemoveRole(r *Role) {
-	p.roles.remove(r)
-	p.indexRole(r.number, r, &Role{})
 	p.reflatten(r.number)
 }
 
@@ -155,7 +149,7 @@ func (p *Project) resolve(n number) (all []number, ok bool) {
 // allIncluders returns the roles that include a role at any depth. The project must have few composed roles. Below LevelOfScopes, the order
 // decides which role an error names.
 func (p *Project) allIncluders(n number) (all []*Role) {
-	if p.including(n) == nil {
+	if !hasAny(p.includersOf(n)) {
 		return nil
 	}
 	found := map[number]bool{n: true}
@@ -206,6 +200,11 @@ func (r *Role) rule() eval.Role {
 	return eval.Role{Permissions: r.own, Includes: r.includes, Conditions: r.conditions}
 }
 
+// RoleHas reports whether a role has a permission, whatever its conditions are.
+func (p *Project) RoleHas(r *Role, wanted *Permission) bool {
+	return p.evaluator(&AnyCondition).ItemGives(r.number, wanted.target())
+}
+
 // roleHas reports whether a role has a permission, itself or through an included role.
 func (p *Project) roleHas(r *Role, permission number) bool {
 	return p.evaluator(&AnyCondition).Has(r.rule(), permission)
@@ -233,6 +232,9 @@ func (p *Project) ConditionalPermissions(r *Role) []*Permission {
 	p.budget.Spend(ResolveSteps * len(all))
 	return p.permissions.Existing(all)
 }
+
+// Size is about how many permissions the role has itself: deleted ones may be among them for a while. See also Project.RoleSize.
+func (r *Role) Size() int { return len(r.own) }
 
 // RoleSize is about how many permissions a role has, counting included roles: deleted ones may be among them for a while.
 func (p *Project) RoleSize(r *Role) int { return len(p.roleNumbers(r)) }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
 // A roleWalk follows includes for one step of a command. It reads the records alone, and gives up after MaxComposedRoles roles that
@@ -28,15 +29,15 @@ func (w *roleWalk) lookup(n number) (eval.Role, bool) {
 func (w *roleWalk) isComplete() bool { return w.composed <= base.MaxComposedRoles }
 
 // flatten is roleNumbers for commands. If the role includes too many, it returns some of the permissions.
-func (p *Project) flatten(r *Role) (all []number, isComplete bool) {
-	walk := roleWalk{project: p}
+func (p View) Flatten(r *Role) (all []number, isComplete bool) {
+	walk := roleWalk{project: p.Project}
 	all = (&eval.Evaluator{Lookup: walk.lookup, IgnoreConditions: true}).Flatten(r.rule())
 	return all, walk.isComplete()
 }
 
 // flattenUnconditional is flatten without the permissions that depend on the conditions of an included role.
-func (p *Project) flattenUnconditional(r *Role) []number {
-	walk := roleWalk{project: p}
+func (p View) FlattenUnconditional(r *Role) []number {
+	walk := roleWalk{project: p.Project}
 	return (&eval.Evaluator{Lookup: walk.lookup}).Flatten(r.rule())
 }
 
@@ -72,8 +73,8 @@ func (r *Role) swept(isGone func(number) bool) *Role {
 }
 
 // requireFits fails if a role has too many permissions, counting included roles.
-func (p *Project) requireFits(r *Role) *Error {
-	all, _ := p.flatten(r)
+func (p View) requireFits(r *Role) *Error {
+	all, _ := p.Flatten(r)
 	if n := p.countExisting(all); n > base.MaxRolePermissions {
 		return base.RoleTooLarge.With(r.Name, n, base.MaxRolePermissions)
 	}
@@ -91,6 +92,14 @@ func (p *Project) countExisting(permissions []number) int {
 // deletedButKept returns those of the permissions or roles that were deleted, and may come back.
 func (d *Draft) deletedButKept(numbers []number) []number {
 	return d.withNewestDeleted(slices.DeleteFunc(slices.Clone(numbers), func(n number) bool { return d.deletions.Of(n) == nil }))
+}
+
+// among returns a function that reports whether a sorted list has a number.
+func among(sorted []number) func(number) bool {
+	return func(n number) bool {
+		_, found := slices.BinarySearch(sorted, n)
+		return found
+	}
 }
 
 // union merges two sets that are in ascending order, as is the result. It is never nil, since snapshots tell the
@@ -122,6 +131,11 @@ func withNumber(all []number, n number, isIn bool) []number {
 	return all
 }
 
+// IncludedRoles are the roles that a role includes.
+type IncludedRoles struct {
+	Roles []ID `msgpack:"roles"`
+}
+
 // Compose validates a role, and sets its permissions and included roles. The old role may be nil. redact gets the errors that name another role.
 //
 // A client that knows nothing of included roles sends all permissions that it was shown. So those that come from an
@@ -149,22 +163,19 @@ func (d *Draft) Compose(role, old *Role, permissions []ID, includes *IncludedRol
 	if err := d.RequireNesting(role); err != nil {
 		return err
 	}
-	inherited, _ := d.flatten(&Role{includes: role.includes})
+	inherited, _ := d.Flatten(&Role{includes: role.includes})
 	ignored := inherited
 	if includes != nil && d.HasConditions() {
-		ignored = d.flattenUnconditional(&Role{includes: role.includes})
+		ignored = d.FlattenUnconditional(&Role{includes: role.includes})
 	}
 	slices.Sort(numbers)
-	role.own = union(slices.DeleteFunc(slices.Compact(numbers), func(n number) bool {
-		_, isInherited := slices.BinarySearch(ignored, n)
-		return isInherited && !old.rule().Has(n)
-	}), d.deletedButKept(old.own))
+	role.own = union(packed.Without(numbers, packed.Without(ignored, old.own)), d.deletedButKept(old.own))
 	if err := d.RequireIncludersFit(role, level); err != nil {
 		return redact(err)
 	}
 	// From LevelOfScopes on, a role can outgrow the limit through a role that it includes. It can still be edited then, but not grow.
 	if n := d.countExisting(union(role.own, inherited)); n > base.MaxRolePermissions {
-		if had, _ := d.flatten(old); level < base.LevelOfScopes || n > d.countExisting(had) {
+		if had, _ := d.Flatten(old); level < base.LevelOfScopes || n > d.countExisting(had) {
 			return base.RoleTooLarge.With(role.Name, n, base.MaxRolePermissions)
 		}
 	}
@@ -206,10 +217,10 @@ func (d *Draft) mayComposeMore(level uint32) bool {
 // RequireIncludersFit fails if the new version of a role would make one that includes it too large. From LevelOfScopes on, it does not
 // look at them: there can be any number, and none may block the change.
 func (d *Draft) RequireIncludersFit(role *Role, level uint32) *Error {
-	if level >= base.LevelOfScopes || d.including(role.number) == nil {
+	if level >= base.LevelOfScopes || d.Including(role.number) == nil {
 		return nil
 	}
-	next := d.own
+	next := ViewOf(new(d.own))
 	next.roles, next.roleIndexes = next.roles.copy(), next.roleIndexes.copy()
 	next.storeRole(new(*role))
 	for _, includer := range next.allIncluders(role.number) {

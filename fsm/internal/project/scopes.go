@@ -39,11 +39,7 @@ func (p *Project) RolesIn(scope, after string) iter.Seq[*Role] {
 
 // GroupsIn is RolesIn for the project's own groups.
 func (p *Project) GroupsIn(scope, after string) iter.Seq[*Group] {
-	var records base.OrderedMap[*Group]
-	if p.groups != nil {
-		records = p.groups.records
-	}
-	return inScope(records, p.roles.order, scope, after)
+	return inScope(p.groupRecords(), p.roles.order, scope, after)
 }
 
 // A nameOrder says how the roles and groups of a project are sorted.
@@ -146,7 +142,7 @@ func (d *Draft) FirstScopedName() (name string, found bool) {
 }
 
 // useScopes turns scopes on. No key changes, since no name has the form of a scoped one yet.
-func (p *Project) useScopes() { p.roles.order = ByScope }
+func (d *Draft) UseScopes() { d.roles.order = ByScope }
 
 // RequireGrantInScope fails if a grant is outside the scope of its group, or of one of its roles.
 func (p View) RequireGrantInScope(principal, pattern string, numbers []number) *Error {
@@ -203,9 +199,7 @@ func (p View) HasScoped(uri string) (roles, groups bool) {
 	if !p.UsesScopes() {
 		return false, false
 	}
-	someRoles, _ := base.Take(p.RolesIn(uri, ""), 1)
-	someGroups, _ := base.Take(p.GroupsIn(uri, ""), 1)
-	return len(someRoles) > 0, len(someGroups) > 0
+	return hasAny(p.RolesIn(uri, "")), hasAny(p.GroupsIn(uri, ""))
 }
 
 // GroupsWithin returns the groups of a principal whose scope is on a resource or below it.
@@ -238,21 +232,11 @@ func withKeyPrefix[V any](records base.OrderedMap[V], prefix, after string) iter
 	}
 }
 
-func (p *Project) groupRecords() (records base.OrderedMap[*Group]) {
-	if p.groups != nil {
-		records = p.groups.records
-	}
-	return records
-}
-
 // ScopeAbove returns the nearest resource on the canonical URI or above it that is the scope of a role or a group, or "". That is the
 // tenant to which the URI belongs.
 func (p *Project) ScopeAbove(uri string) string {
 	for ; p.UsesScopes() && uri != "/" && p.budget.Spend(2*HoldingSteps); uri = eval.Parent(uri) {
-		for range withScope(p.roles.names, uri, "") {
-			return uri
-		}
-		for range withScope(p.groupRecords(), uri, "") {
+		if hasAny(withScope(p.roles.names, uri, "")) || hasAny(withScope(p.groupRecords(), uri, "")) {
 			return uri
 		}
 	}
@@ -289,11 +273,6 @@ func (p *Project) RolesGiving(uri string, wanted *Permission) iter.Seq[*Role] {
 	}
 }
 
-// RoleHas reports whether a role has a permission, whatever its conditions are.
-func (p *Project) RoleHas(r *Role, wanted *Permission) bool {
-	return p.evaluator(&AnyCondition).ItemGives(r.number, wanted.target())
-}
-
 // PrincipalsIn yields the principals with a grant on the canonical URI or below it, and the members of the groups that are scoped there.
 // Some come more than once.
 func (p *Project) PrincipalsIn(uri string) iter.Seq[string] {
@@ -308,40 +287,6 @@ func (p *Project) PrincipalsIn(uri string) iter.Seq[string] {
 				if !yield(member) {
 					return
 				}
-			}
-		}
-	})
-}
-
-// grantsWithin yields the stored grants on the canonical URI and below it, as long as the budget lasts. A wildcard counts as text.
-func (p *Project) grantsWithin(uri string) iter.Seq[index.Grant] {
-	if uri == "/" {
-		return Metered(p, 1, p.grants.Grants(index.Grant{}))
-	}
-	return Metered(p, HoldingSteps, func(yield func(index.Grant) bool) {
-		for pattern, principal := range p.grants.Within(uri) {
-			value, _ := p.grants.Get(principal, pattern)
-			if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
-				return
-			}
-		}
-	})
-}
-
-// GrantsWithin yields the principal's grants on the canonical URI and below it, in order, starting after the given pattern. A wildcard
-// counts as text. Like AllGrants, it yields empty ones too.
-func (p *Project) GrantsWithin(principal, uri, after string) iter.Seq[Grant] {
-	return p.resolved(principal, func(yield func(pattern, value string) bool) {
-		grants, after := p.grantsOf(principal), after
-		if uri != "/" {
-			if value, ok := grants.Get(principal, uri); ok && uri > after && !yield(uri, value) {
-				return
-			}
-			after = max(after, uri+"/")
-		}
-		for pattern, value := range grants.Held(principal, after) {
-			if !index.Covers(uri, pattern) || !yield(pattern, value) {
-				return
 			}
 		}
 	})

@@ -80,8 +80,34 @@ type ClosedRecord struct {
 	URI string `msgpack:"uri"`
 }
 
+// LinksRecord has all parents of a resource, in order.
+type LinksRecord struct {
+	URI     string   `msgpack:"uri"`
+	Parents []string `msgpack:"parents"`
+}
+
+type DisplayNameRecord struct {
+	URI  string `msgpack:"uri"`
+	Name string `msgpack:"name"`
+}
+
 type StoppedRecord struct {
 	Principal string `msgpack:"principal"`
+}
+
+// WriteOrganisation writes an organisation, its providers and its projects.
+func WriteOrganisation(w *codec.RecordWriter, o *Organisation, level uint32) {
+	r := OrganisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, RateLimitsRecord(o.rateLimits)}
+	if o.quotas != (Quotas{}) {
+		r.Quotas = &o.quotas
+	}
+	w.Record(codec.RecordOrganisation, &r)
+	for _, p := range o.providers {
+		writeProvider(w, p)
+	}
+	for p := range o.Projects("") {
+		writeProject(w, p, level)
+	}
 }
 
 func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
@@ -98,7 +124,6 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 	}
 	if !p.IsBuiltIn() {
 		writeCatalogue(w, p)
-		writeResources(w, p)
 	}
 	for _, cursor := range p.cursors {
 		w.Record(codec.RecordCursor, &cursor)
@@ -108,27 +133,22 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 	}
 	for principal := range p.grants.Principals("") {
 		for uri, value := range p.grants.Held(principal, "") {
+			var expiries []ExpiryRecord
+			for n, until := range p.expiries.OfGrant(principal, uri) {
+				expiries = append(expiries, ExpiryRecord{n, until})
+			}
 			w.Buffer.Reset()
-			w.Encoded(codec.RecordGrant, appendGrantRecord(w.Buffer.AvailableBuffer(), principal, uri, value, expiryRecords(w, p, principal, uri)))
+			w.Encoded(codec.RecordGrant, appendGrantRecord(w.Buffer.AvailableBuffer(), principal, uri, value, expiries))
 			if w.Err != nil {
 				return
 			}
 		}
 	}
-	if p.groups != nil {
-		for m := range p.groups.memberships.Grants(index.Grant{}) {
-			r := MembershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
-			w.Buffer.Reset()
-			w.Encoded(codec.RecordMembership, appendMembershipRecord(w.Buffer.AvailableBuffer(), r))
-		}
+	for m := range p.memberships().Grants(index.Grant{}) {
+		r := MembershipRecord{m.Principal, m.Pattern, p.MembershipEnd(m.Principal, m.Pattern)}
+		w.Buffer.Reset()
+		w.Encoded(codec.RecordMembership, appendMembershipRecord(w.Buffer.AvailableBuffer(), r))
 	}
-}
-
-func expiryRecords(w *codec.RecordWriter, p *Project, principal, uri string) (all []ExpiryRecord) {
-	for n, until := range p.expiries.OfGrant(principal, uri) {
-		all = append(all, ExpiryRecord{n, until})
-	}
-	return all
 }
 
 func writeCatalogue(w *codec.RecordWriter, p *Project) {
@@ -145,19 +165,10 @@ func writeCatalogue(w *codec.RecordWriter, p *Project) {
 	for uri := range p.ClosedBelow("/", "") {
 		w.Record(codec.RecordClosed, &ClosedRecord{uri})
 	}
-}
-
-// WriteOrganisation writes an organisation, its providers and its projects.
-func WriteOrganisation(w *codec.RecordWriter, o *Organisation, level uint32) {
-	r := OrganisationRecord{o.ID, o.Name, o.Created, o.Updated, o.deletedProjects, nil, RateLimitsRecord(o.rateLimits)}
-	if o.quotas != (Quotas{}) {
-		r.Quotas = &o.quotas
+	for uri := range p.links.ChildrenBelow("/", "") {
+		w.Record(codec.RecordLinks, &LinksRecord{uri, p.links.Parents(uri)})
 	}
-	w.Record(codec.RecordOrganisation, &r)
-	for _, p := range o.providers {
-		writeProvider(w, p)
-	}
-	for p := range o.Projects("") {
-		writeProject(w, p, level)
+	for r := range p.NamedResources("/", "") {
+		w.Record(codec.RecordDisplayName, &DisplayNameRecord{r.URI, r.Name})
 	}
 }

@@ -27,18 +27,9 @@ const backlogBatch = 1024
 // maxBacklogBytes limits how far the reader gets ahead, or it would hold a catalogue of gigabytes twice.
 const maxBacklogBytes = 256 << 20
 
-func isOfCatalogue(k codec.RecordKind) bool {
-	switch k {
-	case codec.RecordPermission, codec.RecordRole, codec.RecordGroup, codec.RecordClosed, codec.RecordStopped, codec.RecordDeletions, codec.RecordDeletedGroup, codec.RecordLinks, codec.RecordDisplayName,
-		codec.RecordCursor:
-		return true
-	}
-	return false
-}
-
 // postpone takes a record into the backlog, or returns false if it is to be loaded at once.
 func (b *Loader) postpone(kind codec.RecordKind, data []byte) bool {
-	if !isOfCatalogue(kind) || b.inStep {
+	if recordLoaders[kind].part != inCatalogue || b.inStep {
 		return false
 	}
 	l := &b.backlog

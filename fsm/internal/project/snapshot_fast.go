@@ -1,6 +1,7 @@
 package project
 
 import (
+	"strings"
 	"unsafe"
 
 	"github.com/remit-io/remit/fsm/internal/codec"
@@ -16,6 +17,17 @@ const (
 	untilField  = "\xa5until\xd3"
 	expiryStart = "\x82\xa6number\xce"
 )
+
+// fastDecoding is codec.Decoding with a fast reader to try first. Records are passed by value, which keeps them off the heap.
+func fastDecoding[T any](read func([]byte) (T, bool), add func(*Loader, T) error) func(*Loader, []byte) error {
+	slow := codec.Decoding(func(b *Loader, r *T) error { return add(b, *r) })
+	return func(b *Loader, data []byte) error {
+		if r, ok := read(data); ok {
+			return add(b, r)
+		}
+		return slow(b, data)
+	}
+}
 
 func unpackerOf(data []byte) *codec.Unpacker {
 	return codec.NewUnpacker(unsafe.String(unsafe.SliceData(data), len(data)))
@@ -86,8 +98,8 @@ func readRoleRecord(data []byte) (role RoleRecord, ok bool) {
 	r := unpackerOf(data)
 	header := r.Next()
 	role.ID = r.ID("\xa2id")
-	role.Name = r.Text("\xa4name")
-	role.Description = r.Text("\xabdescription")
+	role.Name = strings.Clone(r.Text("\xa4name"))
+	role.Description = strings.Clone(r.Text("\xabdescription"))
 	role.Number = number(r.Number32("\xa6number\xce"))
 	role.Permissions = readNumbers(r, "\xabpermissions")
 	if header == mapOf(5, true) {
@@ -117,7 +129,7 @@ func appendGroupRecord(data []byte, g GroupRecord) []byte {
 
 func readGroupRecord(data []byte) (g GroupRecord, ok bool) {
 	r := unpackerOf(data)
-	g.Name = r.Text("\x82\xa4name")
-	g.Description = r.Text("\xabdescription")
+	g.Name = strings.Clone(r.Text("\x82\xa4name"))
+	g.Description = strings.Clone(r.Text("\xabdescription"))
 	return g, r.Done()
 }

@@ -56,28 +56,35 @@ func (b *Loader) Finish() ([]*Organisation, error) {
 	return b.loaded, b.finishOrganisation()
 }
 
+// The parts of an organisation that a record can belong to.
+const (
+	outsideProject = iota
+	inCatalogue    // of the current project; the backlog can load it
+	inIndex        // of the current project's grants or memberships
+)
+
 // recordLoaders has a row for each kind of record that belongs to an organisation.
 var recordLoaders = [...]struct {
-	load      func(b *Loader, data []byte) error
-	inProject bool // it belongs to the project before it
+	load func(b *Loader, data []byte) error
+	part int
 }{
-	codec.RecordOrganisation:          {codec.Decoding((*Loader).addOrganisation), false},
-	codec.RecordProject:               {codec.Decoding((*Loader).addProject), false},
-	codec.RecordPermission:            {codec.Decoding((*Loader).addPermission), true},
-	codec.RecordRole:                  {(*Loader).loadRole, true},
-	codec.RecordGrant:                 {(*Loader).loadGrant, true},
-	codec.RecordGroup:                 {(*Loader).loadGroup, true},
-	codec.RecordMembership:            {(*Loader).loadMember, true},
-	codec.RecordClosed:                {codec.Decoding((*Loader).addClosed), true},
-	codec.RecordStopped:               {codec.Decoding((*Loader).addStopped), true},
-	codec.RecordProvider:              {codec.Decoding((*Loader).addProvider), false},
-	codec.RecordProvisioned:           {codec.Decoding((*Loader).addProvisioned), false},
-	codec.RecordProvisionedMembership: {codec.Decoding((*Loader).addProvisionedMembership), false},
-	codec.RecordDeletions:             {codec.Decoding((*Loader).addDeletions), true},
-	codec.RecordDeletedGroup:          {codec.Decoding((*Loader).addDeletedGroup), true},
-	codec.RecordLinks:                 {codec.Decoding((*Loader).addLinks), true},
-	codec.RecordDisplayName:           {codec.Decoding((*Loader).addDisplayName), true},
-	codec.RecordCursor:                {codec.Decoding((*Loader).addCursor), true},
+	codec.RecordOrganisation:          {codec.Decoding((*Loader).addOrganisation), outsideProject},
+	codec.RecordProject:               {codec.Decoding((*Loader).addProject), outsideProject},
+	codec.RecordPermission:            {codec.Decoding((*Loader).addPermission), inCatalogue},
+	codec.RecordRole:                  {fastDecoding(readRoleRecord, (*Loader).addRole), inCatalogue},
+	codec.RecordGrant:                 {fastDecoding(readGrantRecord, (*Loader).addGrant), inIndex},
+	codec.RecordGroup:                 {fastDecoding(readGroupRecord, (*Loader).addGroup), inCatalogue},
+	codec.RecordMembership:            {fastDecoding(readMembershipRecord, (*Loader).addMembership), inIndex},
+	codec.RecordClosed:                {codec.Decoding((*Loader).addClosed), inCatalogue},
+	codec.RecordStopped:               {codec.Decoding((*Loader).addStopped), inCatalogue},
+	codec.RecordProvider:              {codec.Decoding((*Loader).addProvider), outsideProject},
+	codec.RecordProvisioned:           {codec.Decoding((*Loader).addProvisioned), outsideProject},
+	codec.RecordProvisionedMembership: {codec.Decoding((*Loader).addProvisionedMembership), outsideProject},
+	codec.RecordDeletions:             {codec.Decoding((*Loader).addDeletions), inCatalogue},
+	codec.RecordDeletedGroup:          {codec.Decoding((*Loader).addDeletedGroup), inCatalogue},
+	codec.RecordLinks:                 {codec.Decoding((*Loader).addLinks), inCatalogue},
+	codec.RecordDisplayName:           {codec.Decoding((*Loader).addDisplayName), inCatalogue},
+	codec.RecordCursor:                {codec.Decoding((*Loader).addCursor), inCatalogue},
 }
 
 // Add loads a record. It fails with ErrUpgrade for an unknown kind.
@@ -85,45 +92,16 @@ func (b *Loader) Add(kind codec.RecordKind, data []byte) error {
 	switch {
 	case int(kind) >= len(recordLoaders) || recordLoaders[kind].load == nil:
 		return fmt.Errorf("unknown record kind %d: %w", kind, base.ErrUpgrade)
-	case recordLoaders[kind].inProject && b.project == nil:
+	case recordLoaders[kind].part != outsideProject && b.project == nil:
 		return fmt.Errorf("a record of kind %d precedes the first project", kind)
 	case b.postpone(kind, data):
 		return nil
-	case !recordLoaders[kind].inProject:
+	case recordLoaders[kind].part == outsideProject:
 		if err := b.catchUp(); err != nil {
 			return err
 		}
 	}
 	return recordLoaders[kind].load(b, data)
-}
-
-func (b *Loader) loadGrant(data []byte) error {
-	if r, ok := readGrantRecord(data); ok {
-		return b.addGrant(&r)
-	}
-	return codec.Decoding((*Loader).addGrant)(b, data)
-}
-
-func (b *Loader) loadMember(data []byte) error {
-	if r, ok := readMembershipRecord(data); ok {
-		return b.addMembership(&r)
-	}
-	return codec.Decoding((*Loader).addMembership)(b, data)
-}
-
-func (b *Loader) loadRole(data []byte) error {
-	if r, ok := readRoleRecord(data); ok {
-		r.Name, r.Description = strings.Clone(r.Name), strings.Clone(r.Description)
-		return b.addRole(&r)
-	}
-	return codec.Decoding((*Loader).addRole)(b, data)
-}
-
-func (b *Loader) loadGroup(data []byte) error {
-	if r, ok := readGroupRecord(data); ok {
-		return b.addGroup(&GroupRecord{strings.Clone(r.Name), strings.Clone(r.Description)})
-	}
-	return codec.Decoding((*Loader).addGroup)(b, data)
 }
 
 func (b *Loader) addOrganisation(r *OrganisationRecord) error {
@@ -179,7 +157,7 @@ func (b *Loader) addProject(r *ProjectRecord) error {
 			if b.level < base.LevelOfScopes {
 				return fmt.Errorf("level %d does not support scopes", b.level)
 			}
-			p.useScopes()
+			p.roles.order = ByScope
 		}
 		if err := b.loadDeleted(&p, r); err != nil {
 			return fmt.Errorf("project %q: %w", r.Name, err)
@@ -226,7 +204,7 @@ func (b *Loader) addPermission(r *PermissionRecord) error {
 	return nil
 }
 
-func (b *Loader) addRole(r *RoleRecord) error {
+func (b *Loader) addRole(r RoleRecord) error {
 	if b.project.IsBuiltIn() {
 		return fmt.Errorf("the built-in project cannot have the role %q", r.Name)
 	}
@@ -289,7 +267,7 @@ func (c *catalogue[T]) load(t T) error {
 }
 
 // addGrant keeps no text of the record, like addMembership: see snapshot_fast.go.
-func (b *Loader) addGrant(r *GrantRecord) error {
+func (b *Loader) addGrant(r GrantRecord) error {
 	if err := ValidateGrantee(b.project, r.Principal, b.level); err != nil {
 		return err
 	}
@@ -312,7 +290,7 @@ func (b *Loader) addGrant(r *GrantRecord) error {
 	}
 	b.grants.Add(r.Principal, uri, string(value))
 	if len(r.Ends) > 0 {
-		return b.addExpiries(r, value.Numbers())
+		return b.addExpiries(&r, value.Numbers())
 	}
 	return nil
 }
@@ -332,7 +310,7 @@ func (b *Loader) addExpiries(r *GrantRecord, numbers []number) error {
 	return nil
 }
 
-func (b *Loader) addGroup(r *GroupRecord) error {
+func (b *Loader) addGroup(r GroupRecord) error {
 	if b.level < base.LevelOfGroups || b.project.IsBuiltIn() {
 		return fmt.Errorf("group %q is in a project or level that does not support groups", r.Name)
 	}
@@ -350,12 +328,12 @@ func (b *Loader) addGroup(r *GroupRecord) error {
 	return nil
 }
 
-func (b *Loader) addMembership(r *MembershipRecord) error {
+func (b *Loader) addMembership(r MembershipRecord) error {
 	if err := base.FirstOf(base.ValidatePrincipal(r.Member, b.level), base.ValidatePrincipal(r.Group, b.level)); err != nil {
 		return err
 	}
 	b.endGrants()
-	if err := cmp.Or(b.loadMembership(r), ValidateStoredExpiry(b.level, r.Until)); err != nil {
+	if err := cmp.Or(b.loadMembership(&r), ValidateStoredExpiry(b.level, r.Until)); err != nil {
 		return err
 	}
 	if r.Until != 0 {
@@ -413,6 +391,42 @@ func (b *Loader) addClosed(r *ClosedRecord) error {
 	return nil
 }
 
+// addLinks does not search for cycles: every walk has a visited set.
+func (b *Loader) addLinks(r *LinksRecord) error {
+	if b.level < base.LevelOfLinks || b.project.IsBuiltIn() {
+		return fmt.Errorf("%q is linked in a project or level that does not support links", base.Excerpt(r.URI))
+	}
+	if len(r.Parents) == 0 || len(r.Parents) > base.MaxParents || r.URI == b.lastLinked {
+		return fmt.Errorf("%q has an invalid number of parents", base.Excerpt(r.URI))
+	}
+	b.lastLinked = r.URI
+	for _, parent := range r.Parents {
+		if link, err := CanonicalLink(r.URI, parent); err != nil || link != (Link{Child: r.URI, Parent: parent}) || !b.links.Add(link) {
+			return fmt.Errorf("invalid or misplaced link from %q to %q", base.Excerpt(r.URI), base.Excerpt(parent))
+		}
+	}
+	return nil
+}
+
+func (b *Loader) addDisplayName(r *DisplayNameRecord) error {
+	p := b.project
+	if b.level < base.LevelOfLinks || p.IsBuiltIn() {
+		return fmt.Errorf("%q has a display name in a project or level that does not support them", base.Excerpt(r.URI))
+	}
+	if err := base.ValidateDisplayNameAt(r.Name, b.level); err != nil {
+		return err
+	}
+	if p.displayNames.Tree == nil {
+		p.displayNames = p.displayNames.Copy()
+	}
+	uri, err := index.ParseURI(r.URI)
+	if _, isDuplicate := p.displayNames.Tree.Load(r.URI, r.Name); err != nil || uri != r.URI || isDuplicate {
+		return fmt.Errorf("invalid or duplicate named resource %q", base.Excerpt(r.URI))
+	}
+	p.resourceBytes += NamedResource{r.URI, r.Name}.bytes()
+	return nil
+}
+
 func (b *Loader) addStopped(r *StoppedRecord) error {
 	if err := base.ValidatePrincipal(r.Principal, b.level); err != nil {
 		return err
@@ -421,6 +435,15 @@ func (b *Loader) addStopped(r *StoppedRecord) error {
 		return fmt.Errorf("invalid or misplaced stopped principal %q", base.Excerpt(r.Principal))
 	}
 	b.project.stopped.add(r.Principal)
+	return nil
+}
+
+func (b *Loader) addCursor(r *CursorRecord) error {
+	p := b.project
+	if i, _ := p.findCursor(r.Name); b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || i < len(p.cursors) || i >= maxCursors {
+		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
+	}
+	p.cursors, p.resourceBytes = append(p.cursors, *r), p.resourceBytes+cursorBytes
 	return nil
 }
 
@@ -487,7 +510,7 @@ func (b *Loader) finishOrganisation() error {
 	root := ManagementURI(b.organisation.ID)
 	lasting := map[ID]bool{} // the valid keys that do not expire
 	for _, k := range b.keys[p.ID] {
-		lasting[k.ID] = !k.Invalidated && k.Until == 0 && !p.isStoppedKey(k)
+		lasting[k.ID] = !k.Invalidated && k.Until == 0 && !ViewOf(p).IsStoppedKey(k)
 	}
 	for principal := range p.grants.On(root, "") {
 		value, _ := p.grants.Get(principal, root)

@@ -12,10 +12,8 @@ import (
 
 func writeProvider(w *codec.RecordWriter, p *Provider) {
 	w.Record(codec.RecordProvider, &p.ProviderSettings)
-	for _, isGroup := range [...]bool{false, true} {
-		for e := range p.Pushed(isGroup, 0) {
-			w.Record(codec.RecordProvisioned, e)
-		}
+	for e := range p.entries() {
+		w.Record(codec.RecordProvisioned, e)
 	}
 	for m := range p.memberships.Grants(index.Grant{}) {
 		w.Record(codec.RecordProvisionedMembership, &MembershipRecord{Member: m.Principal, Group: m.Pattern})
@@ -74,24 +72,5 @@ func (b *Loader) finishProvider() {
 		for _, key := range ProviderKeys(p) {
 			b.providerKeys[key] = true
 		}
-	}
-}
-
-func digestProvider(d base.Digest, p *Provider) {
-	d.Add("provider", []byte(p.Name), []byte(p.String()), []byte(p.ClientSecret), []byte(p.CLIClientSecret))
-	for _, isGroup := range [...]bool{false, true} {
-		for e := range p.Pushed(isGroup, 0) {
-			d.Add("pushed", e.ID[:], []byte(p.Principal(e)), []byte(e.Name), []byte(e.ExternalID), []byte(e.Attributes),
-				base.Number64(e.Created), base.Number64(e.Updated), base.Number64(e.Version))
-		}
-	}
-	if r := p.renaming; r != nil {
-		d.Add("renaming", r.ID[:], fmt.Appendf(nil, "%+q %+q %+q %t", r.Becoming.Name, r.Becoming.ExternalID, r.Becoming.Attributes, r.Becoming.Deactivated))
-	}
-	for principal := range p.deactivated.From("") {
-		d.Add("deactivated", []byte(principal))
-	}
-	for m := range p.memberships.Grants(index.Grant{}) {
-		d.Add("member", []byte(m.Principal), []byte(m.Pattern))
 	}
 }

@@ -3,6 +3,7 @@ package project
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 )
@@ -56,6 +57,16 @@ func (p *Project) Stopped(after string) iter.Seq[string] {
 	return Metered(p, 1, p.stopped.After(after))
 }
 
+// Deactivated yields the users that their identity provider has deactivated, in order, starting after the given one.
+func (p *Project) Deactivated(after string) iter.Seq[string] {
+	var all []iter.Seq[string]
+	byPrincipal := func(a, b *Provider) int { return strings.Compare(a.Person(""), b.Person("")) }
+	for _, provider := range slices.SortedFunc(slices.Values(p.providers.all()), byPrincipal) {
+		all = append(all, provider.deactivated.After(after))
+	}
+	return Metered(p, 1, base.Chained(all...))
+}
+
 // HasStopsOf reports whether the project has the same stops as another state of it. It may say no although nobody was stopped since.
 func (p *Project) HasStopsOf(other *Project) bool {
 	return p.stopped.Tree == other.stopped.Tree &&
@@ -63,12 +74,25 @@ func (p *Project) HasStopsOf(other *Project) bool {
 }
 
 // isStoppedKey reports whether one of the project's keys cannot call, since it or who it is bound to is stopped.
-func (p *Project) isStoppedKey(k *Key) bool {
-	return p.hasStopOfKey(k) || k.Actor != "" && p.providers.HasDeactivated(k.Actor)
+func (p View) IsStoppedKey(k *Key) bool {
+	return p.HasStopOfKey(k) || k.Actor != "" && p.providers.HasDeactivated(k.Actor)
 }
 
-func (p *Project) hasStopOfKey(k *Key) bool {
+func (p View) HasStopOfKey(k *Key) bool {
 	return p.stopped.Tree != nil && (p.HasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.HasStop(k.Actor))
+}
+
+// KeysStoppedWith returns the principals of the keys that cannot call while a principal is stopped.
+func (p View) KeysStoppedWith(principal string) (keys []string) {
+	if IsKeyPrincipal(principal) {
+		keys = append(keys, principal)
+	}
+	for k := range p.Keys("") {
+		if k.Actor == principal && !k.Invalidated {
+			keys = append(keys, KeyPrincipal(k.ID))
+		}
+	}
+	return keys
 }
 
 // isStopped reports whether the subject is, or who acts for it.

@@ -2,8 +2,8 @@ package project
 
 import (
 	"iter"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/packed"
@@ -67,23 +67,6 @@ func (p *Project) storedHolders(principal string) *holders {
 	return h
 }
 
-// IsProvisioned reports whether a principal is a user or a group of an identity provider.
-func (p *Project) IsProvisioned(principal string) bool { return p.providers.Of(principal) != nil }
-
-// Deactivated yields the users that their identity provider has deactivated, in order, starting after the given one.
-func (p *Project) Deactivated(after string) iter.Seq[string] {
-	return func(yield func(string) bool) {
-		byPrincipal := func(a, b *Provider) int { return strings.Compare(a.Person(""), b.Person("")) }
-		for _, provider := range slices.SortedFunc(slices.Values(p.providers.all()), byPrincipal) {
-			for principal := range provider.deactivated.After(after) {
-				if !p.budget.Spend(1) || !yield(principal) {
-					return
-				}
-			}
-		}
-	}
-}
-
 // StoredGrant returns a grant as it is stored, with only the permissions and roles that have the wanted permission, whatever their
 // conditions are. Without a permission it returns all of it, even a role that has no permissions.
 func (p *Project) StoredGrant(principal, pattern string, wanted *Permission) Grant {
@@ -104,6 +87,51 @@ func (p *Project) GrantItem(principal, pattern string, id ID) (exists bool, unti
 		return false, 0
 	}
 	return true, p.expiries.Of(GrantExpiry(principal, pattern, n))
+}
+
+// HeldBy returns the ids of the permissions and roles that a principal has anywhere in the project, and of
+// deleted ones that it had.
+func (p *Project) HeldBy(principal string) map[ID]bool {
+	numbers, ids := map[number]bool{}, map[ID]bool{}
+	for _, value := range p.grantsOf(principal).Held(principal, "") {
+		for _, n := range packed.Set(value).Numbers() {
+			if !p.budget.Spend(1) {
+				return nil
+			}
+			numbers[n] = true
+		}
+	}
+	for _, id := range p.idsOf(slices.Collect(maps.Keys(numbers))) {
+		ids[id] = true
+	}
+	return ids
+}
+
+// OwnOf returns the ids of what a role has itself, with what was deleted and is kept. The role can be deleted, too.
+func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
+	if role, ok := p.roles.ByID(id); ok {
+		return p.idsOf(role.own), p.idsOf(role.includes)
+	}
+	for _, d := range slices.Backward(p.deletions.withID(id)) {
+		if d.Role != nil {
+			return p.idsOf(d.Role.Own), p.idsOf(d.Role.Includes)
+		}
+	}
+	return nil, nil
+}
+
+// idsOf returns the ids of permissions and roles. Of deleted ones, it has those that the project keeps.
+func (p *Project) idsOf(numbers []number) (ids []ID) {
+	for _, n := range numbers {
+		if permission, ok := p.permissions.ByNumber(n); ok {
+			ids = append(ids, permission.ID)
+		} else if role, ok := p.roles.ByNumber(n); ok {
+			ids = append(ids, role.ID)
+		} else if one := p.deletions.Of(n); one != nil {
+			ids = append(ids, one.ID)
+		}
+	}
+	return ids
 }
 
 // numberOfID returns the number of a permission or role that exists or is kept.

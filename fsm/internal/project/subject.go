@@ -211,9 +211,6 @@ func (h *holders) addNext(group string, most int) (ok bool) {
 	return ok
 }
 
-// MembershipSteps is the cost of finding the groups of a principal.
-const MembershipSteps = 4
-
 func (h *holders) add(group string, member int) {
 	if len(h.all) < maxScanned {
 		if slices.ContainsFunc(h.all, func(other holder) bool { return other.name == group }) {
@@ -266,15 +263,4 @@ func (p *Project) aboveIn(who *Subject) func(member string) iter.Seq[string] {
 			}
 		}
 	}
-}
-
-// ValidateGrantee fails if nothing can be granted to a principal.
-func ValidateGrantee(p *Project, principal string, level uint32) *Error {
-	if principal != base.Everyone || level < base.LevelOfEveryone {
-		return base.ValidatePrincipal(principal, level)
-	}
-	if p.IsBuiltIn() {
-		return base.EveryoneInBuiltIn.With(base.BuiltInProject)
-	}
-	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"iter"
 	"maps"
 	"slices"
-	"sort"
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
@@ -112,11 +111,6 @@ func (s *Subtree) among(p *Project, after string, all func(after string) iter.Se
 		return all(after)
 	}
 	return base.Where(following(s.stopped, after, func(name string) string { return name }), is)
-}
-
-// following yields the values of a sorted list whose keys are after the given one.
-func following[T any](all []T, after string, key func(T) string) iter.Seq[T] {
-	return slices.Values(all[sort.Search(len(all), func(i int) bool { return key(all[i]) > after }):])
 }
 
 // A surveyor collects what a subtree has, up to a number of records.

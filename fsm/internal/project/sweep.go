@@ -29,40 +29,6 @@ func (s *sweep) isRunning() bool { return s.Active || s.Scoped != nil }
 // isStarting reports whether the sweep of the whole project is active, but has not looked at anything yet.
 func (s *sweep) isStarting() bool { return s.Active && !s.Roles && s.Role == 0 }
 
-func (s *sweep) start() {
-	if s.Active {
-		s.Again = true
-	}
-	s.Active = true
-}
-
-// sweepRoles returns the rest of the budget.
-func (d *Draft) sweepRoles(budget int) int {
-	var found []*Role
-	d.roles.numbers.Ascend(d.sweep.Role, func(n number, r *Role) bool {
-		found = append(found, r)
-		budget -= 1 + len(r.own)
-		return budget > 0
-	})
-	isDeletedForGood := d.IsDeletedForGood()
-	for _, role := range found {
-		d.sweep.Role = role.number + 1
-		if swept := role.swept(isDeletedForGood); swept != role {
-			d.storeRole(swept)
-		}
-	}
-	d.sweep.Roles = budget > 0
-	return budget
-}
-
-func (d *Draft) sweepGrants(budget int) {
-	x, last := d.Builder.Index(), index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}
-	last, budget = d.removeDeleted(x.Grants(last), last, budget)
-	if d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern; budget > 0 {
-		d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
-	}
-}
-
 // To release a deletion is to stop keeping it, so that a sweep removes its number. The number of a scoped role can only be on or below its
 // scope. Any other can be anywhere, and takes a sweep of the whole project.
 
@@ -74,70 +40,6 @@ type scopeSweep struct {
 	// The last grant that is done.
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
-}
-
-// sweepScope advances a sweep, and returns the rest of the budget. If there is any, the sweep is done.
-func (d *Draft) sweepScope(s *scopeSweep, budget int) int {
-	isDeletedForGood := d.IsDeletedForGood()
-	for ; len(s.Roles) > 0 && budget > 0; budget-- {
-		if role := d.including(s.Roles[0]); role != nil && isDeletedForGood(s.Roles[0]) {
-			d.storeRole(role.swept(isDeletedForGood))
-			budget -= len(role.own) + len(role.includes)
-		} else {
-			s.Roles = s.Roles[1:]
-		}
-	}
-	if budget <= 0 {
-		return budget
-	}
-	last := index.Grant{Principal: s.Principal, Pattern: s.URI}
-	last, budget = d.removeDeleted(withinAfter(d.Builder.Index(), s.Scope, last), last, budget)
-	s.Principal, s.URI = last.Principal, last.Pattern
-	return budget
-}
-
-// withinAfter yields the grants on a resource and below it by pattern, starting after a grant whose pattern is among theirs.
-func withinAfter(x index.Index, uri string, after index.Grant) iter.Seq[index.Grant] {
-	return func(yield func(index.Grant) bool) {
-		on := func(pattern, after string) bool {
-			for principal := range x.On(pattern, after) {
-				value, _ := x.Get(principal, pattern)
-				if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
-					return false
-				}
-			}
-			return true
-		}
-		if !on(after.Pattern, after.Principal) {
-			return
-		}
-		for pattern := range x.Patterns(max(after.Pattern, uri+"/")) {
-			if !index.Covers(uri, pattern) || !on(pattern, "") {
-				return
-			}
-		}
-	}
-}
-
-// removeDeleted removes what was deleted for good from grants, as far as the budget goes. It returns the last grant that is done, and the
-// rest of the budget.
-func (d *Draft) removeDeleted(grants iter.Seq[index.Grant], last index.Grant, budget int) (index.Grant, int) {
-	var changes []Share
-	isDeletedForGood := d.IsDeletedForGood()
-	for g := range grants {
-		all := NumbersIn(g)
-		last, budget = g, budget-1-len(all)
-		if slices.ContainsFunc(all, isDeletedForGood) {
-			changes = append(changes, Share{g, slices.DeleteFunc(all, isDeletedForGood)})
-		}
-		if budget <= 0 {
-			break
-		}
-	}
-	for _, c := range changes {
-		d.SetItems(c.Principal, c.Pattern, c.Numbers)
-	}
-	return last, budget
 }
 
 // A Horizon says how far back the history reaches. A project keeps a deletion for as long as the history has it.
@@ -172,7 +74,13 @@ func (h Horizon) Sweep(d *Draft, budget int, all bool) {
 
 // IsSweepDue reports whether sweep has work to do.
 func (h Horizon) IsSweepDue(p *Project) bool {
-	return p.sweep.isRunning() || p.hasDeletedGroups() || h.hasDeletionsToRelease(p)
+	hasDeletionsToRelease := p.deletions != nil && (p.deletions.epoch != h.Epoch || h.isReleaseDue(p) || h.nextScoped(p, false) != nil)
+	return p.sweep.isRunning() || p.hasDeletedGroups() || hasDeletionsToRelease
+}
+
+// NeedsSweep reports whether a project needs Sweep commands now or later.
+func NeedsSweep(o *Organisation, p *Project) bool {
+	return p.sweep.isRunning() || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
 }
 
 // hasDropped reports whether the history does not have a deletion of this epoch any more.
@@ -192,11 +100,6 @@ func (h Horizon) isReleaseDue(p *Project) bool {
 	}
 	_, d, ok := p.deletions.unscoped.GetAt(place)
 	return ok && h.hasDropped(d)
-}
-
-// hasDeletionsToRelease reports whether a Sweep command would release any.
-func (h Horizon) hasDeletionsToRelease(p *Project) bool {
-	return p.deletions != nil && (p.deletions.epoch != h.Epoch || h.isReleaseDue(p) || h.nextScoped(p, false) != nil)
 }
 
 // releaseOtherEpoch releases the deletions of before a restore.
@@ -223,9 +126,12 @@ func (h Horizon) release(d *Draft, most int, all bool) (count int) {
 	return count
 }
 
+// startSweep starts a sweep of the whole project, or makes the running one start again at its end.
 func (h Horizon) startSweep(d *Draft) {
-	if h.Level < base.LevelOfScopes || !d.sweep.isStarting() {
-		d.sweep.start()
+	if !d.sweep.Active {
+		d.sweep.Active = true
+	} else if h.Level < base.LevelOfScopes || !d.sweep.isStarting() {
+		d.sweep.Again = true
 	}
 }
 
@@ -273,7 +179,7 @@ func (h Horizon) releaseScoped(d *Draft, most int, all bool) (s scopeSweep) {
 // KeepDeletion keeps the number of a deleted permission or role, so that an undo can restore it.
 func (h Horizon) KeepDeletion(d *Draft, one *Deletion) {
 	if h.Level < base.LevelOfHistory {
-		d.sweep.start()
+		h.startSweep(d)
 		return
 	}
 	if h.releaseOtherEpoch(d); h.Level < base.LevelOfScopes && d.deletions.Len() == base.MaxDeletions {
@@ -282,4 +188,72 @@ func (h Horizon) KeepDeletion(d *Draft, one *Deletion) {
 		}
 	}
 	d.editDeletions(h.Epoch).add(one)
+}
+
+// sweepRoles returns the rest of the budget.
+func (d *Draft) sweepRoles(budget int) int {
+	var found []*Role
+	d.roles.numbers.Ascend(d.sweep.Role, func(n number, r *Role) bool {
+		found = append(found, r)
+		budget -= 1 + len(r.own)
+		return budget > 0
+	})
+	isDeletedForGood := d.IsDeletedForGood()
+	for _, role := range found {
+		d.sweep.Role = role.number + 1
+		if swept := role.swept(isDeletedForGood); swept != role {
+			d.storeRole(swept)
+		}
+	}
+	d.sweep.Roles = budget > 0
+	return budget
+}
+
+func (d *Draft) sweepGrants(budget int) {
+	x, last := d.Builder.Index(), index.Grant{Principal: d.sweep.Principal, Pattern: d.sweep.URI}
+	last, budget = d.removeDeleted(x.Grants(last), last, budget)
+	if d.sweep.Principal, d.sweep.URI = last.Principal, last.Pattern; budget > 0 {
+		d.sweep = sweep{Active: d.sweep.Again, Scoped: d.sweep.Scoped}
+	}
+}
+
+// sweepScope advances a sweep, and returns the rest of the budget. If there is any, the sweep is done.
+func (d *Draft) sweepScope(s *scopeSweep, budget int) int {
+	isDeletedForGood := d.IsDeletedForGood()
+	for ; len(s.Roles) > 0 && budget > 0; budget-- {
+		if role := d.Including(s.Roles[0]); role != nil && isDeletedForGood(s.Roles[0]) {
+			d.storeRole(role.swept(isDeletedForGood))
+			budget -= len(role.own) + len(role.includes)
+		} else {
+			s.Roles = s.Roles[1:]
+		}
+	}
+	if budget <= 0 {
+		return budget
+	}
+	last := index.Grant{Principal: s.Principal, Pattern: s.URI}
+	last, budget = d.removeDeleted(withinAfter(d.Builder.Index(), s.Scope, last), last, budget)
+	s.Principal, s.URI = last.Principal, last.Pattern
+	return budget
+}
+
+// removeDeleted removes what was deleted for good from grants, as far as the budget goes. It returns the last grant that is done, and the
+// rest of the budget.
+func (d *Draft) removeDeleted(grants iter.Seq[index.Grant], last index.Grant, budget int) (index.Grant, int) {
+	var changes []Share
+	isDeletedForGood := d.IsDeletedForGood()
+	for g := range grants {
+		all := NumbersIn(g)
+		last, budget = g, budget-1-len(all)
+		if slices.ContainsFunc(all, isDeletedForGood) {
+			changes = append(changes, Share{g, slices.DeleteFunc(all, isDeletedForGood)})
+		}
+		if budget <= 0 {
+			break
+		}
+	}
+	for _, c := range changes {
+		d.SetItems(c.Principal, c.Pattern, c.Numbers)
+	}
+	return last, budget
 }

@@ -65,69 +65,11 @@ func (p View) Cursors() []CursorRecord { return p.cursors }
 // Budget returns the budget of the current read, or nil.
 func (p View) Budget() *eval.Budget { return p.budget }
 
-// OnlyClosed returns a project that has nothing but some closed resources.
-func OnlyClosed(closed *eval.Closed, budget *eval.Budget) *Project {
-	return &Project{closed: closed, budget: budget}
-}
-
-// ProvidersOf returns the identity providers of an organisation.
-func ProvidersOf(o *Organisation) providers { return o.providers }
-
-// OwnRateLimits returns the rate limits that were set for an organisation.
-func OwnRateLimits(o *Organisation) RateLimits { return o.rateLimits }
-
-// RenamingOf returns the user or group of a provider whose rename is unfinished, or nil.
-func RenamingOf(p *Provider) *Pushed { return p.renaming }
-
-// NumberOf returns the number of a permission or role within its project.
-func NumberOf[T CatalogueRecord](t T) number {
-	_, _, n := t.identity()
-	return n
-}
-
-// ProjectNameOf returns the name of an organisation's project, or "".
-func ProjectNameOf(o *Organisation, id ID) string {
-	name, _ := o.names.Get(base.MapKey(id))
-	return name
-}
-
-// RuleOf returns the own permissions, included roles and conditions of a role.
-func RuleOf(r *Role) eval.Role { return r.rule() }
-
-// ContentOf returns what the history records of a permission, role, group, key or provider.
-func ContentOf[T interface{ content() Content }](record T) Content { return record.content() }
-
-// BytesOf returns what a record counts as in quotas.
-func BytesOf[T interface{ bytes() int64 }](record T) int64 { return record.bytes() }
-
-// ResourceURI is where the admin permissions on a resource of the project are granted.
-func (p View) ResourceURI(organisation ID, pattern string) string {
-	return p.resourceURI(organisation, pattern)
-}
-
 // NestedGroups yields the groups that are direct members of a group.
 func (p View) NestedGroups(group string) iter.Seq[string] { return p.groupsIn(group) }
 
 // GrantIndexOf returns the index with the grants of a principal.
 func (p View) GrantIndexOf(principal string) *index.Index { return p.grantsOf(principal) }
-
-// Flatten is roleNumbers for commands.
-func (p View) Flatten(r *Role) (all []number, isComplete bool) { return p.flatten(r) }
-
-// FlattenUnconditional is flatten without the permissions that depend on the conditions of an included role.
-func (p View) FlattenUnconditional(r *Role) []number { return p.flattenUnconditional(r) }
-
-// Escalates reports whether one of these permissions and roles gives a sensitive permission or a right
-// of administration.
-func (p View) Escalates(numbers []number) bool { return p.escalates(numbers) }
-
-// GivesSensitive is escalates for one permission or role.
-func (p View) GivesSensitive(n number) (is bool, visited int) { return p.givesSensitive(n) }
-
-// IsStoppedKey reports whether one of the project's keys cannot call, since it or who it is bound to is stopped.
-func (p View) IsStoppedKey(k *Key) bool { return p.isStoppedKey(k) }
-
-func (p View) HasStopOfKey(k *Key) bool { return p.hasStopOfKey(k) }
 
 // Evaluator returns what tests the project's grants for a subject.
 func (p View) Evaluator(who *Subject) *eval.Evaluator { return p.evaluator(who) }
@@ -163,8 +105,8 @@ func (p View) IDsOf(numbers []number) (ids []ID) { return p.idsOf(numbers) }
 // everyone.
 func (p View) AboveIn(who *Subject) func(member string) iter.Seq[string] { return p.aboveIn(who) }
 
-// Including returns a role that includes the one with this number, or nil.
-func (p View) Including(n number) *Role { return p.including(n) }
+// ProvidersOf returns the identity providers of an organisation.
+func ProvidersOf(o *Organisation) providers { return o.providers }
 
 // ProviderOf returns the identity provider that a principal belongs to, or nil.
 func ProviderOf(o *Organisation, principal string) *Provider { return o.providers.Of(principal) }
@@ -174,8 +116,35 @@ func IsDeactivated(o *Organisation, principal string) bool {
 	return o.providers.HasDeactivated(principal)
 }
 
+// RenamingOf returns the user or group of a provider whose rename is unfinished, or nil.
+func RenamingOf(p *Provider) *Pushed { return p.renaming }
+
+// OwnRateLimits returns the rate limits that were set for an organisation.
+func OwnRateLimits(o *Organisation) RateLimits { return o.rateLimits }
+
+// ProjectNameOf returns the name of an organisation's project, or "".
+func ProjectNameOf(o *Organisation, id ID) string {
+	name, _ := o.names.Get(base.MapKey(id))
+	return name
+}
+
+// NumberOf returns the number of a permission or role within its project.
+func NumberOf[T CatalogueRecord](t T) number {
+	_, _, n := t.identity()
+	return n
+}
+
 // IdentityOf returns the ID and the name of a permission or role.
 func IdentityOf[T CatalogueRecord](t T) (ID, string) {
 	id, name, _ := t.identity()
 	return id, name
 }
+
+// RuleOf returns the own permissions, included roles and conditions of a role.
+func RuleOf(r *Role) eval.Role { return r.rule() }
+
+// ContentOf returns what the history records of a permission, role, group, key or provider.
+func ContentOf[T interface{ content() Content }](record T) Content { return record.content() }
+
+// BytesOf returns what a record counts as in quotas.
+func BytesOf[T interface{ bytes() int64 }](record T) int64 { return record.bytes() }

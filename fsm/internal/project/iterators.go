@@ -1,0 +1,71 @@
+package project
+
+import (
+	"iter"
+	"slices"
+	"sort"
+
+	"github.com/remit-io/remit/index"
+)
+
+// Metered yields values as long as the project's budget has so many steps for each.
+func Metered[T any](p *Project, steps int, all iter.Seq[T]) iter.Seq[T] {
+	return func(yield func(T) bool) {
+		all(func(v T) bool { return p.budget.Spend(steps) && yield(v) })
+	}
+}
+
+// merged yields the texts of two sequences that are in order, in order. The second one is short.
+func merged(long iter.Seq[string], short []string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		rest := short
+		for text := range long {
+			for ; len(rest) > 0 && rest[0] < text; rest = rest[1:] {
+				if !yield(rest[0]) {
+					return
+				}
+			}
+			if !yield(text) {
+				return
+			}
+		}
+		for _, text := range rest {
+			if !yield(text) {
+				return
+			}
+		}
+	}
+}
+
+// following yields the values of a sorted list whose keys are after the given one.
+func following[T any](all []T, after string, key func(T) string) iter.Seq[T] {
+	return slices.Values(all[sort.Search(len(all), func(i int) bool { return key(all[i]) > after }):])
+}
+
+// none is the empty sequence.
+func none[T any](func(T) bool) {}
+
+// hasAny reports whether a sequence is not empty.
+func hasAny[T any](all iter.Seq[T]) bool {
+	for range all {
+		return true
+	}
+	return false
+}
+
+// withValues yields the grants for a sequence of patterns and principals. get looks up their values.
+func withValues(all iter.Seq2[string, string], get func(principal, pattern string) (string, bool)) iter.Seq[index.Grant] {
+	return func(yield func(index.Grant) bool) {
+		for pattern, principal := range all {
+			value, _ := get(principal, pattern)
+			if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
+				return
+			}
+		}
+	}
+}
+
+// withinAfter yields the grants on a resource and below it by pattern, starting after a grant whose pattern is among theirs.
+func withinAfter(x index.Index, uri string, after index.Grant) iter.Seq[index.Grant] {
+	return withValues(x.WithinAfter(uri, after), x.Get)
+}
