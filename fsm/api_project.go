@@ -9,32 +9,31 @@ import (
 // This file exports the public part of internal/project, which has the full documentation.
 
 type (
-	// A Source is a grant that gives a subject something.
+	// A Source is a grant that gives a subject access.
 	Source = project.Source
-	// A Grantee is a principal with a grant that may be that of a group.
+	// A Grantee is a principal with a grant, either its own or that of one of its groups.
 	Grantee = project.Grantee
-	// BothHolding finds where a subject and who acts for it both hold a permission, as a page of a list has it: wherever a place of the one
-	// meets a place of the other.
+	// BothHolding finds where a subject and its actor both hold a permission, for one page of a list.
 	BothHolding = project.BothHolding
-	// A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
+	// A Pair combines a grant of a principal, or of one of its groups, with a grant of its actor.
 	Pair = project.Pair
 	// A Decision is the result of a check.
 	Decision = project.Decision
 	// Missing lists the permissions that are not held on one resource.
 	Missing = project.Missing
-	// A Checker decides many checks.
+	// A Checker runs many checks, and caches the groups of a subject from one check to the next.
 	Checker = project.Checker
-	// A Way is how a role gives a permission.
+	// A Way is a chain of included roles through which a role gives a permission.
 	Way = project.Way
-	// NamedUsers are the principals in those values of a request that a role compares with the principal, in order.
+	// NamedUsers are the sorted values of a request that some role compares with the principal.
 	NamedUsers = project.NamedUsers
-	// A Review says what somebody decided about all who can reach a resource.
+	// A Review records the outcome of an access review of a resource.
 	Review = project.Review
-	// HistoryLimits say how much of the history the cluster keeps.
+	// HistoryLimits limit how much history the cluster retains.
 	HistoryLimits = project.HistoryLimits
-	// Content is what a record says.
+	// Content has the fields of a record that the history tracks.
 	Content = project.Content
-	// Totals say how much the cluster has, in all organisations together.
+	// Totals are counts over all organisations of the cluster.
 	Totals = project.Totals
 	// A DenialReason says why a check was denied.
 	DenialReason = project.DenialReason
@@ -42,11 +41,11 @@ type (
 	Denial = project.Denial
 	// A ClosedParent is a closed resource on or above a linked ancestor, with a grant that it blocks.
 	ClosedParent = project.ClosedParent
-	// An UnmetCondition is one for which a role that was granted on a pattern does not give a permission.
+	// An UnmetCondition is a condition that prevents a granted role from giving a permission.
 	UnmetCondition = project.UnmetCondition
 	// IncludedRoles are the roles that a role includes.
 	IncludedRoles = project.IncludedRoles
-	// A Condition compares a value of a request with what it has to be, as in "amount <= 500".
+	// A Condition tests a value of a request, as in "amount <= 500".
 	Condition = project.Condition
 	// An Operator says how a condition compares.
 	Operator = project.Operator
@@ -54,14 +53,13 @@ type (
 	Budget = project.Budget
 	// An Ending is something that expires: a permission or role of a grant, a membership, or a key.
 	Ending = project.Ending
-	// A Group is a principal whose grants its members have too.
+	// A Group is a principal whose grants also apply to its members.
 	Group = project.Group
-	// A Membership is a member of a group, directly.
+	// A Membership is the direct membership of a principal in a group.
 	Membership = project.Membership
-	// A Holding is a place where a principal holds a permission: a resource and all below it.
+	// A Holding is a resource on and below which a principal holds a permission.
 	Holding = project.Holding
-	// Holdings serves one query after the other about who holds a permission on a resource and below it, as a page of a
-	// list has them.
+	// Holdings runs a series of queries about who holds a permission on a resource and below it, for one page of a list.
 	Holdings = project.Holdings
 	// A Key is an API key.
 	Key = project.Key
@@ -75,7 +73,7 @@ type (
 	Inheritance = project.Inheritance
 	// Descendants finds the linked resources on which a subject may inherit a permission.
 	Descendants = project.Descendants
-	// A Person is what a token says about somebody who has signed in.
+	// A Person is the identity in the token of a signed-in user.
 	Person = project.Person
 	// An Organisation has projects, API keys and quotas.
 	Organisation = project.Organisation
@@ -91,15 +89,15 @@ type (
 	Provider = project.Provider
 	// Pushed is a user or a group that a provider has provisioned.
 	Pushed = project.Pushed
-	// PushedFields are what a provider says of a user or a group.
+	// PushedFields are the fields of a user or group that its provider sets.
 	PushedFields = project.PushedFields
-	// ProviderSettings say how people sign in at an identity provider, and how its tokens are read.
+	// ProviderSettings configure how people sign in at an identity provider, and how its tokens are read.
 	ProviderSettings = project.ProviderSettings
 	// Usage is what an organisation uses, or the difference that a command makes.
 	Usage = project.Usage
 	// Quotas limit the usage of an organisation.
 	Quotas = project.Quotas
-	// RateLimits say how many calls an API key may make in a minute, by the class of the call.
+	// RateLimits limit the calls per minute of an API key, by class of call.
 	RateLimits = project.RateLimits
 	// A Classifier puts a grant into a class, given the lists of conditions on any of which it gives a permission.
 	Classifier = project.Classifier
@@ -111,47 +109,56 @@ type (
 	NamedResource = project.NamedResource
 	// A Subject is who a request is about.
 	Subject = project.Subject
-	// A Subtree is a resource with all below it, as an export reads it: its principals by name, and the records that it needs.
+	// A Subtree is a resource and everything below it, as an export reads it: its principals by name, and the records that it refers to.
 	Subtree = project.Subtree
 )
 
 const (
+	// The roles of the built-in project.
 	RoleOwner  = project.RoleOwner
 	RoleEditor = project.RoleEditor
 	RoleViewer = project.RoleViewer
 	// RoleAuditor exists from level 5 on.
-	RoleAuditor   = project.RoleAuditor
+	RoleAuditor = project.RoleAuditor
+
+	// MaxConditions limits the conditions of a role.
 	MaxConditions = project.MaxConditions
-	// MaxValues and MaxValueBytes limit the values that a request can have.
+	// MaxValues and MaxValueBytes limit the number and the size of a request's values.
 	MaxValues     = project.MaxValues
 	MaxValueBytes = project.MaxValueBytes
-	// MaxValueNameBytes limits their names.
-	MaxValueNameBytes      = project.MaxValueNameBytes
+	// MaxValueNameBytes limits the name of a value.
+	MaxValueNameBytes = project.MaxValueNameBytes
+
+	// The values of DenialReason. If several apply, the first is reported.
 	DeniedNoSuchPermission = project.DeniedNoSuchPermission
 	DeniedStopped          = project.DeniedStopped
 	DeniedConditionNotMet  = project.DeniedConditionNotMet
 	DeniedHoldsNothing     = project.DeniedHoldsNothing
 	DeniedHeldElsewhere    = project.DeniedHeldElsewhere
 	DeniedNotHeld          = project.DeniedNotHeld
-	Equal                  = project.Equal
-	In                     = project.In
-	AtMost                 = project.AtMost
-	AtLeast                = project.AtLeast
-	NotEqual               = project.NotEqual
-	NotIn                  = project.NotIn
-	Less                   = project.Less
-	Greater                = project.Greater
-	// MaxAdministeringGroups limits the groups of a person that count for admin permissions, of those that have any.
+
+	// The values of Operator.
+	Equal    = project.Equal
+	In       = project.In
+	AtMost   = project.AtMost
+	AtLeast  = project.AtLeast
+	NotEqual = project.NotEqual
+	NotIn    = project.NotIn
+	Less     = project.Less
+	Greater  = project.Greater
+
+	// MaxAdministeringGroups limits how many of a person's groups with admin permissions count.
 	MaxAdministeringGroups = project.MaxAdministeringGroups
-	MaxPushedUsers         = project.MaxPushedUsers
-	MaxPushedMembers       = project.MaxPushedMembers
-	MaxAttributesBytes     = project.MaxAttributesBytes
-	MaxProviders           = project.MaxProviders
+	// The limits of identity providers and provisioning.
+	MaxPushedUsers     = project.MaxPushedUsers
+	MaxPushedMembers   = project.MaxPushedMembers
+	MaxAttributesBytes = project.MaxAttributesBytes
+	MaxProviders       = project.MaxProviders
 	// Unmetered is a quota that nobody can reach.
 	Unmetered = project.Unmetered
 	// Unlimited stands for no limit, whatever the cluster or the organisation has.
 	Unlimited = project.Unlimited
-	// MaxSubjectGroups limits the groups that a call can name beside a principal.
+	// MaxSubjectGroups limits the groups that a request can name in addition to a principal.
 	MaxSubjectGroups = project.MaxSubjectGroups
 )
 
@@ -161,7 +168,7 @@ var ErrReload = project.ErrReload
 // KeyPrincipal returns the principal that a key acts as.
 func KeyPrincipal(id ID) string { return project.KeyPrincipal(id) }
 
-// IsKeyPrincipal reports whether a principal has the form of a key's.
+// IsKeyPrincipal reports whether a principal has the prefix of API keys.
 func IsKeyPrincipal(principal string) bool { return project.IsKeyPrincipal(principal) }
 
 // ManagementURI returns the URI of an organisation, or of something in it that the segments name.
@@ -169,14 +176,13 @@ func ManagementURI(organisation ID, segments ...string) string {
 	return project.ManagementURI(organisation, segments...)
 }
 
-// EscapeSegment turns any text into one segment of a management URI.
+// EscapeSegment encodes any string as one segment of a management URI.
 func EscapeSegment(s string) string { return project.EscapeSegment(s) }
 
-// Denied returns the error of a caller who lacks a management permission on a resource.
+// Denied returns the error for a caller who lacks an admin permission on a resource.
 func Denied(permission, resource string) *Error { return project.Denied(permission, resource) }
 
-// ManagementPermissions yields the names and descriptions of the built-in permissions, in the order
-// of the documentation.
+// ManagementPermissions yields the names and descriptions of the built-in permissions, in the order of the documentation.
 func ManagementPermissions() iter.Seq2[string, string] { return project.ManagementPermissions() }
 
 // BuiltInRole returns the permissions of a built-in role, sorted by name.
@@ -190,7 +196,7 @@ func ValidateCheckSize(uris, permissions int) *Error {
 // IsValueName reports whether a value can have this name.
 func IsValueName(name string) bool { return project.IsValueName(name) }
 
-// ParseCondition reads a condition as people write it: amount <= 500, region in eu, us, or author is principal.
+// ParseCondition parses a condition such as "amount <= 500", "region in eu, us" or "author is principal".
 func ParseCondition(text string) (Condition, error) { return project.ParseCondition(text) }
 
 // IsNumber reports whether a text is a number such as -12.50.
@@ -204,10 +210,10 @@ func NewBudget(steps int, more func() (steps int, err error)) *Budget {
 // IsGroup reports whether a principal has the form of a group.
 func IsGroup(principal string) bool { return project.IsGroup(principal) }
 
-// ValidateGroup fails if a text cannot be the name of a group.
+// ValidateGroup fails if a string is not a valid group name.
 func ValidateGroup(name string, level uint32) *Error { return project.ValidateGroup(name, level) }
 
-// KeyPlace returns a text by which Project.Keys is sorted: by name, then by id.
+// KeyPlace returns the sort key of Project.Keys: by name, then by ID.
 func KeyPlace(name string, id ID) string { return project.KeyPlace(name, id) }
 
 // ParseLink validates a link, and returns it with canonical URIs.
@@ -221,7 +227,7 @@ func ParseRequestLinks(links []Link, resources ...string) (*RequestLinks, error)
 // NewRedaction returns a redaction.
 func NewRedaction(mayRead func(uri string) bool) *Redaction { return project.NewRedaction(mayRead) }
 
-// NewProvider returns one that has provisioned nothing.
+// NewProvider returns a provider with an empty directory.
 func NewProvider(organisation ID, settings ProviderSettings) *Provider {
 	return project.NewProvider(organisation, settings)
 }

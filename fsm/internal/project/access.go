@@ -11,20 +11,20 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A Source is a grant that gives a subject something.
+// A Source is a grant that gives a subject access.
 type Source struct {
-	Grant           // with only that of it which does. It is that of the subject's principal, or of one of its groups
-	Groups []string // through which the subject has it: the principal is in the first, that in the next, and so on
+	Grant           // only the permissions and roles that do; it belongs to the subject's principal or to one of its groups
+	Groups []string // the membership chain: the principal is in the first, that one in the next, and so on
 	Links  []Link   // through which the resource inherits it, if it does not apply by its path
 	// Ways has the result of Project.Ways for each role that has one. It is nil for a stored grant.
 	Ways map[*Role][]Way
 }
 
-// maxNamed is how many permissions and roles Giving names at most, or a few more.
+// maxNamed is the approximate limit on the permissions and roles in the results of Giving.
 const maxNamed = 10_000
 
-// Giving yields the grants that give the subject a permission on the canonical URI, those of the nearest groups first.
-// Without a permission, it is whatever they give. If there were too many to look at or to name, it yields an error.
+// Giving yields the grants that give the subject a permission on the canonical URI, those of the nearest groups first. A nil permission
+// matches any. If there are too many grants to examine or to return, it yields an error.
 func (p *Project) Giving(who Subject, uri string, wanted *Permission) iter.Seq2[Source, error] {
 	return func(yield func(Source, error) bool) {
 		for by, err := range p.holders(who).giving(p.ancestry(nil, uri, who.Parents), wanted) {
@@ -35,7 +35,7 @@ func (p *Project) Giving(who Subject, uri string, wanted *Permission) iter.Seq2[
 	}
 }
 
-// A routedSource is a source with one of the ways in which it applies. If it is repeated, it has no groups or links.
+// A routedSource is a source with one of the routes by which it applies. A repeated one has no groups or links.
 type routedSource struct {
 	Source
 	entry      string // the linked resource that inherits it, on or above the requested one; empty if it applies by its path
@@ -71,7 +71,7 @@ func (h *holders) giving(ancestry eval.Ancestry, wanted *Permission) iter.Seq2[r
 	}
 }
 
-// giving returns a grant with only that of it which gives the subject a permission.
+// giving returns a grant, reduced to the permissions and roles that give the subject a permission.
 func (p *Project) giving(who *Subject, principal, uri string, r packed.Set, wanted *Permission) Grant {
 	rules := p.evaluator(who)
 	if wanted == nil {
@@ -92,7 +92,7 @@ func (p *Project) giving(who *Subject, principal, uri string, r packed.Set, want
 	return a
 }
 
-// Allows reports whether the subject's principal has a permission on the canonical URI. Without a permission, it is about any.
+// Allows reports whether the subject's principal has a permission on the canonical URI. A nil permission matches any.
 func (p *Project) Allows(who Subject, uri string, wanted *Permission) bool {
 	for _, err := range p.Giving(who, uri, wanted) {
 		return err == nil
@@ -114,7 +114,7 @@ func (p *Project) givesOn(who *Subject, principal, pattern string, wanted *Permi
 	return p.evaluator(who).Gives(packed.Set(value), wanted.target())
 }
 
-// mayGive returns what tells whether the value of a grant gives a permission, on any condition. It is nil without a permission.
+// mayGive returns a test for whether the value of a grant gives a permission, ignoring conditions. It returns nil for a nil permission.
 func (p *Project) mayGive(wanted *Permission) index.Wanted {
 	if wanted == nil {
 		return nil
@@ -122,9 +122,9 @@ func (p *Project) mayGive(wanted *Permission) index.Wanted {
 	return p.evaluator(&AnyCondition).MayGive(wanted.number)
 }
 
-// GrantsOf yields what the subject was granted where: first its principal and then each of its groups, in order of
-// resource, starting after the given grant. It skips many grants that have no effect on the canonical URI below, nor on
-// anything below it, and many that do not give the wanted permission, if there is one.
+// GrantsOf yields the grants of the subject's principal and then those of each of its groups, in order of resource, starting after the
+// given grant. It skips many grants that affect neither the canonical URI below nor anything under it, and many that do not give the wanted
+// permission, if there is one.
 func (p *Project) GrantsOf(who Subject, below string, wanted *Permission, after index.Grant) iter.Seq[index.Grant] {
 	return func(yield func(index.Grant) bool) {
 		mayGive := p.mayGive(wanted)
@@ -142,18 +142,18 @@ func (p *Project) GrantsOf(who Subject, below string, wanted *Permission, after 
 	}
 }
 
-// A Grantee is a principal with a grant that may be that of a group.
+// A Grantee is a principal with a grant, either its own or that of one of its groups.
 type Grantee struct {
 	Principal  string
 	Grant      index.Grant
-	Membership // of the principal, if the grant is that of a group above it
+	Membership // of the principal, if the grant belongs to one of its groups
 	// InheritedOn is the resource that inherits the grant through links. It is empty if the grant applies by its path.
 	InheritedOn string
 }
 
-// GranteesNear yields who was granted something where, in order of resource, starting after the given one. It skips many
-// grants that have no effect on the canonical URI nor, if below is true, on anything below it, and many that do not give
-// the wanted permission. If members is true, the members of a group follow it, as far as its grant gives the permission, or any.
+// GranteesNear yields grants with their principals, in order of resource, starting after the given one. It skips many grants that have no
+// effect on the canonical URI nor, if below is true, on anything below it, and many that do not give the wanted permission. If members is
+// true, each group is followed by its members, provided that its grant gives the permission, or any.
 func (p *Project) GranteesNear(uri string, below, members bool, wanted *Permission, after Grantee) iter.Seq[Grantee] {
 	return func(yield func(Grantee) bool) {
 		if after.InheritedOn != "" { // InheritedGrantees has taken over
@@ -189,13 +189,13 @@ func (p *Project) RolesWith(wanted *Permission) iter.Seq[*Role] {
 	return base.Where(Metered(p, 1, p.Roles("")), func(r *Role) bool { return p.roleHas(r, wanted.number) })
 }
 
-// AsPermission returns what stands for the role where Holdings and GranteesNear are to find its grants, and not those of what
-// it has. Their results have it in place of a permission.
+// AsPermission returns a stand-in for the role, with which Holdings and GranteesNear find the grants of the role itself, and not those of
+// its permissions. Their results have it in place of a permission.
 func (r *Role) AsPermission() *Permission {
 	return &Permission{ID: r.ID, Name: r.Name, number: r.number}
 }
 
-// A Pair is a grant that a principal has a place by, its own or that of a group, and one of who acts for it.
+// A Pair combines a grant of a principal, or of one of its groups, with a grant of its actor.
 type Pair struct {
 	Principal   string
 	Own, Acting index.Grant
@@ -203,33 +203,33 @@ type Pair struct {
 	OwnOn, ActingOn string
 }
 
-// HasActing reports whether the pair has something of who acts.
+// HasActing reports whether the actor's half of the pair is set.
 func (p Pair) HasActing() bool { return p.Acting.Principal != "" || p.ActingOn != "" }
 
-// BothHolding finds where a subject and who acts for it both hold a permission, as a page of a list has it: wherever a place of the one
-// meets a place of the other.
+// BothHolding finds where a subject and its actor both hold a permission, for one page of a list. The result is the intersection of their
+// holdings.
 type BothHolding struct {
 	project       *Project
 	acting        Subject
 	own, actors   *Holdings
-	last          Pair // whose own grant was looked at last
+	last          Pair // the last pair whose own grant was examined
 	lastHolding   Holding
 	lastIsHolding bool
 	descendants   Descendants // of the actor, in the last holding
 }
 
-// BothHolding returns one for subjects with an actor, on the parent and below it. They differ in their principals only.
+// BothHolding returns a BothHolding for the parent and everything below it. The subjects of its queries differ only in their principals.
 func (p *Project) BothHolding(who Subject, parent string, wanted *Permission) *BothHolding {
 	b := &BothHolding{project: p, acting: who.acting()}
-	// Lists of holders leave out everyone, and show the conditions of what these have. Both is not so for who acts.
+	// Lists of holders leave out grants to everyone, and show conditional grants with their conditions. Neither applies to the actor.
 	b.acting.WithoutEveryone, b.acting.OnConditions = false, false
 	who.Actor = ""
 	b.own, b.actors = p.Holdings(who, parent, wanted), p.Holdings(b.acting, parent, wanted)
 	return b
 }
 
-// PairsOf yields the pairs with the own grant of the given one, starting after that. The last has no second grant, so that whoever reads
-// a page can stop there.
+// PairsOf yields the pairs that share the own grant of the given one, starting after it. The last pair has no actor's grant, so that a page
+// can end there.
 func (b *BothHolding) PairsOf(after Pair) iter.Seq[Pair] {
 	return func(yield func(Pair) bool) {
 		pair := after
@@ -275,7 +275,7 @@ func (b *BothHolding) inheritedNear(uri, after string) iter.Seq[string] {
 	}
 }
 
-// holding is Holdings.Of for the own grant of a pair, which comes again with each grant of who acts.
+// holding is Holdings.Of for the own grant of a pair. It caches the result, since that grant repeats for each grant of the actor.
 func (b *BothHolding) holding(pair Pair) (Holding, bool) {
 	if pair.Acting, pair.ActingOn = (index.Grant{}), ""; pair != b.last {
 		b.last = pair
@@ -288,7 +288,7 @@ func (b *BothHolding) holding(pair Pair) (Holding, bool) {
 	return b.lastHolding, b.lastIsHolding
 }
 
-// Of returns where both hold the permission by a pair. What gives it is that of the principal.
+// Of returns where both hold the permission through a pair. Holding.By has the principal's sources.
 func (b *BothHolding) Of(pair Pair) (h Holding, ok bool) {
 	if !pair.HasActing() {
 		return h, false

@@ -15,7 +15,7 @@ func KeyPrincipal(id ID) string {
 	return string(base.AppendID(id, append(space[:0], KeyPrincipalPrefix...)))
 }
 
-// IsKeyPrincipal reports whether a principal has the form of a key's.
+// IsKeyPrincipal reports whether a principal has the prefix of API keys.
 func IsKeyPrincipal(principal string) bool { return strings.HasPrefix(principal, KeyPrincipalPrefix) }
 
 // KeyOfPrincipal is the inverse of KeyPrincipal.
@@ -42,8 +42,7 @@ func appendManagementURI(uri []byte, organisation ID, segments ...string) []byte
 	return uri
 }
 
-// EscapeSegment turns any text into one segment of a management URI. Different texts give different
-// segments.
+// EscapeSegment encodes any string as one segment of a management URI. Different strings give different segments.
 func EscapeSegment(s string) string {
 	if s == "." || s == ".." {
 		return strings.ReplaceAll(s, ".", "%2E")
@@ -57,7 +56,7 @@ var segmentEscapes = strings.NewReplacer("%", "%25", "/", "%2F", "*", "%2A")
 // clients accept 8 KiB of headers, and a byte may take three there.
 const maxDenialBytes = 2400
 
-// Denied returns the error of a caller who lacks a management permission on a resource.
+// Denied returns the error for a caller who lacks an admin permission on a resource.
 func Denied(permission, resource string) *Error {
 	if len(resource) > maxDenialBytes {
 		resource = strings.ToValidUTF8(resource[:maxDenialBytes], "") + "…"
@@ -65,13 +64,14 @@ func Denied(permission, resource string) *Error {
 	return base.PermissionMissing.With(permission, resource)
 }
 
-// Holds reports whether a principal holds a management permission on a management URI: directly,
-// through a role, or from a resource above. It does not allocate.
+// Holds reports whether a principal holds an admin permission on a management URI: directly, through a role, or from a resource above. It
+// does not allocate.
 func (o *Organisation) Holds(principal, permission, uri string) bool {
 	want, ok := Management.Named[permission]
 	return ok && HeldBy(o, principal, uri)&want != 0
 }
 
+// HeldBy returns the admin permissions that a principal holds on a management URI.
 func HeldBy(o *Organisation, principal, uri string) PermissionSet {
 	p, ok := o.Project(base.BuiltInProject)
 	if !ok {
@@ -85,13 +85,13 @@ func (o *Organisation) IsOwner(key *Key) bool {
 	return key.Project == base.BuiltInProject && HeldBy(o, KeyPrincipal(key.ID), ManagementURI(o.ID))&Ownership != 0
 }
 
-// resourceURI is where the admin permissions on a resource of the project are granted.
+// ResourceURI returns the management URI on which the admin permissions for a resource of the project are granted.
 func (p View) ResourceURI(organisation ID, pattern string) string {
 	var space [256]byte
 	return string(append(appendManagementURI(space[:0], organisation, "project", p.Name, "resource"), strings.TrimSuffix(pattern, "/")...))
 }
 
-// RoleURI is the same for a role.
+// RoleURI is ResourceURI for a role.
 func (p View) RoleURI(organisation ID, role *Role) string {
 	if scope := p.ScopeOf(role.Name); scope != "" {
 		return p.ResourceURI(organisation, scope)
@@ -99,7 +99,7 @@ func (p View) RoleURI(organisation ID, role *Role) string {
 	return ManagementURI(organisation, "role", role.ID.String())
 }
 
-// GroupURI is the same for a group. An unscoped one is changed as a "group", and read as a "principal".
+// GroupURI is ResourceURI for a group. For an unscoped group, kind is "group" for writes and "principal" for reads.
 func (p View) GroupURI(organisation ID, kind, name string) string {
 	if scope := p.ScopeOfPrincipal(name); scope != "" {
 		return p.ResourceURI(organisation, scope)

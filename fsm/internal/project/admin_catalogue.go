@@ -24,13 +24,12 @@ const (
 type builtIn struct {
 	name        string
 	description string
-	grants      []string // of a role; nil of a permission
-	Since       uint32   // the level from which on it exists
+	grants      []string // of a role; nil for a permission
+	Since       uint32   // the level that introduced it
 }
 
-// BuiltIns are the permissions and roles of the built-in project, which every organisation has.
-// Logs and snapshots refer to them by their place in this list. So only append to it, and raise the
-// level when you do.
+// BuiltIns are the permissions and roles of the built-in project, which every organisation has. Logs and snapshots refer to them by their
+// position in this list. So only append to it, and raise the level when you do.
 var BuiltIns = []builtIn{
 	{name: "permission.create", description: "Create permissions"},
 	{name: "permission.get", description: "View a permission, and use it in roles and grants"},
@@ -100,31 +99,30 @@ func (p *Project) digestedDescription(name, description string) []byte {
 	return []byte(description)
 }
 
-// storedBuiltIns is how many of them snapshots name as known. Readers go by their own list.
+// storedBuiltIns is the number of built-ins that snapshots record. Readers ignore it, and use their own list.
 const storedBuiltIns = 28
 
-// BuiltInSince returns the level from which on a built-in permission or role exists.
+// BuiltInSince returns the level that introduced a built-in permission or role.
 func BuiltInSince(n number) uint32 { return BuiltIns[n/2].Since }
 
 // A managementCatalogue has the permissions and roles that all built-in projects share.
 type managementCatalogue struct {
 	Permissions catalogue[*Permission]
 	Roles       catalogue[*Role]
-	nextNumber  number                   // the next that is free
+	nextNumber  number                   // the next free one
 	Named       map[string]PermissionSet // by name, each a set of one permission
 	Granted     map[number]PermissionSet // what the number of a permission or role grants
 	Owner       *Role
 }
 
-// A PermissionSet is a set of built-in permissions: one bit for each, by place in BuiltIns, and one
-// for ownership.
+// A PermissionSet is a set of built-in permissions: one bit for each position in BuiltIns, and one for ownership.
 type PermissionSet uint64
 
 // Ownership is what only the owner role has. It stands for permissions that later versions add. So
 // holding all of today's permissions does not make an owner.
 const Ownership PermissionSet = 1 << 63
 
-// Management never changes.
+// Management is the catalogue of the built-in project. It never changes.
 var Management = newManagementCatalogue()
 
 func newManagementCatalogue() *managementCatalogue {
@@ -163,7 +161,7 @@ func (b builtIn) includes(permission string) bool {
 	})
 }
 
-// builtInID returns an id that is the same in every cluster.
+// builtInID returns an ID that is the same in every cluster.
 func builtInID(kind, name string) ID { return derivedID("remit built-in " + kind + " " + name) }
 
 // derivedID hashes a text to a UUID of version 8, which is for custom formats. No API key has an ID of that version.
@@ -174,7 +172,7 @@ func derivedID(text string) ID {
 	return id
 }
 
-// SetOf returns what grants in the built-in project grant together.
+// SetOf returns the union of the permissions that some grants of the built-in project give.
 func (c *managementCatalogue) SetOf(grants iter.Seq2[string, string]) (set PermissionSet) {
 	for _, value := range grants {
 		set |= c.SetIn(packed.Set(value))
@@ -182,7 +180,7 @@ func (c *managementCatalogue) SetOf(grants iter.Seq2[string, string]) (set Permi
 	return set
 }
 
-// SetIn returns what one of them grants.
+// SetIn returns the permissions that one grant gives.
 func (c *managementCatalogue) SetIn(r packed.Set) (set PermissionSet) {
 	for n := number(0); r != ""; {
 		n, r = r.Next(n)
@@ -202,7 +200,7 @@ func (c *managementCatalogue) KnownAt(level uint32) PermissionSet {
 	return known
 }
 
-// Denied returns the error of a caller who lacks the set, which is not empty, on a resource.
+// Denied returns the error for a caller who lacks these permissions on a resource. The set must not be empty.
 func (s PermissionSet) Denied(resource string) *Error {
 	if s&Ownership != 0 {
 		return base.RoleMissing.With(RoleOwner, base.Excerpt(resource))

@@ -22,35 +22,33 @@ type CatalogueRecord interface {
 	bytes() int64
 }
 
-// A catalogue holds the permissions or the roles of a project. It finds them by name, id and
-// number.
+// A catalogue holds the permissions or the roles of a project, indexed by name, ID and number.
 type catalogue[T CatalogueRecord] struct {
 	names   base.OrderedMap[T]
 	ids     base.OrderedMap[T]
 	numbers *btree.Map[number, T]
-	// nameCache has the names again, in a hash map. Without it, the search in the tree would take a fifth of a check.
+	// nameCache duplicates names in a hash map. Without it, the tree search would take a fifth of a check.
 	nameCache *nameCache[T]
-	bytes     int64     // about what it takes in memory
+	bytes     int64     // estimated memory
 	order     nameOrder // of names
 }
 
-// A nameCache is made by a later lookup after a change: many changes in a row have a few lookups each, and would make it each time.
+// A nameCache is built lazily, some lookups after a change. Otherwise each change in a long series would rebuild it for a few lookups.
 type nameCache[T CatalogueRecord] struct {
-	lookups atomic.Int32 // until it is made
+	lookups atomic.Int32 // until it is built
 	names   atomic.Pointer[map[string]T]
 }
 
 const (
-	maxCachedNames = 4096 // limits the work of that lookup
-	lookupsBefore  = 16   // how many search the tree first
+	maxCachedNames = 4096 // limits the cost of building it
+	lookupsBefore  = 16   // how many lookups search the tree first
 )
 
 func (c catalogue[T]) copy() catalogue[T] {
 	return catalogue[T]{c.names.Copy(), c.ids.Copy(), base.CopyTree(c.numbers), c.nameCache, c.bytes, c.order}
 }
 
-// find looks up an id if the text has the form of one, and a name if not. Names never have that
-// form.
+// find looks up a record by ID if the string has the form of one, and otherwise by name. Names never have that form.
 func (c catalogue[T]) find(s string) (T, bool) {
 	if id, isID := base.ParseID(s); isID {
 		return c.ids.Get(base.MapKey(id))
@@ -58,6 +56,7 @@ func (c catalogue[T]) find(s string) (T, bool) {
 	return c.ByName(s)
 }
 
+// ByName returns the record with a name.
 func (c catalogue[T]) ByName(name string) (T, bool) {
 	if c.nameCache == nil || c.names.Tree.Len() > maxCachedNames {
 		return c.Named(name)
@@ -81,8 +80,10 @@ func (c catalogue[T]) ByName(name string) (T, bool) {
 // Named is ByName without the cache, for commands.
 func (c catalogue[T]) Named(name string) (T, bool) { return c.names.Get(c.order.key(name)) }
 
+// ByID returns the record with an ID.
 func (c catalogue[T]) ByID(id ID) (T, bool) { return c.ids.Get(base.MapKey(id)) }
 
+// ByNumber returns the record with a number.
 func (c catalogue[T]) ByNumber(n number) (t T, ok bool) {
 	if c.numbers == nil {
 		return t, false
@@ -108,7 +109,7 @@ func (c catalogue[T]) Existing(numbers []number) []T {
 	return all
 }
 
-// Growth returns how many bytes put would add.
+// Growth returns how many bytes storing a record would add.
 func (c catalogue[T]) Growth(t T) int64 {
 	id, _, _ := t.identity()
 	if old, ok := c.ByID(id); ok {
@@ -117,7 +118,7 @@ func (c catalogue[T]) Growth(t T) int64 {
 	return c.sizeOf(t)
 }
 
-// put adds a record, or replaces the one with the same id.
+// put adds a record, or replaces the one with the same ID.
 func (c *catalogue[T]) put(t T) {
 	id, name, n := t.identity()
 	if old, ok := c.ByID(id); ok {

@@ -38,8 +38,8 @@ func (p *Project) Check(principal string, uris, permissions []string) (Decision,
 	return p.CheckUsing(Subject{Principal: principal}, uris, permissions, nil)
 }
 
-// CheckUsing is Check, and tells each grant that the subject holds a permission by: whose it is, and its resource. A
-// grant that gives nothing more than those before it is not told. used may be nil.
+// CheckUsing is Check, and calls used, unless it is nil, with the holder and the resource of each grant that gives a requested permission.
+// It skips grants that add nothing to earlier ones.
 func (p *Project) CheckUsing(who Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
 	if who.Actor == "" {
 		c := Checker{project: p}
@@ -49,7 +49,7 @@ func (p *Project) CheckUsing(who Subject, uris, permissions []string, used func(
 	return checkWithActor(&c, &actor, &who, uris, permissions, used)
 }
 
-// budgeted are copies of projects for CheckWithin. To allocate one takes half as long as a check.
+// budgeted pools copies of projects for CheckWithin. Allocating one takes half as long as a check.
 var budgeted = sync.Pool{New: func() any { return new(Project) }}
 
 // CheckWithin is CheckUsing on the project with a budget.
@@ -58,12 +58,12 @@ func (p *Project) CheckWithin(b *Budget, who Subject, uris, permissions []string
 	*read = *p
 	read.budget = (*eval.Budget)(b)
 	decision, err := read.CheckUsing(who, uris, permissions, used)
-	*read = Project{} // or it would keep an old state
+	*read = Project{} // or it would retain an old state
 	budgeted.Put(read)
 	return decision, err
 }
 
-// checkWithActor decides for a subject and for who acts for it. What one of them does not have is missing.
+// checkWithActor checks a subject and its actor. A permission is missing if either of them lacks it.
 func checkWithActor(c, actor *Checker, who *Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
 	acting := who.acting()
 	decision, err := c.check(who, uris, permissions, used)
@@ -80,7 +80,7 @@ func checkWithActor(c, actor *Checker, who *Subject, uris, permissions []string,
 	return Decision{Missing: mergeMissing(decision.Missing, other.Missing, uris, permissions)}, nil
 }
 
-// mergeMissing joins what two decisions about the same miss, in its order.
+// mergeMissing returns the union of what two decisions on the same request are missing, in the order of the request.
 func mergeMissing(a, b []Missing, uris, permissions []string) (all []Missing) {
 	for _, uri := range uris {
 		merged := Missing{URI: uri}
@@ -102,23 +102,22 @@ func mergeMissing(a, b []Missing, uris, permissions []string) (all []Missing) {
 	return all
 }
 
-// A Checker decides many checks. What it works out about the groups of a subject serves the next check, too.
+// A Checker runs many checks, and caches the groups of a subject from one check to the next.
 type Checker struct {
 	project *Project
 	who     Subject
-	isValid bool     // whether who is
+	isValid bool     // whether who was validated
 	groups  *holders // of who, if they were needed
 
-	// given is what the groups were granted on a pattern, and found where a permission is in it. Both are kept up to
-	// maxKept entries.
+	// given caches what the groups were granted on a pattern, and found the results of firstOn. Together they have at most maxKept entries.
 	given map[string]*given
 	found map[permissionOn]int
 	kept  int
 
-	actor *Checker // for who acts for the subject
+	actor *Checker // for the subject's actor
 }
 
-// Checker returns one that has decided nothing yet.
+// Checker returns a Checker with an empty cache.
 func (p *Project) Checker() *Checker { return &Checker{project: p} }
 
 // Check is Project.CheckUsing.
@@ -132,7 +131,7 @@ func (c *Checker) Check(who Subject, uris, permissions []string, used func(holde
 	return checkWithActor(c, c.actor, &who, uris, permissions, used)
 }
 
-// check decides for the subject alone, whoever acts for it.
+// check decides for the subject alone, without its actor.
 func (c *Checker) check(who *Subject, uris, permissions []string, used func(holder, uri string)) (Decision, error) {
 	if err := ValidateCheckSize(len(uris), len(permissions)); err != nil {
 		return Decision{}, err
@@ -212,9 +211,9 @@ func (c *Checker) check(who *Subject, uris, permissions []string, used func(hold
 	return decision, nil
 }
 
-// markHeld marks in held, by place, which of the wanted permissions a principal was granted on the URI or above, which is that of a
-// subject or one of its groups, and returns how many of the missing ones it found. It is not ok if there were too many grants to look at,
-// or the budget is used up.
+// markHeld marks in held, by position, the wanted permissions that a principal was granted on the URI or above it, and returns how many of
+// the missing ones it found. The principal is the subject's, or one of its groups. ok is false if there were too many grants to examine, or
+// if the budget is exhausted.
 func (p *Project) markHeld(
 	who *Subject, principal, uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string),
 ) (count int, ok bool) {

@@ -10,7 +10,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// given is what some groups of a subject were granted on one pattern, each with the place of the first group that has it.
+// given has the permissions and roles that a subject's groups were granted on one pattern, each with the position of its first holder.
 type given struct{ permissions, roles map[number]int }
 
 // permissionOn is a permission on exactly one pattern.
@@ -19,7 +19,7 @@ type permissionOn struct {
 	permission number
 }
 
-// markHeld is Project.markHeld for the groups of a subject, which looks at the grants of each until nothing is missing.
+// markHeld is Project.markHeld for the groups of a subject. It examines the grants of each until nothing is missing.
 func (h *holders) markHeld(uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string)) (count int, ok bool) {
 	for i := 1; count < missing; i++ {
 		group, isIn := h.at(i)
@@ -34,8 +34,8 @@ func (h *holders) markHeld(uri string, want []eval.Wanted, held []bool, missing 
 	return count, true
 }
 
-// markHeldAgain is holders.markHeld for groups that were asked about before. If there are many, it does not look at each,
-// but at the patterns that cover the URI, and keeps what the groups were granted there.
+// markHeldAgain is holders.markHeld for groups that an earlier check has used. If there are many, it iterates over the patterns that cover
+// the URI instead, and caches what the groups were granted there.
 func (c *Checker) markHeldAgain(uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string)) (count int, ok bool) {
 	h := c.groups
 	if _, many := h.at(fewHolders); !many {
@@ -80,7 +80,7 @@ func (c *Checker) markHeldAgain(uri string, want []eval.Wanted, held []bool, mis
 	return count, true
 }
 
-// firstOn returns the place of the first group whose grant on exactly this pattern gives a permission, or nowhere.
+// firstOn returns the position of the first group whose grant on exactly this pattern gives a permission, or nowhere.
 func (c *Checker) firstOn(pattern string, permission number) int {
 	key := permissionOn{pattern, permission}
 	if place, ok := c.found[key]; ok || !c.project.budget.Spend(1) {
@@ -119,7 +119,7 @@ func (c *Checker) givenOn(pattern string) *given {
 			places = append(places, place)
 		}
 	}
-	if looked > len(h.all) { // it is quicker to look for the grant of each
+	if looked > len(h.all) { // looking up each group's grant is faster
 		places = places[:0]
 		for place := 1; place < len(h.all); place++ {
 			places = append(places, place)
@@ -148,7 +148,7 @@ func (c *Checker) givenOn(pattern string) *given {
 	return g
 }
 
-// keep makes room for more of what markHeldAgain keeps.
+// keep makes room for more entries in the cache of markHeldAgain.
 func (c *Checker) keep(entries int) {
 	if c.kept+entries > maxKept || c.given == nil {
 		c.given, c.found, c.kept = map[string]*given{}, map[permissionOn]int{}, 0

@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
-// These limits are a part of level 15, so they never change.
+// These limits are part of level 15, so they never change.
 const (
 	MaxConditions     = 10
 	maxConditionBytes = 4096
@@ -16,10 +16,10 @@ const (
 )
 
 const (
-	// MaxValues and MaxValueBytes limit the values that a request can have.
+	// MaxValues and MaxValueBytes limit the number and the size of a request's values.
 	MaxValues     = 50
 	MaxValueBytes = 1024
-	// MaxValueNameBytes limits their names.
+	// MaxValueNameBytes limits the name of a value.
 	MaxValueNameBytes = 64
 )
 
@@ -35,7 +35,7 @@ func isValueNameRune(r rune) bool {
 
 // validateValues fails if a request cannot have these values.
 func validateValues(values map[string]string) *Error {
-	if len(values) == 0 { // to iterate over an empty map takes 2% of a check
+	if len(values) == 0 { // iterating over an empty map takes 2% of a check
 		return nil
 	}
 	if len(values) > MaxValues {
@@ -52,7 +52,7 @@ func validateValues(values map[string]string) *Error {
 	return nil
 }
 
-// parseConditions reads the conditions of one role.
+// parseConditions parses the conditions of one role.
 func parseConditions(texts []string, level uint32) (all []eval.Condition, err *Error) {
 	if len(texts) > MaxConditions {
 		return nil, base.TooManyConditions.With(len(texts), MaxConditions)
@@ -81,14 +81,14 @@ func ConditionTexts(r *Role) (all []string) {
 	return all
 }
 
-// Meets reports whether the subject's values meet all conditions, given as text. They do not meet one that is invalid.
+// Meets reports whether the subject's values meet all conditions, given as text. An invalid condition is never met.
 func (s *Subject) Meets(conditions []string) bool {
 	all, err := parseConditions(conditions, base.MaxLevel)
 	return err == nil && eval.AllMet(all, s.Values, s.user())
 }
 
-// DropsCondition reports whether a role lacks one of the conditions that it had, as Content has them. Unlike eval.Implies, it compares
-// their text: the history marks escalations by that, and it must not change.
+// DropsCondition reports whether a role has lost a condition, given Content.Conditions before and after. Unlike eval.Implies, it compares
+// text: the history marks escalations by this rule, so it must not change.
 func DropsCondition(before, now string) bool {
 	kept := strings.Split(now, "\n")
 	return slices.ContainsFunc(strings.Split(before, "\n"), func(old string) bool { return old != "" && !slices.Contains(kept, old) })
@@ -101,17 +101,17 @@ func WithConditions(old *Role, texts []string, level uint32) (role *Role, err *E
 	return role, err
 }
 
-// A Way is how a role gives a permission.
+// A Way is a chain of included roles through which a role gives a permission.
 type Way struct {
 	Included   []*Role     // the role includes the first, and each the next
 	Conditions []Condition // of the role and of all these
 }
 
-// maxWays is how many ways of one role an explanation has.
+// maxWays limits the ways of one role in an explanation.
 const maxWays = 10
 
 // Ways returns how a role gives the subject a permission, or any, those through the fewest conditional roles first. It returns nil if the
-// role includes none with conditions: then its own are all that count.
+// role includes no conditional role: then only its own conditions count.
 func (p *Project) Ways(who Subject, r *Role, wanted *Permission) (all []Way) {
 	if !p.IncludesConditional(r) {
 		return nil
@@ -162,10 +162,10 @@ func (p *Project) waysOf(who *Subject, roles []*Role, wanted *Permission) (all m
 	return all
 }
 
-// NamedUsers are the principals in those values of a request that a role compares with the principal, in order.
+// NamedUsers are the sorted values of a request that some role compares with the principal.
 type NamedUsers []string
 
-// NamedUsers returns them for some values.
+// NamedUsers selects the NamedUsers from the values of a request.
 func (p *Project) NamedUsers(values map[string]string) (all NamedUsers) {
 	for name, value := range values {
 		for key := range p.userValues.From(name + " ") {
@@ -179,7 +179,7 @@ func (p *Project) NamedUsers(values map[string]string) (all NamedUsers) {
 	return slices.Compact(all)
 }
 
-// Class returns the same for principals that meet the same conditions.
+// Class returns a key that is equal for principals that meet the same conditions.
 func (all NamedUsers) Class(principal string) string {
 	if len(all) > 0 && (principal == base.Everyone || slices.Contains(all, principal)) {
 		return principal

@@ -9,9 +9,9 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// Logs and snapshots have conditions as text. So a level can only give a meaning to texts that were errors before.
+// Logs and snapshots store conditions as text. So a new level can only give a meaning to text that was invalid before.
 
-// ParseCondition reads a condition as people write it: amount <= 500, region in eu, us, or author is principal.
+// ParseCondition parses a condition such as "amount <= 500", "region in eu, us" or "author is principal".
 func ParseCondition(text string) (Condition, error) {
 	c, err := parseCondition(text, base.MaxLevel)
 	return c, base.OrNil(err)
@@ -24,10 +24,11 @@ type spelling struct {
 	level    uint32
 }
 
-// spellings has each before those that it begins with.
+// spellings lists each spelling before its prefixes.
 var spellings = []spelling{
 	{"<=", AtMost, 0}, {"≤", AtMost, 0}, {">=", AtLeast, 0}, {"≥", AtLeast, 0}, {"==", Equal, 0}, {"=", Equal, 0}, {"in ", In, 0},
-	{"<", Less, base.LevelOfComparisons}, {">", Greater, base.LevelOfComparisons}, {"!=", NotEqual, base.LevelOfComparisons}, {"≠", NotEqual, base.LevelOfComparisons},
+	{"<", Less, base.LevelOfComparisons}, {">", Greater, base.LevelOfComparisons},
+	{"!=", NotEqual, base.LevelOfComparisons}, {"≠", NotEqual, base.LevelOfComparisons},
 	{"not in ", NotIn, base.LevelOfComparisons}, {"is not ", NotEqual, base.LevelOfComparisons}, {"is ", Equal, base.LevelOfComparisons},
 }
 
@@ -85,10 +86,10 @@ func parseCondition(text string, level uint32) (c Condition, err *Error) {
 		return c, base.TooManyOperands.With(base.Excerpt(text), len(c.Operands), maxOperands)
 	case c.ComparesNumbers() && !IsNumber(right):
 		return c, base.OperandNoNumber.With(base.Excerpt(text), base.Excerpt(right))
-	case (c.Operator == NotEqual || c.Operator == NotIn) && slices.ContainsFunc(c.Operands, isReference): // as text, nearly all would meet it
+	case (c.Operator == NotEqual || c.Operator == NotIn) && slices.ContainsFunc(c.Operands, isReference): // as a literal, nearly any value would meet it
 		return c, base.OperandIsReference.With(base.Excerpt(text))
 	}
-	if stored := c.String(); len(stored) > maxConditionBytes { // snapshots have it so, and read it again
+	if stored := c.String(); len(stored) > maxConditionBytes { // snapshots store this form, and parse it again
 		return c, base.ConditionTooLong.With(base.Excerpt(text), len(stored), maxConditionBytes)
 	}
 	return c, nil

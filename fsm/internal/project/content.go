@@ -2,7 +2,7 @@ package project
 
 import "strings"
 
-// Content is what a record says.
+// Content has the fields of a record that the history tracks.
 type Content struct {
 	Name        string
 	Description string        // of a permission or role
@@ -11,8 +11,8 @@ type Content struct {
 	History     HistoryLimits // of the cluster
 	RateLimits  RateLimits    // of a key, an organisation or the cluster
 	Review      Review
-	Conditions  string // of a role, a line each
-	Actor       string // of a key: who acts with it
+	Conditions  string // of a role, one per line
+	Actor       string // of a key: the actor that it is bound to
 	Parent      string // of a link
 	Until       int64  // when a grant, a membership or a key expires; 0 if it does not
 }
@@ -25,11 +25,12 @@ func (r *Role) content() Content {
 	return Content{Name: r.Name, Description: r.Description, Conditions: strings.Join(ConditionTexts(r), "\n")}
 }
 
+// Content returns what the history records of the organisation.
 func (o *OrganisationDraft) Content() Content {
 	return Content{Name: o.Name, Quotas: o.quotas, RateLimits: o.rateLimits}
 }
 
-// StoredContent returns pointers to the fields of a content. The number of a field is its index plus one, so only append to them.
+// StoredContent returns pointers to the fields of a Content. A field's stored number is its index plus one, so only append to the list.
 func StoredContent(c *Content) [19]any {
 	return [...]any{
 		&c.Name, &c.Description, &c.Sensitive, &c.Quotas.Grants, &c.Quotas.Bytes, &c.Quotas.Keys, &c.Quotas.Projects,
@@ -38,15 +39,15 @@ func StoredContent(c *Content) [19]any {
 	}
 }
 
-// HistoryLimits say how much of the history the cluster keeps. 0 stands for the default.
+// HistoryLimits limit how much history the cluster retains. 0 stands for the default.
 type HistoryLimits struct {
 	Bytes int64 `msgpack:"bytes,omitempty"`
 	Age   int64 `msgpack:"age,omitempty"` // in milliseconds; without a limit by default
 }
 
-// A Review says what somebody decided about all who can reach a resource.
+// A Review records the outcome of an access review of a resource.
 type Review struct {
-	Report  [32]byte `msgpack:"report"` // SHA-256 of the report, which somebody else keeps
+	Report  [32]byte `msgpack:"report"` // SHA-256 of the report, which is stored elsewhere
 	Kept    int64    `msgpack:"kept"`
 	Removed int64    `msgpack:"removed"`
 }

@@ -6,10 +6,10 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// Totals say how much the cluster has, in all organisations together.
+// Totals are counts over all organisations of the cluster.
 type Totals struct{ Organisations, Projects, Principals, Grants, Keys int64 }
 
-// Principals returns how many principals hold something, counted in each project.
+// Principals returns the number of principals with grants, summed over the projects.
 func (o *Organisation) Principals() (n int64) {
 	for p := range o.Projects("") {
 		n += int64(p.grants.Holders())
@@ -25,8 +25,7 @@ func (p *Project) Counts() (permissions, roles, principals int) {
 	return p.permissions.names.Len(), p.roles.names.Len(), principals
 }
 
-// RoleGrants counts the grants that have the role. If the budget ends early, so does the
-// count.
+// RoleGrants counts the grants that have the role. The count is incomplete if the budget runs out.
 func (p *Project) RoleGrants(r *Role) (grants int) {
 	scope := p.ScopeOf(r.Name)
 	if scope == "" {
@@ -46,7 +45,7 @@ func (p *Project) PermissionGrants(permission *Permission) int {
 	return p.countGrants(permission.target())
 }
 
-// countGrants counts the grants that give a target, on any condition.
+// countGrants counts the grants that give a target, ignoring conditions.
 func (p *Project) countGrants(target eval.Target) (grants int) {
 	rules := p.evaluator(&AnyCondition)
 	for value := range p.grants.Values() {

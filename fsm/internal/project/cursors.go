@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// The limits of cursors are a part of level 21.
+// The limits of cursors are part of level 21.
 const (
 	maxCursors    = 1000
 	maxCursorText = 128
@@ -16,6 +16,7 @@ const (
 	cursorBytes = 32 + 2*maxCursorText
 )
 
+// A CursorRecord is a named cursor with its value.
 type CursorRecord struct {
 	Name  string `msgpack:"name"`
 	Value string `msgpack:"value"`
@@ -33,6 +34,7 @@ func (p *Project) findCursor(name string) (int, bool) {
 	return slices.BinarySearchFunc(p.cursors, name, func(r CursorRecord, name string) int { return cmp.Compare(r.Name, name) })
 }
 
+// Validate fails unless the name and the value are short, printable ASCII. Only the value may be empty.
 func (r CursorRecord) Validate() *Error {
 	for i, text := range [...]string{r.Name, r.Value} {
 		if i == 0 && text == "" || len(text) > maxCursorText || strings.ContainsFunc(text, func(r rune) bool { return r < ' ' || r > '~' }) {

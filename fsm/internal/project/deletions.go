@@ -10,30 +10,30 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// deletions are the permissions and roles of a project that were deleted, and that everybody still has
-// who had them. Reads ignore their numbers. So whoever undoes a deletion only has to bring back the
-// record. A sweep removes the numbers once the history has dropped the deletion.
+// deletions are the deleted permissions and roles of a project whose numbers are still in roles and grants. Reads ignore those numbers, so
+// undoing a deletion only has to restore the record. A sweep removes the numbers once the history has dropped the deletion.
 type deletions struct {
 	epoch ID
 	// These two are by place. They are separate because a scoped role is much cheaper to sweep.
 	unscoped, scoped *btree.Map[uint64, *Deletion]
 	numbers          *btree.Map[number, *Deletion]
 	ids              base.OrderedMap[*Deletion] // by idKey
-	places           uint64                     // how many were given out
+	places           uint64                     // how many were assigned
 	size             int64
 }
 
+// A Deletion is a deleted permission or role that an undo can restore.
 type Deletion struct {
-	Revision uint64 `msgpack:"revision"` // that of its entry in the history
+	Revision uint64 `msgpack:"revision"` // of its history entry
 	Number   number `msgpack:"number"`
 	ID       ID     `msgpack:"id"`
-	// Role is what a role had. From level 10 on.
+	// Role is the content of a deleted role. From level 10 on.
 	Role *DeletedRole `msgpack:"role,omitempty"`
 	// place orders the deletions of a project. Nodes agree on the order, but not on the values.
 	place uint64
 }
 
-// DeletedRole has the numbers of what a deleted role had, itself and by including others. Some of it can be deleted, too.
+// A DeletedRole has the numbers of a deleted role's own permissions and included roles. Some of these may be deleted, too.
 type DeletedRole struct {
 	Own      []number `msgpack:"own"`
 	Includes []number `msgpack:"includes"`
@@ -43,6 +43,7 @@ type DeletedRole struct {
 	Scope string `msgpack:"scope,omitempty"`
 }
 
+// Scope returns the scope of a deleted role, or "".
 func (d *Deletion) Scope() string {
 	if d.Role == nil {
 		return ""
@@ -50,7 +51,7 @@ func (d *Deletion) Scope() string {
 	return d.Role.Scope
 }
 
-// idKey has the place, because a request that is repeated very late can give an id out again.
+// idKey includes the place, because a very late retry of a request can reuse an ID.
 func (d *Deletion) idKey() string {
 	return string(binary.BigEndian.AppendUint64(append(make([]byte, 0, len(d.ID)+8), d.ID[:]...), d.place))
 }
@@ -66,7 +67,7 @@ func (d *Deletion) bytes() int64 {
 	return bytes
 }
 
-// copy returns deletions that can be changed. Without any so far, they are of this epoch.
+// copy returns a mutable copy. If d is nil, the copy is empty and has the given epoch.
 func (d *deletions) copy(epoch ID) *deletions {
 	next := deletions{epoch: epoch}
 	if d != nil {
@@ -111,6 +112,7 @@ func (d *deletions) bytes() int64 {
 	return d.size + deletionIndexBytes*int64(max(0, d.Len()-base.MaxDeletions))
 }
 
+// Len returns the number of deletions.
 func (d *deletions) Len() int {
 	if d == nil {
 		return 0
@@ -126,7 +128,7 @@ func (d *deletions) Of(n number) (one *Deletion) {
 	return one
 }
 
-// withID returns the deletions of an id, the oldest first.
+// withID returns the deletions of an ID, the oldest first.
 func (d *deletions) withID(id ID) (all []*Deletion) {
 	if d == nil {
 		return nil
@@ -169,7 +171,7 @@ func (d *Draft) forgetDeletion(one *Deletion) {
 	d.editDeletions(d.deletions.epoch).remove(one)
 }
 
-// Keeps reports whether a permission or role comes back with all that it had if the deletion at this place of the history is undone.
+// Keeps reports whether undoing the deletion at this position of the history would fully restore a permission or role.
 func (p *Project) Keeps(id ID, epoch base.Epoch, revision uint64) bool {
 	return p.deletions != nil && p.deletions.epoch == epoch && slices.ContainsFunc(p.deletions.withID(id), func(d *Deletion) bool {
 		return d.Revision == revision && (d.Role != nil || !d.Number.IsRole())
@@ -184,12 +186,12 @@ func (p View) DeletionOf(id ID, epoch base.Epoch) *Deletion {
 	return nil
 }
 
-// IsDeletedForGood returns a function that reports whether a permission or role was deleted and is not kept.
+// IsDeletedForGood returns a function that reports whether a permission or role was deleted and can no longer be restored.
 func (p View) IsDeletedForGood() func(number) bool {
 	return func(n number) bool { return p.isDeleted(n) && p.deletions.Of(n) == nil }
 }
 
-// IsDeletedOutside reports whether a role was deleted, and could not be granted on a pattern if it came back.
+// IsDeletedOutside reports whether a role was deleted, and could not be granted on a pattern if it were restored.
 func (p View) IsDeletedOutside(n number, pattern string) bool {
 	one := p.deletions.Of(n)
 	return one != nil && !IsWithinScope(one.Scope(), pattern)

@@ -41,8 +41,8 @@ type ClosedParent struct {
 	Source Source
 }
 
-// An UnmetCondition is one for which a role that was granted on a pattern does not give a permission. Role has the condition: it is the
-// granted role, or one that this includes.
+// An UnmetCondition is a condition that prevents a granted role from giving a permission. Role has the condition: it is the granted role,
+// or one that it includes. URI is the pattern of the grant.
 type UnmetCondition struct {
 	Condition
 	Role *Role
@@ -50,8 +50,8 @@ type UnmetCondition struct {
 }
 
 // WhyDenied explains why a subject does not have a permission on the canonical URI. wanted is nil if there is no such permission. It lists
-// up to maxUnmet conditions, which must be at least 1, and maxHeldOn resources. With 0 of those, it does not search for them, and
-// reports DeniedNotHeld in place of DeniedHeldElsewhere.
+// up to maxUnmet conditions, which must be at least 1, and up to maxHeldOn resources. If maxHeldOn is 0, it skips that search, and reports
+// DeniedNotHeld in place of DeniedHeldElsewhere.
 func (p *Project) WhyDenied(who Subject, uri string, wanted *Permission, maxUnmet, maxHeldOn int) (d Denial) {
 	return p.WhyDeniedWithin("/", who, uri, wanted, maxUnmet, maxHeldOn)
 }

@@ -119,7 +119,7 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	}
 }
 
-// SortedIDs returns the ids in ascending order, followed by their number.
+// SortedIDs returns the IDs in ascending order, followed by their number.
 func SortedIDs[T CatalogueRecord](records []T) [][]byte {
 	all := make([][]byte, 0, len(records)+1)
 	for _, r := range records {

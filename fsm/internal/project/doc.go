@@ -9,8 +9,8 @@ package project
 import "github.com/remit-io/remit/fsm/internal/base"
 
 type (
-	// ID is base.ID.
+	// An ID identifies a record.
 	ID = base.ID
-	// Error is base.Error.
+	// An Error is the reason why a command or a request was rejected.
 	Error = base.Error
 )

@@ -8,14 +8,14 @@ import (
 // A Draft is a private copy of a project, through which commands change it. Package fsm has no alias for it.
 type Draft struct {
 	View                       // of own
-	Builder     *index.Builder // has the grants: those of the view are out of date
+	Builder     *index.Builder // has the current grants; those of the view are stale
 	Estimate    index.Estimate // of the organisation
 	FirstExpiry int64          // the earliest expiry when the draft was made
 
 	own       Project
 	linkAdder eval.LinkAdder
 	before    Usage // of the project, as it is counted in the organisation's usage
-	// These say that the expiries, the closed resources, the deletions and the display names are the draft's own copies.
+	// These say which parts the draft has already copied.
 	ownsExpiries, ownsClosed, ownsDeletions, ownsDisplayNames bool
 }
 

@@ -10,7 +10,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// ChangingExpiry returns those permissions and roles of a grant whose expiry would change, each once. The numbers must be sorted.
+// ChangingExpiry returns the permissions and roles of a grant whose expiry would change, without duplicates. numbers must be sorted.
 func (d *Draft) ChangingExpiry(principal, pattern string, numbers []number, changes func(expiry int64) bool) []number {
 	return slices.DeleteFunc(slices.Compact(slices.Clone(numbers)), func(n number) bool {
 		return !changes(d.expiries.Of(GrantExpiry(principal, pattern, n)))
@@ -27,7 +27,7 @@ func (d *Draft) GroupByExpiry(principal, pattern string, numbers []number) iter.
 			yield(0, numbers)
 			return
 		}
-		if len(numbers) == 1 { // as most that expire
+		if len(numbers) == 1 { // the usual case for expiring grants
 			yield(d.expiries.Of(GrantExpiry(principal, pattern, numbers[0])), numbers)
 			return
 		}
@@ -55,7 +55,7 @@ func ValidateGrantee(p *Project, principal string, level uint32) *Error {
 	return nil
 }
 
-// CheckSize fails if a grant would have too much.
+// CheckSize fails if a grant would have too many permissions and roles.
 func (p View) CheckSize(principal, pattern string, all packed.Set) *Error {
 	if all.Len() > base.MaxGrantRights { // some of them may be deleted
 		if n := len(slices.DeleteFunc(all.Numbers(), p.isDeleted)); n > base.MaxGrantRights {
@@ -65,8 +65,7 @@ func (p View) CheckSize(principal, pattern string, all packed.Set) *Error {
 	return nil
 }
 
-// Union returns all that a grant would have with more permissions and roles, which of them
-// are new to it, and by how much the organisation would grow.
+// Union returns the value of a grant with more permissions and roles, which of those are new, and how much the usage would grow.
 func (d *Draft) Union(principal, pattern string, more []number) (all packed.Set, added []number, growth Usage) {
 	value, exists := d.Builder.Get(principal, pattern)
 	held := d.withNewestDeleted(d.WithoutDeletedForGood(packed.Set(value)))
@@ -87,7 +86,7 @@ func (p View) ItemsOf(permissions, roles []ID) ([]number, *Error) {
 	return append(numbers, more...), base.FirstOf(err, roleErr)
 }
 
-// WithoutDeletedForGood returns the numbers of permissions and roles that exist, or that may come back.
+// WithoutDeletedForGood returns the numbers of permissions and roles that exist, or that can be restored.
 func (d *Draft) WithoutDeletedForGood(r packed.Set) []number {
 	return slices.DeleteFunc(r.Numbers(), d.IsDeletedForGood())
 }
@@ -102,19 +101,20 @@ func (d *Draft) SetItems(principal, pattern string, left []number) {
 	}
 }
 
-// A Share is what one command takes of a grant: all of it, unless that is too much.
+// A Share is the part of a grant that one command handles: all of it, unless it is too large.
 type Share struct {
 	index.Grant
 	Numbers []number
 }
 
+// NumbersIn returns the numbers of a grant's permissions and roles.
 func NumbersIn(g index.Grant) []number { return packed.Set(g.Value).Numbers() }
 
-// AtOnce returns as much of the grants as one command may remove in so many changes, how many changes are left, and whether there
-// are more grants. What the history says of it has to fit into one entry, which has it twice if it moves.
+// AtOnce returns as much of the grants as one command may remove in at most so many changes, how many changes are left, and whether there
+// are more grants. The changes must fit into one history entry, in which a move records each grant twice.
 func (d *Draft) AtOnce(most int, grants iter.Seq[index.Grant]) (first []Share, left int, more bool) {
 	const (
-		changeBytes = 150 // beside the names
+		changeBytes = 150 // excluding the names
 		maxExpiries = 200 // of one grant: each costs as much as a grant of its own
 	)
 	room := base.MaxEntryBytes / 4
@@ -129,7 +129,7 @@ func (d *Draft) AtOnce(most int, grants iter.Seq[index.Grant]) (first []Share, l
 		numbers, change, each := packed.Set(g.Value).Numbers(), changeBytes+len(g.Principal)+len(g.Pattern), base.MaxNameBytes+base.IDBytes
 		fit := (room - change) / each
 		if d.expiries.First() != 0 {
-			each += change // what expires at another time is a change of its own
+			each += change // each distinct expiry is a separate change
 			fit = min((room-change)/each, maxExpiries)
 		}
 		if fit < len(numbers) {
@@ -168,8 +168,7 @@ func (d *Draft) HeldWithin(principal, uri string) iter.Seq[index.Grant] {
 // HasGrantsWithin is Project.IsUsed with the changes of this batch.
 func (d *Draft) HasGrantsWithin(uri string) bool { return hasAny(base.KeysOf(d.Builder.Within(uri))) }
 
-// RemoveWithin removes up to limit grants on a URI and below it. It is done if there are no
-// others.
+// RemoveWithin removes up to limit grants on a URI and below it, and reports whether none are left.
 func (d *Draft) RemoveWithin(uri string, limit int) (removed int, done bool) {
 	found, _ := base.Take(d.GrantsIn(uri), limit)
 	for _, a := range found {

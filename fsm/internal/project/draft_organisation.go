@@ -7,7 +7,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
-// An OrganisationDraft is a private copy of an organisation, which commands change until finish publishes it.
+// An OrganisationDraft is a private copy of an organisation, which commands change until Finish publishes it.
 type OrganisationDraft struct {
 	Organisation
 	ProjectDrafts   map[ID]*Draft
@@ -47,7 +47,8 @@ func (o *OrganisationDraft) EditBuiltIn() *Draft {
 	return o.Edit(base.Must(o.Project(base.BuiltInProject)))
 }
 
-// Current yields the projects as they are in this batch, the built-in one last: who removes admin permissions may need its own until then.
+// Current yields the projects with the changes of this batch. The built-in one is last, because a caller that removes admin permissions may
+// need its own until then.
 func (o *OrganisationDraft) Current() iter.Seq[*Project] {
 	return func(yield func(*Project) bool) {
 		for p := range o.Projects("") {
@@ -122,13 +123,13 @@ func (o *OrganisationDraft) RemoveProject(p *Draft) {
 // DeletedProjectURIs returns the admin URIs of the deleted projects that still have grants, the oldest first.
 func (o *OrganisationDraft) DeletedProjectURIs() []string { return o.deletedProjects }
 
-// SetDeletedProjectURIs replaces them. Published versions share the old slice.
+// SetDeletedProjectURIs replaces the result of DeletedProjectURIs. Published versions share the old slice.
 func (o *OrganisationDraft) SetDeletedProjectURIs(uris []string) { o.deletedProjects = uris }
 
 // OwnerCount returns how many valid API keys own the organisation permanently.
 func (o *OrganisationDraft) OwnerCount() int { return o.owners }
 
-// CountOwners adds to that number.
+// CountOwners adds to the result of OwnerCount.
 func (o *OrganisationDraft) CountOwners(delta int) { o.owners += delta }
 
 // SetQuotas replaces the organisation's own quotas.

@@ -37,7 +37,7 @@ func (d *Draft) NumberRole(role *Role) (err *Error) {
 	return err
 }
 
-// PutPermission adds a permission, or replaces the one with the same id.
+// PutPermission adds a permission, or replaces the one with the same ID.
 func (d *Draft) PutPermission(permission *Permission) {
 	d.permissions.put(permission)
 	d.sensitive = withNumber(d.sensitive, permission.number, permission.Sensitive)
@@ -49,9 +49,10 @@ func (d *Draft) RemovePermission(permission *Permission) {
 	d.sensitive = packed.Without(d.sensitive, []number{permission.number})
 }
 
-// StoreRole adds a role, or replaces the one with the same id.
+// StoreRole adds a role, or replaces the one with the same ID.
 func (d *Draft) StoreRole(r *Role) { d.storeRole(r) }
 
+// RemoveRole removes a role. Its number stays in other roles and in grants.
 func (d *Draft) RemoveRole(r *Role) {
 	d.roles.remove(r)
 	d.indexRole(r.number, r, &Role{})
@@ -63,11 +64,12 @@ func EmptyVersion(old *Role, description string) *Role {
 	return &Role{ID: old.ID, Name: old.Name, Description: description, number: old.number}
 }
 
+// ValidateRole fails if the name or the description of a role is invalid.
 func ValidateRole(r *Role, level uint32) *Error {
 	return base.FirstOf(base.ValidateRoleName(r.Name, level), base.ValidateDescription(r.Description))
 }
 
-// NumbersOf returns the numbers of permissions or roles by id. All of them must exist.
+// NumbersOf returns the numbers of permissions or roles by ID. All of them must exist.
 func NumbersOf[T CatalogueRecord](c catalogue[T], notFound *base.Problem, ids []ID) ([]number, *Error) {
 	numbers := make([]number, 0, len(ids))
 	for _, id := range ids {
@@ -89,7 +91,8 @@ func (d *Draft) Restorable(id ID, isRole bool, epoch base.Epoch, level uint32) (
 	deleted := d.DeletionOf(id, epoch)
 	_, isPermissionNow := d.permissions.ByID(id) // a very late retry has reused the ID
 	_, isRoleNow := d.roles.ByID(id)
-	if deleted == nil || isPermissionNow || isRoleNow || deleted.Number.IsRole() != isRole || isRole && deleted.Role == nil { // or a role was deleted at a lower level
+	// The deletion of a role has no content if it happened at a lower level.
+	if deleted == nil || isPermissionNow || isRoleNow || deleted.Number.IsRole() != isRole || isRole && deleted.Role == nil {
 		return nil, base.DeletionNotKept.With(id)
 	}
 	return deleted, nil
@@ -102,7 +105,7 @@ func (d *Draft) UndeletePermission(permission *Permission, deleted *Deletion) {
 	d.PutPermission(permission)
 }
 
-// UndeleteRole completes a role with what it had, and drops its deletion. The caller stores it. Nothing changes if the role has become
+// UndeleteRole restores the content of a role, and drops its deletion. The caller stores the role. Nothing changes if the role has become
 // invalid, or if admit rejects the growth.
 func (d *Draft) UndeleteRole(role *Role, deleted *Deletion, level uint32, admit func(growth Usage) *Error) *Error {
 	kept := d.deletions
@@ -118,7 +121,7 @@ func (d *Draft) UndeleteRole(role *Role, deleted *Deletion, level uint32, admit 
 	return err
 }
 
-// recreate gives a role what it had when it was deleted.
+// recreate gives a role the content that it had when it was deleted.
 func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Error) {
 	if d.ScopeOf(role.Name) != deleted.Scope() { // as for a name that was plain text before the project used scopes
 		return base.ScopeOfDeleted.With(role.Name)
@@ -130,7 +133,7 @@ func (d *Draft) recreate(role *Role, deleted *Deletion, level uint32) (err *Erro
 	}
 	role.includes = slices.DeleteFunc(slices.Clone(deleted.Role.Includes), isGone)
 	role.own = slices.DeleteFunc(union(deleted.Role.Own, nil), isGone)
-	for _, n := range role.includes { // one of them may have got conditions since
+	for _, n := range role.includes { // one of them may have gained conditions since
 		if included, ok := d.roles.ByNumber(n); ok && len(included.conditions) > 0 && level < base.LevelOfComparisons {
 			return base.ConditionNotIncluded.With(included.Name)
 		}

@@ -6,11 +6,11 @@ import (
 	"github.com/remit-io/remit/fsm/internal/eval"
 )
 
-// This file connects a project to package eval, which has the rules of a decision. Budget and Condition are no aliases of its types:
-// apidiff, which make compat runs, reports an alias as an incompatible change.
+// This file connects a project to package eval, which has the rules of a decision. Budget and Condition are not aliases of its types,
+// because an alias would make all their methods public API.
 
-// A Condition compares a value of a request with what it has to be, as in "amount <= 500". A role with conditions gives its
-// permissions only to requests that meet them all.
+// A Condition tests a value of a request, as in "amount <= 500". A role with conditions gives its permissions only to requests that meet
+// them all.
 type Condition struct {
 	Name     string // of the value
 	Operator Operator
@@ -39,6 +39,7 @@ func (c *Condition) rule() *eval.Condition {
 	return &eval.Condition{Name: c.Name, Operator: eval.Operator(c.Operator), Operands: c.Operands, Other: c.Other, IsPrincipal: c.IsPrincipal}
 }
 
+// ConditionsOf converts the evaluator's conditions to public ones.
 func ConditionsOf(rules []eval.Condition) (all []Condition) {
 	for _, c := range rules {
 		all = append(all, Condition{c.Name, Operator(c.Operator), c.Operands, c.Other, c.IsPrincipal})
@@ -46,9 +47,10 @@ func ConditionsOf(rules []eval.Condition) (all []Condition) {
 	return all
 }
 
+// String returns the condition as it is stored.
 func (c Condition) String() string { return c.rule().String() }
 
-// ComparesNumbers reports whether the condition is about a number.
+// ComparesNumbers reports whether the condition compares numerically.
 func (c *Condition) ComparesNumbers() bool { return c.rule().ComparesNumbers() }
 
 // IsMetBy reports whether the values of a request meet the condition. Without the value, or with an invalid one, they do not. The
@@ -61,8 +63,8 @@ func IsNumber(text string) bool { return eval.IsNumber(text) }
 // A Budget limits the work of one read, in steps of about 50 ns. A nil Budget has no limit.
 type Budget eval.Budget
 
-// NewBudget returns a budget of some steps. When they are used up, it calls more, which returns further steps, or an error that ends
-// the read.
+// NewBudget returns a budget of some steps. When they run out, it calls more, which returns further steps, or an error that aborts the
+// read.
 func NewBudget(steps int, more func() (steps int, err error)) *Budget {
 	return (*Budget)(eval.NewBudget(steps, more))
 }
@@ -73,11 +75,10 @@ func (b *Budget) Spend(steps int) bool { return (*eval.Budget)(b).Spend(steps) }
 // Left returns how many steps are left before the budget asks for more.
 func (b *Budget) Left() int { return (*eval.Budget)(b).Left() }
 
-// Err returns why the read had to end early, or nil. After an error, what the read found is incomplete.
+// Err returns why the read was aborted, or nil. After an error, the results of the read are incomplete.
 func (b *Budget) Err() error { return (*eval.Budget)(b).Err() }
 
-// WithBudget returns the project for one read. Its methods take their steps from the budget, and
-// end early when it is used up: see Budget.Err.
+// WithBudget returns a copy of the project for one read. Its methods spend the budget, and return early when that runs out: see Budget.Err.
 func (p *Project) WithBudget(b *Budget) *Project {
 	read := *p
 	read.budget = (*eval.Budget)(b)
@@ -101,7 +102,7 @@ var AnyCondition = Subject{OnConditions: true}
 // noCondition is a subject that meets none, since it has no values.
 var noCondition = Subject{}
 
-// evaluator returns what tests the project's grants for a subject. It must be inlined, or a check allocates.
+// evaluator returns an evaluator of the project's grants for a subject. It must be inlined, or a check allocates.
 func (p *Project) evaluator(who *Subject) *eval.Evaluator {
 	return &eval.Evaluator{Lookup: p.lookup, Values: who.Values, Principal: who.user(), IgnoreConditions: who.OnConditions, Budget: p.budget}
 }
@@ -131,7 +132,7 @@ func (p *Project) isDeleted(n number) bool {
 	return !exists
 }
 
-// target returns what grants are tested for to find the permission. nil stands for any.
+// target returns the permission as a target for the evaluator. nil matches any.
 func (p *Permission) target() eval.Target {
 	if p == nil {
 		return eval.Any

@@ -13,7 +13,7 @@ import (
 // MaxExpiry is the last moment of the year 9999, in Unix milliseconds.
 const MaxExpiry = 253_402_300_799_999
 
-// expiries say when grants, memberships and keys of a project expire. They lie beside these, so that a check never sees them.
+// expiries say when the grants, memberships and keys of a project expire. They are stored separately, so that a check never reads them.
 type expiries struct {
 	times base.OrderedMap[int64]      // by what expires
 	queue base.OrderedMap[ExpiryName] // by time, and then by what expires
@@ -23,28 +23,31 @@ type expiries struct {
 // An ExpiryName names what expires: a permission or role of a grant, a membership, or a key.
 type ExpiryName string
 
-// The first byte of an expiryName.
+// The first byte of an ExpiryName.
 const (
 	GrantTag      = 'g'
 	KeyTag        = 'k'
 	MembershipTag = 'm'
 )
 
+// GrantExpiry names the expiry of one permission or role of a grant.
 func GrantExpiry(principal, pattern string, n number) ExpiryName {
 	var item [4]byte
 	binary.BigEndian.PutUint32(item[:], uint32(n))
 	return ExpiryName(string(GrantTag) + principal + "\x00" + pattern + "\x00" + string(item[:]))
 }
 
-// GrantExpiryPrefix begins the expiry names of all permissions and roles of a grant.
+// GrantExpiryPrefix returns the common prefix of the expiry names of a grant's permissions and roles.
 func GrantExpiryPrefix(principal, pattern string) string {
 	return string(GrantTag) + principal + "\x00" + pattern + "\x00"
 }
 
+// MembershipExpiry names the expiry of a membership.
 func MembershipExpiry(member, group string) ExpiryName {
 	return ExpiryName(string(MembershipTag) + member + "\x00" + group)
 }
 
+// KeyExpiry names the expiry of an API key.
 func KeyExpiry(k *Key) ExpiryName { return ExpiryName(string(KeyTag) + k.place()) }
 
 // Grant returns what GrantExpiry was called with.
@@ -60,13 +63,13 @@ func (e ExpiryName) Membership() (member, group string) {
 	return member, group
 }
 
-// KeyPlace returns the place in Project.keys of the key that KeyExpiry was called with.
+// KeyPlace returns the KeyPlace of the key that KeyExpiry was called with.
 func (e ExpiryName) KeyPlace() string { return string(e[1:]) }
 
-// Bytes is about how much memory an expiry takes. It is a part of level 11, so it never changes, like expiriesBytes.
+// Bytes returns the estimated memory of an expiry. Like expiriesBytes, it is part of level 11, so it never changes.
 func (e ExpiryName) Bytes() int64 { return 160 + TextBytes(string(e)) }
 
-// expiriesBytes is what a project with any expiries takes for them beside their own bytes.
+// expiriesBytes is the fixed overhead of a project that has any expiries.
 const expiriesBytes = 400
 
 // size returns about how much memory the expiries take.
@@ -107,7 +110,7 @@ func FirstIn[V any](queue base.OrderedMap[V]) int64 {
 	return timeOf(key)
 }
 
-// DueIn yields what a queue has up to a time, the earliest first.
+// DueIn yields the values of a queue that are due by a time, the earliest first.
 func DueIn[V any](queue base.OrderedMap[V], by int64) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		if queue.Len() > 0 {
@@ -162,7 +165,7 @@ func newExpiries() *expiries {
 	return &expiries{times: base.OrderedMap[int64]{}.Copy(), queue: base.OrderedMap[ExpiryName]{}.Copy()}
 }
 
-// set replaces the expiry of something. With 0, it does not expire any more. The expiries must be a copy.
+// set replaces an expiry, or removes it if the time is 0. The expiries must be a private copy.
 func (x *expiries) set(e ExpiryName, time int64) {
 	if old, ok := x.times.Tree.Delete(string(e)); ok {
 		x.queue.Tree.Delete(QueueKey(old, e))
@@ -177,7 +180,7 @@ func (x *expiries) set(e ExpiryName, time int64) {
 	}
 }
 
-// editExpiries returns the expiries of the draft, to be changed.
+// editExpiries returns the draft's own copy of the expiries.
 func (d *Draft) editExpiries() *expiries {
 	if !d.ownsExpiries {
 		own := newExpiries()
@@ -189,15 +192,15 @@ func (d *Draft) editExpiries() *expiries {
 	return d.expiries
 }
 
-// SetExpiry replaces the expiry of something.
+// SetExpiry replaces an expiry, or removes it if the time is 0.
 func (d *Draft) SetExpiry(e ExpiryName, time int64) {
 	if d.expiries.Of(e) != time {
 		d.editExpiries().set(e, time)
 	}
 }
 
-// ForgetExpiries removes the expiries of the permissions and roles that are not left in a grant. So if they are granted again, they do
-// not expire when they would have expired before.
+// ForgetExpiries removes the expiries of the permissions and roles that are not left in a grant, so that a later grant of them does not
+// inherit the old expiry.
 func (d *Draft) ForgetExpiries(principal, pattern string, left []number) {
 	var gone []number
 	for n := range d.expiries.OfGrant(principal, pattern) {

@@ -17,10 +17,10 @@ type Ending struct {
 	Role       *Role
 	Group      string // of the membership
 	Key        *Key
-	Place      string // in the list
+	Place      string // its position in the list, for pagination
 }
 
-// Endings yields what expires in the project by a time, the earliest first, starting after a place. It leaves out what was deleted.
+// Endings yields what expires in the project by a time, the earliest first, starting after a Place. It omits deleted records.
 func (p *Project) Endings(after string, by int64) iter.Seq[Ending] {
 	return func(yield func(Ending) bool) {
 		if p.expiries == nil {
@@ -37,7 +37,7 @@ func (p *Project) Endings(after string, by int64) iter.Seq[Ending] {
 	}
 }
 
-// expirySteps is the cost of finding what expires.
+// expirySteps is the cost of resolving an expiry.
 const expirySteps = 6
 
 func (p *Project) resolveExpiry(name ExpiryName) (e Ending, ok bool) {
@@ -60,12 +60,12 @@ func (p *Project) resolveExpiry(name ExpiryName) (e Ending, ok bool) {
 	return e, true
 }
 
-// RoleEnd returns when a role expires that a principal was granted on exactly this canonical URI, in Unix milliseconds, or 0.
+// RoleEnd returns when a principal's role on exactly this canonical URI expires, in Unix milliseconds, or 0 if it does not.
 func (p *Project) RoleEnd(principal, uri string, r *Role) int64 {
 	return p.expiries.Of(GrantExpiry(principal, uri, r.number))
 }
 
-// PermissionEnd returns the same of a permission.
+// PermissionEnd is RoleEnd for a permission.
 func (p *Project) PermissionEnd(principal, uri string, x *Permission) int64 {
 	return p.expiries.Of(GrantExpiry(principal, uri, x.number))
 }
@@ -75,7 +75,7 @@ func (p *Project) MembershipEnd(member, group string) int64 {
 	return p.expiries.Of(MembershipExpiry(member, group))
 }
 
-// GrantEnd returns when the first of what a grant has expires, or 0 if nothing does.
+// GrantEnd returns the earliest expiry of a grant's permissions and roles, or 0 if none of them expires.
 func (p *Project) GrantEnd(g Grant) (first int64) {
 	for _, expiry := range p.expiriesOf(g) {
 		first = earlier(first, expiry)
@@ -83,7 +83,7 @@ func (p *Project) GrantEnd(g Grant) (first int64) {
 	return first
 }
 
-// expiriesOf returns the expiries of all that a grant has.
+// expiriesOf returns the expiries of a grant's permissions and roles.
 func (p *Project) expiriesOf(g Grant) (all []int64) {
 	if !p.HasEnds() {
 		return nil
@@ -97,7 +97,7 @@ func (p *Project) expiriesOf(g Grant) (all []int64) {
 	return all
 }
 
-// earlier returns the earlier one of two expiries, of which 0 is none.
+// earlier returns the earlier of two expiries. 0 stands for no expiry.
 func earlier(a, b int64) int64 {
 	if a == 0 || b != 0 && b < a {
 		return b
@@ -105,11 +105,11 @@ func earlier(a, b int64) int64 {
 	return a
 }
 
-// IsLater reports whether something that was given until one expiry lasts longer if it is given again. No expiry is the latest.
+// IsLater reports whether until is later than an existing expiry. 0, for no expiry, is later than any time.
 func IsLater(until, expiry int64) bool { return expiry != 0 && (until == 0 || until > expiry) }
 
-// SourceEnd returns when what a source gives a principal expires, or 0 if it does not: with the last of what the
-// grant has, or with a membership through which the principal has it.
+// SourceEnd returns when a principal's access through a source expires, or 0 if it does not. That is when the last permission or role of
+// the grant expires, or the first membership in the chain.
 func (p *Project) SourceEnd(principal string, by Source) (expiry int64) {
 	if !p.HasEnds() {
 		return 0

@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A Group is a principal whose grants its members have too. Members are principals, and so can be groups.
+// A Group is a principal whose grants also apply to its members. Members can be groups themselves.
 type Group struct {
 	Name        string // with GroupPrefix
 	Description string
@@ -18,7 +18,7 @@ type Group struct {
 // IsGroup reports whether a principal has the form of a group.
 func IsGroup(principal string) bool { return strings.HasPrefix(principal, base.GroupPrefix) }
 
-// groups are those of a project, with their members. They never change: each command makes new ones.
+// groups has the groups of a project, and their members. It is immutable: each command makes a copy.
 type groups struct {
 	records base.OrderedMap[*Group] // by groupKey
 	bytes   int64                   // of the records
@@ -27,7 +27,7 @@ type groups struct {
 	deleted     deletedGroups
 }
 
-// ValidateGroup fails if a text cannot be the name of a group.
+// ValidateGroup fails if a string is not a valid group name.
 func ValidateGroup(name string, level uint32) *Error {
 	if err := base.ValidatePrincipal(name, level); err != nil {
 		return err
@@ -78,7 +78,7 @@ func (g *Group) content() Content { return Content{Name: g.Name, Description: g.
 // groupKey returns the key of a group in the records.
 func (p *Project) groupKey(name string) string { return p.roles.order.key(name) }
 
-// put adds a group, or replaces the one of the name.
+// put adds a group, or replaces the one with the same name.
 func (g *groups) put(order nameOrder, group *Group) {
 	old, replaced := g.records.Tree.Load(order.key(group.Name), group) // Set, but faster in ascending order
 	if g.bytes += group.bytes() - old.bytes(); !replaced {
@@ -184,13 +184,13 @@ func (p *Project) groupsIn(group string) iter.Seq[string] {
 	}
 }
 
-// A Membership is a member of a group, directly.
+// A Membership is the direct membership of a principal in a group.
 type Membership struct {
 	Member, Group string
 	Again         bool // whether AllMembers has yielded the member with another group
 }
 
-// AllMembers yields the members of a group and of all groups in it, starting after the given one. Groups are among them.
+// AllMembers yields the members of a group and of all groups nested in it, starting after the given one. That includes the nested groups.
 func (p *Project) AllMembers(group string, after Membership) iter.Seq[Membership] {
 	return func(yield func(Membership) bool) {
 		groups, places := []string{group}, map[string]int{group: 0}
@@ -218,8 +218,8 @@ func (p *Project) AllMembers(group string, after Membership) iter.Seq[Membership
 	}
 }
 
-// isInBefore reports whether the member is also in a group with a place before the given one. It looks at its groups, or
-// at those before, whichever are fewer.
+// isInBefore reports whether the member is also in one of the groups before a position. It iterates over the member's groups or over the
+// earlier groups, whichever are fewer.
 func (p *Project) isInBefore(member string, groups []string, places map[string]int, place int) bool {
 	looked := 0
 	for group := range p.GroupsOf(member, "") {
@@ -275,8 +275,8 @@ func (d *Draft) sweepGroups(limit int) {
 	next.memberships = memberships.Index()
 }
 
-// deletedGroups are groups that were deleted, and still have members or grants. A sweep removes those, beginning with the newest group, so
-// that only large groups stay. Until then reads leave them out, and the names cannot be reused.
+// deletedGroups are groups that were deleted, but still have members or grants. A sweep removes those, beginning with the newest group, so
+// that only large groups stay. Until then reads skip them, and their names cannot be reused.
 type deletedGroups struct {
 	names  base.OrderedSet[string] // which each check searches
 	newest *deletedGroup

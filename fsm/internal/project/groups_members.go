@@ -8,8 +8,8 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// MayJoin fails if the member is in too many groups, or if it is a group itself and would be its own member or too deep.
-// Above the group are others, in so many levels with the group.
+// MayJoin fails if the member is in too many groups or, if it is a group itself, would form a cycle or nest too deeply. above has the
+// groups that contain the group, and levels their depth, counting the group itself.
 func (d *Draft) MayJoin(search *MembershipSearch, member, group string, above []string, levels int) *Error {
 	if member == group || slices.Contains(above, member) {
 		return base.GroupInItself.With(member, group)
@@ -39,11 +39,10 @@ func (d *Draft) MayJoin(search *MembershipSearch, member, group string, above []
 	return err
 }
 
-// A MembershipSearch has a limit for all that one command looks at.
+// A MembershipSearch limits how many memberships one command examines.
 type MembershipSearch struct{ Left int }
 
-// Reach returns all groups that next leads to, from a group on and again from each of them. The levels are how many
-// groups the longest way has.
+// Reach returns all groups that are transitively reachable through next, and the number of groups on the longest path.
 func (s *MembershipSearch) Reach(from string, next func(string) iter.Seq[string]) (names []string, levels int, err *Error) {
 	for level := []string{from}; len(level) > 0; levels++ {
 		var further []string
@@ -63,13 +62,14 @@ func (s *MembershipSearch) Reach(from string, next func(string) iter.Seq[string]
 	return slices.Compact(names), levels, nil
 }
 
-// CombinedGrants are what some principals were granted together.
+// CombinedGrants are the union of the grants of some principals.
 type CombinedGrants struct {
 	Patterns []string
 	Numbers  []number
-	More     bool // than MaxInspected
+	More     bool // whether there were more than MaxInspected
 }
 
+// CombinedGrants returns the union of the grants of some principals.
 func (d *Draft) CombinedGrants(principals []string) (g CombinedGrants) {
 	inspected := 0
 	for _, principal := range principals {
@@ -106,10 +106,10 @@ func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedG
 	return d.CombinedGrants(append(holders, principal, base.Everyone))
 }
 
-// A memberFilter says which groups have members in one read.
+// A memberFilter selects the groups whose members one read can see.
 type memberFilter struct {
 	isShown     func(group string) bool
-	keepsAccess bool // the others still count for the principals in them
+	keepsAccess bool // hidden groups still give their members access
 }
 
 // WithMembersOf returns the project as it would be if only some groups had members. It is for lists, never for checks.

@@ -11,20 +11,20 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A Holding is a place where a principal holds a permission: a resource and all below it.
+// A Holding is a resource on and below which a principal holds a permission.
 type Holding struct {
 	Principal string
 	URI       string   // canonical, maybe with wildcards
-	By        []Source // what gives it there
-	More      bool     // whether there is more than By has
-	ActorBy   []Source // what gives it to the actor, if there is one
+	By        []Source // the grants that give it there
+	More      bool     // whether By is incomplete
+	ActorBy   []Source // the grants that give it to the actor, if there is one
 }
 
-// Holdings serves one query after the other about who holds a permission on a resource and below it, as a page of a
-// list has them. It knows which groups lead to a grant, and looks only at these. Two simpler forms cost too much:
-//   - Project.Giving for each query, if one principal is in a thousand groups: it looks at all of them each time.
-//   - To find the groups of each principal once per page, if many are in a thousand groups that give the same: most pages
-//     only leave out what others have told, and would take all their time for that.
+// Holdings runs a series of queries about who holds a permission on a resource and below it, for one page of a list. It caches which groups
+// lead to a grant, and examines only those. Two simpler designs cost too much:
+//   - Calling Project.Giving for each query examines all of a principal's groups each time, and there can be a thousand.
+//   - Finding each principal's groups once per page is slow if many are in a thousand groups that give the same access: most pages
+//     only skip what other pages have listed, and would spend all their time on that.
 type Holdings struct {
 	project *Project
 	subject Subject // whose principal is that of the last query
@@ -33,40 +33,40 @@ type Holdings struct {
 	few     int // fewHolders, but for tests
 	// isShortest is whether a grant hides those below it.
 	isShortest bool
-	// isMixed says that some grants count on conditions. These hide none, so it takes a look at each.
+	// isMixed says that some grants are conditional. These hide no others, so each grant has to be examined.
 	isMixed  bool
-	asserted map[string]int // the places of the groups that the caller named
+	asserted map[string]int // the positions of the groups that the caller named
 	users    NamedUsers     // what a grant gives depends on the class of the principal
 
-	last      index.Grant   // the last grant that was asked about
-	lastClass string        // of the principal for which it was
+	last      index.Grant   // the grant of the last query
+	lastClass string        // of that query's principal
 	lastGives bool          // whether it gives the permission
-	holders   *holders      // of the last principal if they are few. Then it is quickest to look at each
+	holders   *holders      // of the last principal, if they are so few that examining each is fastest
 	ancestry  eval.Ancestry // of the last holding
 
-	// What follows is kept up to maxKept entries.
+	// These caches have at most maxKept entries.
 	givers map[[2]string]givers   // by pattern and class
 	first  map[index.Grant]string // what firstOn found for a principal and a pattern
 	kept   int
 }
 
-// givers are the groups whose members have the permission by a grant on one pattern. Each has the name of the first group
-// that was granted it: itself, or one above it.
+// givers are the groups whose members have the permission through a grant on one pattern. Each maps to the first group that was granted it:
+// itself, or one that contains it.
 type givers map[string]string
 
 const (
 	// maxKept limits the memory of Holdings to a few megabytes.
 	maxKept = 50_000
-	// fewHolders is up to how many groups of a principal are looked at one by one.
+	// fewHolders is the largest number of a principal's groups that are examined one by one.
 	fewHolders = 32
-	// nowhere is behind all places.
+	// nowhere is greater than any position.
 	nowhere = 1 << 30
-	// behindGroups is behind the names of all groups.
+	// behindGroups sorts after the names of all groups.
 	behindGroups = "h"
 )
 
-// Holdings returns one for queries about the parent and below it. Their subjects differ in their principals only.
-// Without a permission, it is about any.
+// Holdings returns a Holdings for queries about the parent and everything below it. Their subjects differ only in their principals. A nil
+// permission matches any.
 func (p *Project) Holdings(of Subject, parent string, wanted *Permission) *Holdings {
 	l := &Holdings{project: p, subject: of, parent: parent, wanted: wanted, few: fewHolders, asserted: map[string]int{}}
 	l.isShortest = wanted != nil && !wanted.number.IsRole()
@@ -87,9 +87,9 @@ func (l *Holdings) keep(entries int) {
 	}
 }
 
-// Of returns where the principal holds the permission by a grant, its own or that of one of its groups, as far as that
-// is on the parent or below it. It is not ok if that is nowhere, or if the grant adds nothing to others. So the holdings
-// by all grants are the smallest list that says it all. Without a permission, or for a role, a grant above hides none.
+// Of returns where, on the parent or below it, the principal holds the permission through a grant, its own or that of one of its groups. ok
+// is false if that is nowhere, or if other grants make this one redundant. So the holdings of all grants form a minimal, complete list. For
+// a nil permission, or for a role, a grant does not hide those below it.
 func (l *Holdings) Of(principal string, by index.Grant) (h Holding, ok bool) {
 	if class := l.users.Class(principal); by != l.last || class != l.lastClass {
 		l.last, l.lastClass, l.lastGives = by, class, l.project.gives(l.subjectFor(principal), by, l.parent, true, l.wanted)
@@ -164,7 +164,7 @@ func (l *Holdings) OfGrantee(g Grantee) (h Holding, ok bool) {
 	return h, ok
 }
 
-// holdersOf returns what a principal can have the permission on the URI from, and sets the ancestry. It is not ok if it finds that a
+// holdersOf returns the holders through which a principal can have the permission on the URI, and sets the ancestry. ok is false if a
 // group's grant hides the given one, if there is one.
 func (l *Holdings) holdersOf(principal, uri string, by index.Grant) (_ *holders, ok bool) {
 	if principal != l.subject.Principal {
@@ -204,7 +204,7 @@ func (l *Holdings) isConditional(g *Grant) bool {
 	return len(g.Permissions) == 0 && !slices.ContainsFunc(g.Roles, func(r *Role) bool { return rules.ItemGives(r.number, l.wanted.target()) })
 }
 
-// hides reports whether a holding on the URI by one grant is left out because another one gives it, too.
+// hides reports whether a grant's holding on the URI is omitted because another grant gives it, too.
 func (l *Holdings) hides(pattern, principal, uri string, by index.Grant) bool {
 	if index.Narrow(pattern, l.parent) != uri {
 		return l.isShortest
@@ -212,7 +212,7 @@ func (l *Holdings) hides(pattern, principal, uri string, by index.Grant) bool {
 	return isBefore(pattern, principal, by)
 }
 
-// fewHolders returns what the subject's permissions can come from, or nil if that is much.
+// fewHolders returns the subject's holders, or nil if there are many.
 func (l *Holdings) fewHolders() *holders {
 	h := l.project.holders(l.subject)
 	for h.expanded < len(h.all) {
@@ -223,14 +223,14 @@ func (l *Holdings) fewHolders() *holders {
 	return h
 }
 
-// holdersOn returns what the subject can have the permission on the URI from. It is not ok if the grant of a group hides
-// the one that was asked about.
+// holdersOn returns the holders through which the subject can have the permission on the URI. ok is false if a group's grant hides the
+// given one.
 func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 	var on []givers
 	patterns := 0
 	for pattern := range base.Chained(l.project.patternsAbove(uri), slices.Values(l.project.inheritedPatterns(uri, l.subject.Parents))) {
 		g := l.giversOn(pattern)
-		if patterns++; patterns > index.MaxCovering || g == nil { // too much to look at
+		if patterns++; patterns > index.MaxCovering || g == nil { // too many to examine
 			return l.project.holders(l.subject), true
 		}
 		before := behindGroups
@@ -290,7 +290,7 @@ func (l *Holdings) giversOn(pattern string) givers {
 	return g
 }
 
-// firstOn returns the first group by whose grant on a pattern the subject has the permission, or any one before the given
+// firstOn returns the first group whose grant on a pattern gives the subject the permission, or any such group that sorts before the given
 // name. It returns "" if there is none.
 func (l *Holdings) firstOn(pattern string, g givers, before string) string {
 	key := index.Grant{Principal: l.subject.Principal, Pattern: pattern}
@@ -314,8 +314,8 @@ func (l *Holdings) firstOn(pattern string, g givers, before string) string {
 	return first
 }
 
-// groupsAmong yields the givers that a member is in directly, in the order of groupsOf. It looks at the groups of the
-// member, or at the givers, whichever are fewer. So some may come twice.
+// groupsAmong yields the givers that a member is in directly, in the order of groupsOf. It iterates over the member's groups or over the
+// givers, whichever are fewer, so it may yield duplicates.
 func (l *Holdings) groupsAmong(member string, all ...givers) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		p, left := l.project, 0
@@ -349,7 +349,7 @@ func (l *Holdings) groupsAmong(member string, all ...givers) iter.Seq[string] {
 	}
 }
 
-// afterOthers puts everyone behind all other groups, as aboveIn does.
+// afterOthers sorts everyone after all other groups, as aboveIn does.
 func afterOthers(group string) int {
 	if group == base.Everyone {
 		return 1
@@ -357,7 +357,7 @@ func afterOthers(group string) int {
 	return 0
 }
 
-// place returns where the caller named a group for the subject, or nowhere.
+// place returns the position of a group among those that the caller named for the subject, or nowhere.
 func (l *Holdings) place(member, group string) int {
 	if place, ok := l.asserted[group]; ok && member == l.subject.Principal {
 		return place

@@ -8,14 +8,14 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// Metered yields values as long as the project's budget has so many steps for each.
+// Metered yields values while the project's budget lasts, and charges some steps for each.
 func Metered[T any](p *Project, steps int, all iter.Seq[T]) iter.Seq[T] {
 	return func(yield func(T) bool) {
 		all(func(v T) bool { return p.budget.Spend(steps) && yield(v) })
 	}
 }
 
-// merged yields the texts of two sequences that are in order, in order. The second one is short.
+// merged merges a sorted sequence with a short sorted list.
 func merged(long iter.Seq[string], short []string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		rest := short

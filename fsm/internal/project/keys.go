@@ -2,21 +2,20 @@ package project
 
 import "github.com/remit-io/remit/fsm/internal/base"
 
-// A Key is an API key. Whoever shows its secret acts as the principal "key:{id}". A key works in
-// its project, or, if that is the built-in one, in all projects of the organisation. Only the
-// SHA-256 of the secret is stored.
+// A Key is an API key. A caller that presents its secret acts as the principal "key:{id}". A key works in its project or, if that is the
+// built-in one, in all projects of the organisation. Only the SHA-256 of the secret is stored.
 type Key struct {
 	ID           ID
 	Name         string
 	Hash         [32]byte
 	Organisation ID
 	Project      string // its name
-	ProjectID    ID     // tells the project from a later one with the same name
+	ProjectID    ID     // distinguishes the project from a later one with the same name
 	Created      int64  // Unix milliseconds
 	Invalidated  bool
 	RateLimits   RateLimits
 	Until        int64  // when it expires, in Unix milliseconds; 0 if it does not
-	Actor        string // who acts with it: all requests are also about this principal
+	Actor        string // the principal that it is bound to: every request is also checked for this actor
 }
 
 func (k *Key) content() Content {
@@ -28,10 +27,10 @@ func ActsOn(k *Key, s base.Scope) bool {
 	return k.Organisation == s.Organisation && (k.Project == base.BuiltInProject || k.ProjectID == s.Project)
 }
 
-// place returns the key's place in Project.Keys.
+// place returns the key's KeyPlace.
 func (k *Key) place() string { return KeyPlace(k.Name, k.ID) }
 
-// KeyPlace returns a text by which Project.Keys is sorted: by name, then by id.
+// KeyPlace returns the sort key of Project.Keys: by name, then by ID.
 func KeyPlace(name string, id ID) string { return name + "\x00" + base.MapKey(id) }
 
 // HasProjectOf reports whether the key's project still exists.
@@ -48,7 +47,7 @@ type keyList struct {
 
 func (l keyList) copy() keyList { return keyList{l.OrderedMap.Copy(), l.valid, l.bytes} }
 
-// put adds a key, or replaces the one at its place.
+// put adds a key, or replaces the one with the same KeyPlace.
 func (l *keyList) put(k *Key) {
 	l.remove(k)
 	l.Tree.Set(k.place(), k)

@@ -19,6 +19,7 @@ func ParseLink(child, parent string) (Link, error) {
 	return link, base.OrNil(err)
 }
 
+// CanonicalLink is ParseLink with a concrete error type.
 func CanonicalLink(child, parent string) (Link, *Error) {
 	uri, err := index.ParseURI(child)
 	if err != nil {
@@ -194,7 +195,7 @@ func (p *Project) inheritedPatterns(uri string, requested *RequestLinks) []strin
 type Redaction struct {
 	mayRead func(uri string) bool
 	known   map[string]bool // results of mayRead, up to maxKept
-	// Applied says that the read came to such a resource.
+	// Applied says that the read has encountered such a resource.
 	Applied bool
 }
 
@@ -242,7 +243,7 @@ func (p View) RequireNoLinks(uri string) *Error {
 	return nil
 }
 
-// IsLinkedBelow reports whether a resource has parents, or one above it has that is below a closed resource, which may be empty.
+// IsLinkedBelow reports whether a resource, or one above it but below the closed resource, has parents. closed may be empty.
 func (p View) IsLinkedBelow(uri, closed string) bool {
 	for ; p.links != nil && len(uri) > max(len(closed), 1); uri = eval.Parent(uri) {
 		if len(p.links.Parents(uri)) > 0 {

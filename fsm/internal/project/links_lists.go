@@ -59,7 +59,7 @@ func (p *Project) InheritedGrantees(in Inheritance, after Grantee) iter.Seq[Gran
 	}
 }
 
-// granteesOn yields the rest of the grantees that one resource inherits, and reports whether to go on.
+// granteesOn yields the remaining grantees that one resource inherits, and reports whether to continue.
 func (p *Project) granteesOn(in *Inheritance, after Grantee, yield func(Grantee) bool) bool {
 	on := after.InheritedOn
 	members := func(grant index.Grant, after Membership) bool {
@@ -111,7 +111,7 @@ func (p *Project) parentsWith(uri string, requested *RequestLinks) []string {
 	return all
 }
 
-// ChainTo returns the links through which a grant on a pattern applies to the canonical URI. It is not ok if the grant does not apply.
+// ChainTo returns the links through which a grant on a pattern applies to the canonical URI. ok is false if the grant does not apply.
 func (p *Project) ChainTo(pattern, uri string, requested *RequestLinks) (links []Link, ok bool) {
 	all := p.ancestry(nil, uri, requested)
 	for i, a := range all {
@@ -128,7 +128,7 @@ type Descendants struct {
 	Subject Subject
 	URI     string      // canonical; the subtree of the list
 	Wanted  *Permission // nil stands for any
-	// IsReused says that later pages get the result, so that a longer search pays.
+	// IsReused says that later pages reuse the result, which justifies a longer search.
 	IsReused bool
 	found    *descendants
 }
@@ -139,7 +139,7 @@ type descendants struct {
 	bytes int64
 }
 
-// After yields at least those resources, in order, starting after the given one.
+// After yields a superset of the resources on which the subject inherits the permission, in order, starting after the given one.
 func (d *Descendants) After(p *Project, after string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		if !p.followsLinks(d.Subject.Parents) {
@@ -178,10 +178,10 @@ func (d *Descendants) Bytes() int64 {
 	return 100 + d.found.bytes
 }
 
-// Result returns what Reuse takes.
+// Result returns the result of the search, for Reuse.
 func (d *Descendants) Result() any { return d.found }
 
-// Reuse takes the result of an equal search.
+// Reuse adopts the Result of an identical search.
 func (d *Descendants) Reuse(result any) { d.found = result.(*descendants) }
 
 // maxLookedPerPage limits a search that each page repeats.

@@ -9,24 +9,25 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A Person is what a token says about somebody who has signed in. The node that is asked verifies the token. From there on, only this
-// counts: on its way to the leader, and in the log.
+// A Person is the identity in the token of a signed-in user. The node that receives the request verifies the token. After that, only the
+// Person is passed on: to the leader, and into the log.
 type Person struct {
 	Organisation ID     `msgpack:"organisation"`
 	Principal    string `msgpack:"principal"` // which begins with the name of the provider
-	// Fingerprint is that of the provider when the token was read. With other settings, it may mean something else.
+	// Fingerprint is that of the provider when the token was verified. With other settings, the token may mean something else.
 	Fingerprint   uint64   `msgpack:"fingerprint"`
-	Name          string   `msgpack:"name"`   // how people know the person; it may be empty
+	Name          string   `msgpack:"name"`   // the display name; it may be empty
 	Groups        []string `msgpack:"groups"` // as principals, in order
 	GroupsUnknown bool     `msgpack:"groups_unknown"`
-	Until         int64    `msgpack:"until"` // in Unix milliseconds, with what clocks may differ by
+	Until         int64    `msgpack:"until"` // when the token expires, in Unix milliseconds, with an allowance for clock skew
 }
 
-// MaxAdministeringGroups limits the groups of a person that count for admin permissions, of those that have any. Every node goes
-// through them whenever that person writes. It is a part of level 16, so it never changes.
+// MaxAdministeringGroups limits how many of a person's groups with admin permissions count. Every node iterates over them whenever that
+// person writes. It is part of level 16, so it never changes.
 const MaxAdministeringGroups = 100
 
-// AdmitPerson returns a person as the organisation knows them now, and a key that stands for them. With SCIM, the directory has the groups.
+// AdmitPerson returns a person as the organisation knows them now, and a key that stands for them. With SCIM, the groups come from the
+// directory.
 func AdmitPerson(o *Organisation, shown *Person, builtIn *Project) (*Person, *Key, *Error) {
 	provider, person := o.providers.Of(shown.Principal), shown
 	if provider == nil || provider.Fingerprint != shown.Fingerprint || IsGroup(shown.Principal) {
@@ -47,7 +48,7 @@ func AdmitPerson(o *Organisation, shown *Person, builtIn *Project) (*Person, *Ke
 	return person, &Key{ID: id, Name: cmp.Or(person.Name, person.Principal), Organisation: o.ID, Project: base.BuiltInProject, ProjectID: builtIn.ID}, nil
 }
 
-// GroupsOfPerson yields the provider's groups of somebody who was admitted, in order.
+// GroupsOfPerson yields the provider's groups of an admitted person, in order.
 func GroupsOfPerson(o *Organisation, person *Person) iter.Seq[string] {
 	provider := o.providers.Of(person.Principal)
 	if provider.SCIMKey != (ID{}) {
@@ -56,7 +57,7 @@ func GroupsOfPerson(o *Organisation, person *Person) iter.Seq[string] {
 	return base.Where(slices.Values(person.Groups), func(group string) bool { return IsGroup(group) && o.providers.Of(group) == provider })
 }
 
-// Administering returns whose admin permissions a person has: their own, and then those of their groups.
+// Administering returns the principals whose admin permissions a person has: the person, and then their groups.
 func Administering(o *Organisation, person *Person, grants *index.Index) []string {
 	holders := []string{person.Principal}
 	for group := range GroupsOfPerson(o, person) {

@@ -16,13 +16,13 @@ type Organisation struct {
 	Created         int64                     // Unix milliseconds
 	Updated         int64                     // Unix milliseconds
 	projects        base.OrderedMap[*Project] // by name
-	names           base.OrderedMap[string]   // of the projects, by their id
+	names           base.OrderedMap[string]   // of the projects, by their ID
 	owners          int                       // how many valid API keys own it
-	deletedProjects []string                  // their URIs, while there are still grants on them
+	deletedProjects []string                  // their URIs, while they still have grants
 	usage           Usage
 	estimate        index.Estimate // of usage.Bytes; it follows from the level
 	quotas          Quotas         // 0 where the default applies
-	rateLimits      RateLimits     // of keys without others
+	rateLimits      RateLimits     // of keys that have none of their own
 	providers       providers
 }
 
@@ -44,7 +44,7 @@ type Project struct {
 	displayNames  base.OrderedMap[string] // by canonical URI
 	cursors       []CursorRecord          // by name
 	resourceBytes int64                   // what closed resources, display names and cursors count as in quotas
-	nextNumber    number                  // the next that is free
+	nextNumber    number                  // the next free one
 	toEveryone    bool                    // whether everyone was granted something
 	stopped       stops
 	providers     *providers // of its organisation; nil if it has none
@@ -60,7 +60,7 @@ type Permission struct {
 	ID          ID
 	Name        string
 	Description string
-	Sensitive   bool // to give it to somebody is an escalation
+	Sensitive   bool // granting it is an escalation
 	number      number
 }
 
@@ -86,7 +86,7 @@ type Grant struct {
 // Project returns the organisation's project with this name.
 func (o *Organisation) Project(name string) (*Project, bool) { return o.projects.Get(name) }
 
-// ProjectByID returns the organisation's project with this id.
+// ProjectByID returns the organisation's project with this ID.
 func (o *Organisation) ProjectByID(id ID) (*Project, bool) { return o.Project(ProjectNameOf(o, id)) }
 
 // Projects yields the projects in order of name, starting after the given name.
@@ -96,7 +96,7 @@ func (o *Organisation) Projects(after string) iter.Seq[*Project] { return o.proj
 // given place.
 func (p *Project) Keys(after string) iter.Seq[*Key] { return p.keys.After(after) }
 
-// Permission returns the permission with this name or id.
+// Permission returns the permission with this name or ID.
 func (p *Project) Permission(nameOrID string) (*Permission, bool) {
 	return p.permissions.find(nameOrID)
 }
@@ -104,7 +104,7 @@ func (p *Project) Permission(nameOrID string) (*Permission, bool) {
 // RoleNamed returns the role with this name.
 func (p *Project) RoleNamed(name string) (*Role, bool) { return p.roles.ByName(name) }
 
-// Role returns the role with this id or name.
+// Role returns the role with this ID or name.
 func (p *Project) Role(idOrName string) (*Role, bool) { return p.roles.find(idOrName) }
 
 // Permissions yields the permissions in order of name, starting after the given name.
@@ -133,8 +133,7 @@ func (p *Project) grantsOf(principal string) *index.Index {
 	return &p.grants
 }
 
-// Grant returns what the principal was granted on exactly this canonical URI. It is empty if
-// that is nothing.
+// Grant returns what the principal was granted on exactly this canonical URI, which may be nothing.
 func (p *Project) Grant(principal, uri string) Grant {
 	value, _ := p.grantsOf(principal).Get(principal, uri)
 	return p.grant(principal, uri, packed.Set(value))
@@ -230,8 +229,8 @@ func (p *Project) Resources(after string) iter.Seq[string] {
 	return Metered(p, ResourceSteps, p.grants.Patterns(after))
 }
 
-// IsGranted reports whether anybody holds anything on the canonical URI or below it. If it is too much to look at all
-// grants there, it says yes.
+// IsGranted reports whether anybody holds anything on the canonical URI or below it. It also returns true if there are too many grants to
+// examine.
 func (p *Project) IsGranted(uri string) bool {
 	looked := 0
 	for pattern, principal := range p.grants.Within(uri) {
@@ -242,7 +241,7 @@ func (p *Project) IsGranted(uri string) bool {
 	return false
 }
 
-// maxEmpty is how many grants IsGranted looks at, of which a deleted role left nothing.
+// maxEmpty limits how many empty grants, such as those of a deleted role, IsGranted examines.
 const maxEmpty = 100
 
 // Principals yields the principals with grants, in order, starting after the given one.
@@ -250,7 +249,7 @@ func (p *Project) Principals(after string) iter.Seq[string] {
 	return base.Where(p.AllPrincipals(after), p.HoldsAnything)
 }
 
-// AllPrincipals yields the same and also principals whose grants are all empty.
+// AllPrincipals is Principals, including those whose grants are all empty.
 func (p *Project) AllPrincipals(after string) iter.Seq[string] {
 	return p.grants.Principals(after)
 }

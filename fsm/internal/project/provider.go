@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// providerBytes is what a provider takes, beside its texts. It is a part of level 16.
+// providerBytes is the memory of a provider, excluding its strings. It is part of level 16.
 const providerBytes = 2500
 
 // A Provider is an identity provider of an organisation. It never changes: each command makes a new one.
@@ -20,12 +20,12 @@ type Provider struct {
 	directory
 }
 
-// NewProvider returns one that has provisioned nothing.
+// NewProvider returns a provider with an empty directory.
 func NewProvider(organisation ID, settings ProviderSettings) *Provider {
 	return &Provider{ProviderSettings: settings, Organisation: organisation, Fingerprint: fingerprintOf(&settings)}
 }
 
-// ProviderUsage returns what a provider adds to that of its organisation. It may be nil.
+// ProviderUsage returns what a provider, which may be nil, adds to the usage of its organisation.
 func ProviderUsage(p *Provider) Usage {
 	if p == nil {
 		return Usage{}
@@ -34,8 +34,8 @@ func ProviderUsage(p *Provider) Usage {
 	return Usage{Grants: int64(p.memberships.Len()), Bytes: providerBytes + 2*texts + p.bytes + p.deactivated.bytes + p.memberships.Bytes()}
 }
 
-// providers are those of an organisation, by name. Each of its projects has them, too, but not its draft: reads see what providers have
-// provisioned, and commands about a project do not.
+// providers are the identity providers of an organisation, by name. Each project has them, too, but a project's draft does not: reads see
+// provisioned users and groups, and commands on a project do not.
 type providers []*Provider
 
 // shared returns what a project keeps: a pointer, because the size of a project is fixed by projectBytes.
@@ -66,6 +66,7 @@ func (ps *providers) Of(principal string) *Provider {
 	return ps.Named(name)
 }
 
+// Named returns the provider with a name, or nil.
 func (ps providers) Named(name string) *Provider {
 	for _, p := range ps {
 		if p.Name == name {
@@ -90,8 +91,10 @@ func (o *Organisation) PushingProvider(key ID) (*Provider, bool) {
 // IsOfProvider reports whether a principal is a person or a group of one of the organisation's providers.
 func (o *Organisation) IsOfProvider(principal string) bool { return o.providers.Of(principal) != nil }
 
+// AudienceKey returns the key of an issuer and an audience in the cluster's index of providers.
 func AudienceKey(issuer, audience string) string { return "audience\n" + issuer + "\n" + audience }
 
+// ProviderKeys returns the keys of a provider in the cluster's index: one for each audience, and one for its name.
 func ProviderKeys(p *Provider) (all []string) {
 	for _, audience := range p.AllAudiences() {
 		all = append(all, AudienceKey(p.Issuer, audience))
@@ -109,6 +112,7 @@ func (o *Organisation) replaceProvider(old, next *Provider) {
 	o.usage = SubtractUsage(AddUsage(o.usage, ProviderUsage(next)), ProviderUsage(old))
 }
 
+// ReplaceProvider replaces a provider. Either may be nil.
 func (o *OrganisationDraft) ReplaceProvider(old, next *Provider) {
 	o.Organisation.replaceProvider(old, next)
 	o.hasNewProviders = true
@@ -129,17 +133,17 @@ func (o *OrganisationDraft) shareProviders() {
 
 func (p *Provider) content() Content { return Content{Name: p.Name, Description: p.String()} }
 
-// PrincipalSet yields those of some principals that an index has.
+// A PrincipalSet yields those of its principals that are in an index.
 type PrincipalSet func(*index.Index) iter.Seq[string]
 
-// PrincipalsOf are the principals of the provider's people and groups.
+// PrincipalsOf returns the principals of a provider's users and groups.
 func PrincipalsOf(p *Provider) PrincipalSet {
 	return func(x *index.Index) iter.Seq[string] {
 		return base.Chained(base.WithPrefix(x, p.Person("")), base.WithPrefix(x, p.Group("")))
 	}
 }
 
-// FirstHolding returns the first project in which one of the names has a grant or a membership, or nil.
+// FirstHolding returns the first project in which one of the principals has a grant or a membership, and that principal, or nil.
 func (o *OrganisationDraft) FirstHolding(these PrincipalSet) (*Project, string) {
 	for p := range o.Current() {
 		for principal := range base.Chained(these(&p.grants), these(p.memberships())) {
@@ -149,7 +153,7 @@ func (o *OrganisationDraft) FirstHolding(these PrincipalSet) (*Project, string) 
 	return nil, ""
 }
 
-// FirstUsing is firstHolding for the names of a provider, and also looks at the groups that projects have.
+// FirstUsing is FirstHolding for the principals of a provider, and also searches the groups of each project.
 func (o *OrganisationDraft) FirstUsing(provider *Provider) (*Project, string) {
 	prefix := provider.Group("")
 	for p := range o.Current() {
@@ -168,7 +172,7 @@ func (o *OrganisationDraft) FirstUsing(provider *Provider) (*Project, string) {
 	return o.FirstHolding(PrincipalsOf(provider))
 }
 
-// MayMerge fails if a principal would have too many admin permissions with those of another, which may be empty.
+// MayMerge fails if a principal would have too many admin grants after receiving those of another. from may be empty.
 func (o *OrganisationDraft) MayMerge(from, to string) *Error {
 	if from == "" {
 		return nil

@@ -11,12 +11,12 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// These limits and sizes are a part of level 16, so they never change.
+// These limits and sizes are part of level 16, so they never change.
 const (
-	MaxPushedUsers     = 100_000 // of a provider. It has MaxGroups groups at most
-	MaxPushedMembers   = 10_000  // who join and leave by one command
+	MaxPushedUsers     = 100_000 // per provider; its groups are limited by MaxGroups
+	MaxPushedMembers   = 10_000  // that one command adds and removes
 	MaxAttributesBytes = 8 << 10
-	provisionedBytes   = 650 // what a user or group takes, beside its texts
+	provisionedBytes   = 650 // the memory of a user or group, excluding its strings
 )
 
 // Pushed is a user or a group that a provider has provisioned. The API calls it an entry.
@@ -27,23 +27,23 @@ type Pushed struct {
 	Created int64 `msgpack:"created"` // Unix milliseconds, like the next one
 	Updated int64 `msgpack:"updated"`
 	Version int64 `msgpack:"version"` // grows with each change of its fields
-	// Becoming has its next fields while its grants move to another name.
+	// Becoming has the new fields during a rename, while the grants move to the new name.
 	Becoming *PushedFields `msgpack:"becoming,omitempty"`
 }
 
-// PushedFields are what a provider says of a user or a group.
+// PushedFields are the fields of a user or group that its provider sets.
 type PushedFields struct {
 	Name        string `msgpack:"name"`
 	ExternalID  string `msgpack:"external_id"`
 	Deactivated bool   `msgpack:"deactivated"`
-	Attributes  string `msgpack:"attributes"` // which only the provider reads
+	Attributes  string `msgpack:"attributes"` // opaque: only the provider reads them
 }
 
 func (e *Pushed) bytes() int64 {
 	return e.PushedFields.bytes() + e.Becoming.bytes()
 }
 
-// bytes returns the memory that the fields take, with their places in maps. They may be nil.
+// bytes returns the memory of the fields, including their map entries. f may be nil.
 func (f *PushedFields) bytes() int64 {
 	if f == nil {
 		return 0
@@ -69,7 +69,7 @@ func (d *directory) of(isGroup bool) *directoryMaps {
 	return &d.users
 }
 
-// foldASCII makes names the same that differ in the case of A to Z. The tables for other letters change with the toolchain.
+// foldASCII converts A to Z to lower case. It leaves other letters, because the Unicode tables change with the toolchain.
 func foldASCII(name string) string {
 	return strings.Map(func(r rune) rune {
 		if 'A' <= r && r <= 'Z' {
@@ -82,7 +82,7 @@ func foldASCII(name string) string {
 // Count returns how many users or groups there are.
 func (d *directory) Count(isGroup bool) int { return d.of(isGroup).byID.Len() }
 
-// Pushed yields the users or groups in order of their ids, but the first ones.
+// Pushed yields the users or groups in order of ID, skipping the first ones.
 func (d *directory) Pushed(isGroup bool, skip int) iter.Seq[*Pushed] {
 	if skip >= d.Count(isGroup) {
 		return none
@@ -97,17 +97,17 @@ func (d *directory) entries() iter.Seq[*Pushed] {
 	return base.Chained(d.Pushed(false, 0), d.Pushed(true, 0))
 }
 
-// PushedWithID returns the user or group with an id.
+// PushedWithID returns the user or group with an ID.
 func (d *directory) PushedWithID(isGroup bool, id ID) (*Pushed, bool) {
 	return d.of(isGroup).byID.Get(base.MapKey(id))
 }
 
-// PushedNamed returns the user or group with a name, whatever the case of A to Z.
+// PushedNamed returns the user or group with a name, ignoring ASCII case.
 func (d *directory) PushedNamed(isGroup bool, name string) (*Pushed, bool) {
 	return d.of(isGroup).byName.Get(foldASCII(name))
 }
 
-// PushedWithExternalID returns the user or group that the provider calls so.
+// PushedWithExternalID returns the user or group with an external ID.
 func (d *directory) PushedWithExternalID(isGroup bool, id string) (*Pushed, bool) {
 	return d.of(isGroup).byExternalID.Get(id)
 }
@@ -128,7 +128,7 @@ func (p *Provider) Principal(e *Pushed) string {
 	return p.Person(name)
 }
 
-// PushedAs returns the user or group that one of the provider's principals stands for. Its own may differ in the case of A to Z.
+// PushedAs returns the user or group for one of the provider's principals. Its own principal may differ in ASCII case.
 func (p *Provider) PushedAs(principal string) (*Pushed, bool) {
 	_, name, _ := strings.Cut(principal, "/")
 	if isGroup := IsGroup(principal); !p.isByExternalID(isGroup) {
@@ -145,7 +145,7 @@ func (p *Provider) Related(principal, after string) iter.Seq[string] {
 	return base.KeysOf(p.memberships.Held(principal, after))
 }
 
-// ValidatePushed fails if a user or group cannot be one of the provider's.
+// ValidatePushed fails if a user or group is invalid, or conflicts with another one of the provider.
 func ValidatePushed(p *Provider, e *Pushed, level uint32) *Error {
 	if err := base.ValidateText("name", e.Name, level); err != nil {
 		return err
@@ -246,7 +246,7 @@ func (ps *providers) HasDeactivated(principal string) bool {
 	return ok && user.Deactivated
 }
 
-// RequireSpelling fails if a provider has provisioned a principal with other capitals. What that name gets would count for nobody.
+// RequireSpelling fails if a provider has provisioned a principal in a different case. Grants to this spelling would apply to nobody.
 func RequireSpelling(o *Organisation, principal string) *Error {
 	if provider := o.providers.Of(principal); provider != nil {
 		if e, ok := provider.PushedAs(principal); ok && provider.Principal(e) != principal {
@@ -259,7 +259,7 @@ func RequireSpelling(o *Organisation, principal string) *Error {
 // KeepDirectory gives a new version of a provider the users and groups of the old one.
 func KeepDirectory(next, old *Provider) { next.directory = old.directory }
 
-// WithDeactivationsOf returns a provider, which may be nil, with those users deactivated that another version of it has deactivated.
+// WithDeactivationsOf returns a copy of a provider, which may be nil, that also has the deactivations of another version of it.
 func WithDeactivationsOf(to, from *Provider) *Provider {
 	if to == nil || from.deactivated.Tree == nil {
 		return to
@@ -281,7 +281,8 @@ func WithDeactivationsOf(to, from *Provider) *Provider {
 	return &next
 }
 
-// ChangePushedMembers changes a group of a provider that is not published yet. It returns who has left, and who has joined after that.
+// ChangePushedMembers removes and then adds members of a provisioned group, and returns the actual changes. The provider must not be
+// published yet.
 func ChangePushedMembers(p *Provider, group string, join, leave []ID) (joined, left []string, err *Error) {
 	next := p.memberships.Build()
 	for i, id := range slices.Concat(leave, join) {
@@ -306,7 +307,7 @@ func ChangePushedMembers(p *Provider, group string, join, leave []ID) (joined, l
 	return joined, left, nil
 }
 
-// GivesEscalation reports whether a principal has an admin permission or a sensitive permission, or too much to tell.
+// GivesEscalation reports whether a principal has an admin permission or a sensitive permission, or too many grants to tell.
 func (o *OrganisationDraft) GivesEscalation(principal string) bool {
 	inspected := 0
 	for p := range o.Current() {
@@ -324,7 +325,7 @@ func (o *OrganisationDraft) GivesEscalation(principal string) bool {
 }
 
 // MatchUser returns the provider's counterparts of a user of another state: the same user, whatever its name is, and whoever has its
-// external id or its name.
+// external ID or its name.
 func MatchUser(p *Provider, user *Pushed) (same []*Pushed) {
 	add := func(e *Pushed, ok bool) {
 		if ok && !slices.Contains(same, e) {

@@ -10,14 +10,14 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// These limits are a part of level 16, so they never change.
+// These limits are part of level 16, so they never change.
 const (
 	MaxProviders    = 10 // of an organisation
 	maxSettings     = 10 // audiences, scopes and required claims, each
 	maxSettingBytes = 1024
 )
 
-// ProviderSettings say how people sign in at an identity provider, and how its tokens are read. The reference has them as Provider.
+// ProviderSettings configure how people sign in at an identity provider, and how its tokens are read. The API calls them Provider.
 type ProviderSettings struct {
 	Name            string   `msgpack:"name"`
 	Issuer          string   `msgpack:"issuer"`
@@ -37,7 +37,7 @@ type ProviderSettings struct {
 	GroupsByExternalID bool `msgpack:"groups_by_external_id"`
 }
 
-// AllAudiences returns those for which tokens are taken.
+// AllAudiences returns the audiences whose tokens are accepted.
 func (s *ProviderSettings) AllAudiences() []string {
 	all := slices.DeleteFunc(append([]string{s.ClientID, s.CLIClientID}, s.Audiences...), func(a string) bool { return a == "" })
 	slices.Sort(all)
@@ -47,10 +47,10 @@ func (s *ProviderSettings) AllAudiences() []string {
 // Person returns the principal of somebody whose token has this subject.
 func (s *ProviderSettings) Person(subject string) string { return s.Name + "/" + subject }
 
-// Group returns the principal of a group that the provider calls so.
+// Group returns the principal of the provider's group with this name.
 func (s *ProviderSettings) Group(name string) string { return base.GroupPrefix + s.Name + "/" + name }
 
-// String has all but the secrets, a line each. The history keeps it, so its form never changes.
+// String returns all settings except the secrets, one per line. The history stores it, so its format never changes.
 func (s *ProviderSettings) String() string {
 	var lines []string
 	add := func(name string, values ...string) {
@@ -79,7 +79,7 @@ func (s *ProviderSettings) String() string {
 	return strings.Join(lines, "\n")
 }
 
-// fingerprintOf changes with all that decides what a token means. Commands carry it, so it never changes its form.
+// fingerprintOf hashes every setting that affects the meaning of a token. Commands carry the result, so its format never changes.
 func fingerprintOf(s *ProviderSettings) uint64 {
 	d := base.Digest{Hash: sha256.New()}
 	for _, texts := range [][]string{{s.Name, s.Issuer, s.SubjectClaim, s.NameClaim, s.GroupsClaim, fmt.Sprint(s.SCIMKey != ID{})}, s.AllAudiences(), s.RequiredClaims} {
@@ -88,7 +88,7 @@ func fingerprintOf(s *ProviderSettings) uint64 {
 	return binary.BigEndian.Uint64(d.Hash.Sum(nil))
 }
 
-// ValidateSettings checks what all nodes have to agree on. Whether the issuer is a URL that a node may fetch is checked when it does.
+// ValidateSettings validates what all nodes have to agree on. Whether a node may fetch the issuer's URL is checked when it does so.
 func ValidateSettings(s *ProviderSettings) *Error {
 	if err := base.ValidateProjectName(s.Name); err != nil {
 		return base.ProviderNameWrong.With(base.Excerpt(s.Name), base.MaxProjectNameBytes)
@@ -101,8 +101,8 @@ func ValidateSettings(s *ProviderSettings) *Error {
 		{"issuer", false, []string{s.Issuer}}, {"audiences", false, s.Audiences}, {"scopes", false, s.Scopes},
 		{"client_id", true, []string{s.ClientID}}, {"cli_client_id", true, []string{s.CLIClientID}},
 		{"client_secret", true, []string{s.ClientSecret}}, {"cli_client_secret", true, []string{s.CLIClientSecret}},
-		{"subject_claim", false, []string{s.SubjectClaim}}, {"name_claim", true, []string{s.NameClaim}}, {"groups_claim", true, []string{s.GroupsClaim}},
-		{"required_claims", false, s.RequiredClaims},
+		{"subject_claim", false, []string{s.SubjectClaim}}, {"name_claim", true, []string{s.NameClaim}},
+		{"groups_claim", true, []string{s.GroupsClaim}}, {"required_claims", false, s.RequiredClaims},
 	} {
 		if len(f.texts) > maxSettings || slices.ContainsFunc(f.texts, func(text string) bool {
 			return text == "" && !f.optional || len(text) > maxSettingBytes || !base.IsPlainASCII(text) || text != strings.Trim(text, " ")

@@ -25,9 +25,10 @@ type Quotas struct {
 	Projects int64 `msgpack:"projects,omitempty"`
 }
 
-// defaultQuotas are a part of level 3, so they never change.
+// defaultQuotas are part of level 3, so they never change.
 var defaultQuotas = Quotas{Grants: 10_000_000, Bytes: 4 << 30, Keys: 100_000, Projects: 10_000}
 
+// ValidateQuotas fails if a quota is negative.
 func ValidateQuotas(q Quotas) *Error {
 	if lowest := min(q.Grants, q.Bytes, q.Keys, q.Projects); lowest < 0 {
 		return base.QuotaNegative.With(lowest)
@@ -54,10 +55,12 @@ func (o *Organisation) Quotas() Quotas {
 // Bytes returns about how much memory the project takes.
 func (p *Project) Bytes() int64 { return p.usage(EstimateAt(base.MaxLevel)).Bytes }
 
+// AddUsage returns u plus v.
 func AddUsage(u Usage, v Usage) Usage {
 	return Usage{u.Grants + v.Grants, u.Bytes + v.Bytes, u.Keys + v.Keys, u.Projects + v.Projects}
 }
 
+// SubtractUsage returns u minus v.
 func SubtractUsage(u Usage, v Usage) Usage {
 	return Usage{u.Grants - v.Grants, u.Bytes - v.Bytes, u.Keys - v.Keys, u.Projects - v.Projects}
 }
@@ -71,16 +74,16 @@ func (o *OrganisationDraft) Usage() Usage {
 	return u
 }
 
-// These sizes are the memory of one record, with its places in maps. They are never too low:
-// TestBytes_Long compares them with the heap. They are a part of level 3, so they never change.
+// These sizes are the memory of one record, including its map entries. They are upper bounds: TestBytes_Long compares them with the heap.
+// They are part of level 3, so they never change.
 const (
 	organisationBytes = 500 // with a name of any length
 	projectBytes      = 1100
 	keyBytes          = 500
 	permissionBytes   = 350
 	roleBytes         = 350
-	groupBytes        = 350 // a part of level 7
-	conditionBytes    = 100 // a part of level 15, like the next one
+	groupBytes        = 350 // part of level 7
+	conditionBytes    = 100 // part of level 15, like the next one
 	operandBytes      = 30
 )
 
@@ -140,7 +143,7 @@ func inclusionBytes(composed, includes int) int64 {
 	return max(flattened*base.MaxComposedRoles, indexed*int64(composed+includes))
 }
 
-// RoleGrowth returns how many bytes storeRole would add.
+// RoleGrowth returns how many bytes Draft.StoreRole would add.
 func (p View) RoleGrowth(r *Role) int64 {
 	composed, includes := p.composed.Len(), p.inclusions.Len()
 	before := inclusionBytes(composed, includes)
@@ -150,7 +153,7 @@ func (p View) RoleGrowth(r *Role) int64 {
 	return p.roles.Growth(r) + inclusionBytes(composed+min(len(r.includes), 1), includes+len(r.includes)) - before
 }
 
-// KeyBytes returns what the key of a role or group takes. Only a scoped name has a key that is not the name itself.
+// KeyBytes returns the extra memory for the key of a role or group. Only a scoped name has a key that differs from the name.
 func (o nameOrder) KeyBytes(full string) int64 {
 	if o == ByScope {
 		if _, scope := index.SplitScopedName(full); scope != "" {
@@ -166,7 +169,7 @@ func (c *catalogue[T]) sizeOf(t T) int64 {
 	return t.bytes() + c.order.KeyBytes(name)
 }
 
-// TextBytes returns the memory that a text takes, rounded up like the allocator does.
+// TextBytes returns the memory of a string, with an allowance for the allocator's rounding.
 func TextBytes(s string) int64 { return int64(len(s) + len(s)/8) }
 
 // EstimateAt returns the formula for Usage.Bytes at a level. Each is frozen, and none is above the one before it for any content, so an
@@ -181,12 +184,13 @@ func EstimateAt(level uint32) index.Estimate {
 // Unmetered is a quota that nobody can reach.
 const Unmetered = math.MaxInt64
 
-// HoldDefaults returns the quotas that an operator sets, with numbers for the defaults that the organisation is above.
-// Otherwise they would be lifted by its next write.
+// HoldDefaults returns the quotas that an operator sets, with an explicit value for each default that the organisation exceeds. Otherwise
+// its next write would lift those defaults.
 func (o *Organisation) HoldDefaults(quotas Quotas) Quotas {
 	return ReplaceDefaults(o, quotas, 1, defaultQuotas)
 }
 
+// ReplaceDefaults sets each unset quota to its value in by, if the organisation uses more than 1/parts of the default.
 func ReplaceDefaults(o *Organisation, quotas Quotas, parts int64, by Quotas) Quotas {
 	replace := func(quota *int64, used, byDefault, by int64) {
 		if *quota == 0 && used > byDefault/parts {

@@ -7,9 +7,8 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// RateLimits say how many calls an API key may make in a minute, by the class of the call. Those of a key
-// go before those of its organisation, and these before the cluster's. 0 leaves a class to the next of them;
-// without any, it has no limit.
+// RateLimits limit the calls per minute of an API key, by class of call. A key's limits override its organisation's, and those override the
+// cluster's. 0 inherits the limit; a class that has none anywhere is unlimited.
 type RateLimits struct {
 	Checks     int32 `msgpack:"checks,omitempty"`
 	Management int32 `msgpack:"management,omitempty"`
@@ -19,6 +18,7 @@ type RateLimits struct {
 // Unlimited stands for no limit, whatever the cluster or the organisation has.
 const Unlimited = -1
 
+// ValidateRateLimits fails if a limit is out of range.
 func ValidateRateLimits(l RateLimits) *Error {
 	for _, n := range []int32{l.Checks, l.Management, l.Bulk} {
 		if n < Unlimited || n > base.MaxRateLimit {
@@ -28,12 +28,12 @@ func ValidateRateLimits(l RateLimits) *Error {
 	return nil
 }
 
-// InheritRateLimits fills in what the limits leave to others.
+// InheritRateLimits fills in the unset limits from other.
 func InheritRateLimits(l RateLimits, other RateLimits) RateLimits {
 	return RateLimits{cmp.Or(l.Checks, other.Checks), cmp.Or(l.Management, other.Management), cmp.Or(l.Bulk, other.Bulk)}
 }
 
-// RateLimitsRecord returns what a snapshot stores: nothing where nothing was set.
+// RateLimitsRecord returns the limits as a snapshot stores them: nil if none is set.
 func RateLimitsRecord(l RateLimits) *RateLimits {
 	if l == (RateLimits{}) {
 		return nil

@@ -16,10 +16,10 @@ type descent struct {
 	project   *Project
 	uri       string
 	requested *RequestLinks
-	most      int // grants and links to look at, whatever the subtree has
+	most      int // limits the grants and links to examine, whatever the size of the subtree
 
 	looked, counted int
-	last            string // that was counted
+	last            string // the last resource that was counted
 	bytes           int64  // of what was found
 }
 
@@ -34,7 +34,7 @@ const (
 	maxTraced = 1000
 )
 
-// goesOn accounts for one more grant or link, of which so many bytes are kept.
+// goesOn accounts for one more grant or link, of which so many bytes are retained, and reports whether to continue.
 func (d *descent) goesOn(kept int) bool {
 	if d.looked++; kept > 0 {
 		d.bytes += int64(16 + kept)
@@ -141,7 +141,7 @@ func (r *reach) add(pattern, value string) (isKept bool) {
 	return class >= 0
 }
 
-// addGrants adds the grants that concern a subtree by their path, without most of those below others.
+// addGrants adds the grants that apply to a subtree by their path, and omits most of those that are below others.
 func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 	p := r.project
 	for _, holder := range r.holders {

@@ -36,7 +36,7 @@ type deltaKey struct {
 	a, b string
 }
 
-// NewDeltaRecords returns all records of a project, or else none.
+// NewDeltaRecords returns all records of a project if isWhole is true, and otherwise an empty set.
 func NewDeltaRecords(p *Project, level uint32, isWhole bool) DeltaRecords {
 	return DeltaRecords{p, level, isWhole, map[deltaKey]struct{}{}, map[string][]number{}}
 }
@@ -68,7 +68,8 @@ func (d *DeltaRecords) Undelete(id ID) {
 	}
 }
 
-// TouchHolders touches whatever has an undeleted permission or role, and reports whether that fits.
+// TouchHolders touches the roles and grants that have an undeleted permission or role, and reports whether they fit. A replica cannot know
+// them: it does not track the numbers of deleted permissions and roles.
 func (d *DeltaRecords) TouchHolders(budget *Budget) (ok bool) {
 	for scope, numbers := range d.undeleted {
 		roles, grants := d.project.WithBudget(budget).having(scope, slices.Sorted(slices.Values(numbers)))
@@ -170,7 +171,7 @@ func (w *deltaWriter) whole() {
 	}
 }
 
-// current writes what a record is now.
+// current writes the current value of a record.
 func (w *deltaWriter) current(key deltaKey) {
 	p, a, b := w.p, key.a, key.b
 	switch key.kind {

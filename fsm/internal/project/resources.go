@@ -11,15 +11,14 @@ import (
 // IsClosed reports whether exactly this canonical URI is closed.
 func (p *Project) IsClosed(uri string) bool { return p.closed.Has(uri) }
 
-// ClosedAbove returns the nearest closed resource on the canonical URI or above it, or nothing. Only grants on it or below it count on
-// the URI.
+// ClosedAbove returns the nearest closed resource on the canonical URI or above it, or "". Only grants on it or below it apply to the URI.
 func (p *Project) ClosedAbove(uri string) string { return p.closed.Above(uri) }
 
 // Applies reports whether a grant on a pattern applies to the canonical URI: it covers the URI, and no closed resource stops it.
 func (p *Project) Applies(pattern, uri string) bool { return p.closed.Applies(pattern, uri) }
 
-// Narrow returns where a grant on a pattern applies within the canonical URI: on the URI itself, or on a pattern below it. It is not ok
-// if that is nowhere.
+// Narrow returns where a grant on a pattern applies within the canonical URI: on the URI itself, or on a pattern below it. ok is false if
+// that is nowhere.
 func (p *Project) Narrow(pattern, uri string) (there string, ok bool) {
 	return p.closed.Narrow(pattern, uri)
 }
@@ -58,13 +57,13 @@ func (p *Project) ClosedBelow(uri, after string) iter.Seq[string] {
 	return Metered(p, 1, p.closed.Below(uri, after))
 }
 
-// BytesOfClosed is what a closed resource takes. It is a part of level 14.
+// BytesOfClosed returns the memory of a closed resource. It is part of level 14.
 func BytesOfClosed(uri string) int64 { return 100 + 2*TextBytes(uri) }
 
 // A NamedResource is a canonical URI with its display name.
 type NamedResource struct{ URI, Name string }
 
-// bytes is what the name counts as in quotas. It is a part of level 19.
+// bytes is what the name counts as in quotas. It is part of level 19.
 func (r NamedResource) bytes() int64 {
 	if r.Name == "" {
 		return 0
@@ -91,12 +90,13 @@ func (p *Project) NamedResources(uri, after string) iter.Seq[NamedResource] {
 	})
 }
 
+// GrowthBy returns how many bytes setting a display name would add.
 func (p View) GrowthBy(r NamedResource) int64 {
 	return r.bytes() - NamedResource{r.URI, p.DisplayName(r.URI)}.bytes()
 }
 
-// NamedAtOnce returns up to so many named resources on or below a resource, as far as they fit into an entry of the history if each path
-// grows by some bytes, and reports whether there are more.
+// NamedAtOnce returns up to so many named resources on or below a resource, as far as they fit into one history entry if each path grows by
+// some bytes, and reports whether there are more.
 func (p View) NamedAtOnce(uri string, most, longer int) (found []NamedResource, more bool) {
 	room := base.MaxEntryBytes / 16
 	for r := range p.NamedResources(uri, "") {

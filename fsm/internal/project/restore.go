@@ -36,7 +36,7 @@ func (p View) BypassesConditions(role *Role, old *Project, was *Role) bool {
 	})
 }
 
-// SameRecord finds a permission or role of another state by its id, or else by its name.
+// SameRecord finds a permission or role of another state by its ID, or else by its name.
 func SameRecord[T CatalogueRecord](c catalogue[T], other T) (T, bool) {
 	id, name, _ := other.identity()
 	if same, ok := c.ByID(id); ok {
@@ -45,7 +45,7 @@ func SameRecord[T CatalogueRecord](c catalogue[T], other T) (T, bool) {
 	return c.ByName(name)
 }
 
-// ExpiryOfSame returns when something expires here that expires in another state, or 0 if it does not, and whether the project has it.
+// ExpiryOfSame looks up a record that expires in another state. It returns its expiry here, or 0, and whether the project has the record.
 func (p View) ExpiryOfSame(e Ending) (until int64, ok bool) {
 	var n number
 	switch {

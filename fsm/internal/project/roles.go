@@ -67,7 +67,7 @@ func (x *roleIndexes) includersOf(n number) iter.Seq[number] {
 	}
 }
 
-// including returns a role that includes the one with this number, or nil.
+// Including returns a role that includes the one with this number, or nil.
 func (p View) Including(n number) *Role {
 	for includer := range p.includersOf(n) {
 		return base.Must(p.roles.ByNumber(includer))
@@ -75,7 +75,7 @@ func (p View) Including(n number) *Role {
 	return nil
 }
 
-// storeRole adds a role, or replaces the one with the same id.
+// storeRole adds a role, or replaces the one with the same ID.
 func (p *Project) storeRole(r *Role) {
 	if len(r.includes) == 0 {
 		r.includes = nil // as in a state from a snapshot
@@ -233,10 +233,10 @@ func (p *Project) ConditionalPermissions(r *Role) []*Permission {
 	return p.permissions.Existing(all)
 }
 
-// Size is about how many permissions the role has itself: deleted ones may be among them for a while. See also Project.RoleSize.
+// Size returns the approximate number of the role's own permissions: deleted ones may count for a while. See also Project.RoleSize.
 func (r *Role) Size() int { return len(r.own) }
 
-// RoleSize is about how many permissions a role has, counting included roles: deleted ones may be among them for a while.
+// RoleSize returns the approximate number of a role's permissions, counting included roles: deleted ones may count for a while.
 func (p *Project) RoleSize(r *Role) int { return len(p.roleNumbers(r)) }
 
 // HasOwn reports whether a permission is one of the role's own, which it has whatever roles it includes.
@@ -250,7 +250,7 @@ func (p *Project) InheritedPermissions(r *Role) []*Permission {
 	return p.permissions.Existing(packed.Without(p.unconditionalNumbers(r), r.own))
 }
 
-// maxInside is how many roles RolesInside returns at most.
+// maxInside limits the result of RolesInside.
 const maxInside = 10
 
 // RolesInside returns the roles through which a role has a permission: one that it includes, one in that, and so on. It

@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// A roleWalk follows includes for one step of a command. It reads the records alone, and gives up after MaxComposedRoles roles that
+// A roleWalk follows includes for one step of a command. It ignores the flattened lists, and gives up after MaxComposedRoles roles that
 // include others. Below LevelOfScopes, a project cannot have more, so it never gives up there.
 type roleWalk struct {
 	project  *Project
@@ -28,14 +28,14 @@ func (w *roleWalk) lookup(n number) (eval.Role, bool) {
 
 func (w *roleWalk) isComplete() bool { return w.composed <= base.MaxComposedRoles }
 
-// flatten is roleNumbers for commands. If the role includes too many, it returns some of the permissions.
+// Flatten returns the permissions of a role and of those that it includes, for commands. If it includes too many, the result is incomplete.
 func (p View) Flatten(r *Role) (all []number, isComplete bool) {
 	walk := roleWalk{project: p.Project}
 	all = (&eval.Evaluator{Lookup: walk.lookup, IgnoreConditions: true}).Flatten(r.rule())
 	return all, walk.isComplete()
 }
 
-// flattenUnconditional is flatten without the permissions that depend on the conditions of an included role.
+// FlattenUnconditional is Flatten without the permissions that depend on the conditions of an included role.
 func (p View) FlattenUnconditional(r *Role) []number {
 	walk := roleWalk{project: p.Project}
 	return (&eval.Evaluator{Lookup: walk.lookup}).Flatten(r.rule())
@@ -48,7 +48,7 @@ func (p *Project) anyRole(r *Role, test func(eval.Role) bool) (holds, isComplete
 	return holds, walk.isComplete()
 }
 
-// includes reports whether a role is among these, or in one of them. If they include too many to tell, requireNesting rejects them.
+// includes reports whether a role is among these, or in one of them. If they include too many to tell, RequireNesting rejects them.
 func (p *Project) includes(roles []number, wanted number) bool {
 	found, _ := p.anyRole(&Role{includes: roles}, func(r eval.Role) bool { return slices.Contains(r.Includes, wanted) })
 	return found
@@ -89,7 +89,7 @@ func (p *Project) countExisting(permissions []number) int {
 	return len(slices.DeleteFunc(slices.Clone(permissions), p.isDeleted))
 }
 
-// deletedButKept returns those of the permissions or roles that were deleted, and may come back.
+// deletedButKept returns those of the permissions or roles that were deleted, and can be restored.
 func (d *Draft) deletedButKept(numbers []number) []number {
 	return d.withNewestDeleted(slices.DeleteFunc(slices.Clone(numbers), func(n number) bool { return d.deletions.Of(n) == nil }))
 }
@@ -102,8 +102,7 @@ func among(sorted []number) func(number) bool {
 	}
 }
 
-// union merges two sets that are in ascending order, as is the result. It is never nil, since snapshots tell the
-// difference.
+// union merges two sorted sets. The result is never nil, since snapshots distinguish nil from empty.
 func union(a, b []number) []number {
 	all := make([]number, 0, len(a)+len(b))
 	for len(a) > 0 && len(b) > 0 {

@@ -7,8 +7,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// escalates reports whether one of these permissions and roles gives a sensitive permission or a right
-// of administration.
+// Escalates reports whether one of these permissions and roles gives a sensitive permission or an admin permission.
 func (p View) Escalates(numbers []number) bool {
 	if p.IsBuiltIn() {
 		return len(numbers) > 0
@@ -19,7 +18,7 @@ func (p View) Escalates(numbers []number) bool {
 	})
 }
 
-// givesSensitive is escalates for one permission or role. It also returns how many roles it has looked at.
+// GivesSensitive is Escalates for one permission or role. It also returns how many roles it has visited.
 func (p View) GivesSensitive(n number) (is bool, visited int) {
 	if !n.IsRole() {
 		return among(p.sensitive)(n), 0
@@ -32,7 +31,7 @@ func (p View) GivesSensitive(n number) (is bool, visited int) {
 		visited++
 		return intersect(p.sensitive, r.Permissions)
 	})
-	return found || !isComplete, visited // one that was not looked at may have it
+	return found || !isComplete, visited // an unvisited role may have it
 }
 
 // intersect reports whether two sets that are in ascending order have a number in common.

@@ -111,6 +111,7 @@ func ParseScope(text string) (string, error) {
 	return scope, nil
 }
 
+// FirstScopedName returns the first role or group whose name would change its meaning if scopes were turned on.
 func (d *Draft) FirstScopedName() (name string, found bool) {
 	scopeOf := func(name string) string {
 		_, scope := index.SplitScopedName(name)
@@ -141,7 +142,7 @@ func (d *Draft) FirstScopedName() (name string, found bool) {
 	return "", false
 }
 
-// useScopes turns scopes on. No key changes, since no name has the form of a scoped one yet.
+// UseScopes turns scopes on. No key changes, since no name has the form of a scoped one yet.
 func (d *Draft) UseScopes() { d.roles.order = ByScope }
 
 // RequireGrantInScope fails if a grant is outside the scope of its group, or of one of its roles.
@@ -257,7 +258,7 @@ func scopePrefixKey(text string) string {
 	return scopedKeyStart + strings.ReplaceAll(text, "/", scopedKeySlash)
 }
 
-// suggestionSteps is how much of a budget RolesGiving takes at most: a few milliseconds.
+// suggestionSteps limits the budget that RolesGiving spends to a few milliseconds.
 const suggestionSteps = 1 << 16
 
 // RolesGiving yields roles that have a permission and can be granted on the canonical URI, by scope and name. They are suggestions: among

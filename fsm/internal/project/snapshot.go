@@ -8,6 +8,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
+// An OrganisationRecord is followed by the organisation's providers and projects.
 type OrganisationRecord struct {
 	ID              ID       `msgpack:"id"`
 	Name            string   `msgpack:"name"`
@@ -19,8 +20,8 @@ type OrganisationRecord struct {
 	RateLimits *RateLimits `msgpack:"rate_limits,omitempty"`
 }
 
-// ProjectRecord is followed by its permissions and roles. Those of the built-in project are not
-// written, since every version has them.
+// A ProjectRecord is followed by the project's permissions and roles. Those of the built-in project are not written, since every version
+// has them.
 type ProjectRecord struct {
 	ID         ID               `msgpack:"id"`
 	Name       string           `msgpack:"name"`
@@ -33,6 +34,7 @@ type ProjectRecord struct {
 	Scopes        bool     `msgpack:"scopes,omitempty"` // from level 18 on
 }
 
+// A PermissionRecord is a permission in a snapshot.
 type PermissionRecord struct {
 	ID          ID     `msgpack:"id"`
 	Name        string `msgpack:"name"`
@@ -41,6 +43,7 @@ type PermissionRecord struct {
 	Sensitive   bool   `msgpack:"sensitive,omitempty"` // from level 5 on
 }
 
+// A RoleRecord is a role in a snapshot.
 type RoleRecord struct {
 	ID          ID       `msgpack:"id"`
 	Name        string   `msgpack:"name"`
@@ -51,11 +54,12 @@ type RoleRecord struct {
 	Conditions  []string `msgpack:"conditions,omitempty"` // from level 15 on
 }
 
+// A GrantRecord is a grant in a snapshot.
 type GrantRecord struct {
 	Principal string `msgpack:"principal"`
 	URI       string `msgpack:"uri"`
 	Rights    []byte `msgpack:"rights"`
-	// Ends has those that end by themselves. From level 11 on.
+	// Ends has the expiries of its permissions and roles. From level 11 on.
 	Ends []ExpiryRecord `msgpack:"ends,omitempty"`
 }
 
@@ -65,17 +69,20 @@ type ExpiryRecord struct {
 	Until  int64  `msgpack:"until"`
 }
 
+// A GroupRecord is a group in a snapshot.
 type GroupRecord struct {
 	Name        string `msgpack:"name"`
 	Description string `msgpack:"description"`
 }
 
+// A MembershipRecord is a stored or provisioned membership in a snapshot.
 type MembershipRecord struct {
 	Member string `msgpack:"member"`
 	Group  string `msgpack:"group"`
 	Until  int64  `msgpack:"until,omitempty"` // from level 11 on
 }
 
+// A ClosedRecord is a closed resource in a snapshot.
 type ClosedRecord struct {
 	URI string `msgpack:"uri"`
 }
@@ -86,11 +93,13 @@ type LinksRecord struct {
 	Parents []string `msgpack:"parents"`
 }
 
+// A DisplayNameRecord is the display name of a resource in a snapshot.
 type DisplayNameRecord struct {
 	URI  string `msgpack:"uri"`
 	Name string `msgpack:"name"`
 }
 
+// A StoppedRecord is a stopped principal in a snapshot.
 type StoppedRecord struct {
 	Principal string `msgpack:"principal"`
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
-// A backlog loads the catalogue records of a large project on another core, in order, while the reader goes on to the grants. Until
-// loader.catchUp, the reader must not use anything that such records change.
+// A backlog loads the catalogue records of a large project on another core, in order, while the reader continues with the grants. Until
+// Loader.catchUp, the reader must not use anything that such records change.
 type backlog struct {
 	seen    int // how many catalogue records the project had so far
 	pending []heldRecord

@@ -89,7 +89,7 @@ func (b *Loader) loadDeletions(p *Project, r *DeletionsRecord) error {
 	return nil
 }
 
-// isPossible reports whether a role of the project can have had this. Whoever undoes the deletion relies on it.
+// isPossible reports whether this is valid content for a role of the project. Undoing the deletion relies on that.
 func (r *DeletedRole) isPossible(p *Project, level uint32) bool {
 	if level < base.LevelOfTransactions || len(r.Conditions) > 0 && level < base.LevelOfActors || r.Scope != "" && !p.canHaveScope(r.Scope) {
 		return false

@@ -35,7 +35,7 @@ func (l *expiryLoader) expiries() *expiries {
 	if len(l.places) == 0 {
 		return nil
 	}
-	// A snapshot has the expiries of each kind in order of name, so this has little to do.
+	// A snapshot has the expiries of each kind in order of name, so the input is nearly sorted.
 	slices.SortStableFunc(l.places, func(a, b string) int { return strings.Compare(a[timeBytes:], b[timeBytes:]) })
 	type due struct {
 		time int64

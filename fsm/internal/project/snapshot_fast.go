@@ -7,11 +7,11 @@ import (
 	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
-// Nearly all records of a large snapshot are grants, memberships, groups and roles. So they are read, and mostly written,
-// without reflection, in the form that msgpack gives their structs. TestFastRecords_Long compares the two.
+// Nearly all records of a large snapshot are grants, memberships, groups and roles. So they are read, and mostly written, without
+// reflection, in the encoding that msgpack gives their structs. TestFastRecords_Long compares the two.
 //
-// A reader returns false for every other form, which codec.Decode reads or rejects. The texts of its record are the bytes of data, so
-// whoever keeps one has to clone it.
+// A reader returns false for any other encoding, which codec.Decode then reads or rejects. The strings of a grant or a membership point
+// into data, so they must be cloned to be retained.
 
 const (
 	untilField  = "\xa5until\xd3"

@@ -33,7 +33,7 @@ type Loader struct {
 	expiries     expiryLoader
 	grantIndex   chan index.Index // not nil once all grants of the project were read
 	backlog      backlog
-	inStep       bool      // there is no backlog, so that memory in use tells how much was read
+	inStep       bool      // disables the backlog, so that the memory in use reflects how much was read
 	lastDeletion *Deletion // of the project
 }
 
@@ -179,8 +179,8 @@ func (b *Loader) addProject(r *ProjectRecord) error {
 	return nil
 }
 
-// given reports whether the number was already given out. If it was not, a later permission could
-// get it, and whoever has the number would have that permission.
+// given reports whether the number was already assigned. Otherwise a later permission could get it, and whoever has the number would gain
+// that permission.
 func (b *Loader) given(n number) bool { return n/2 < b.project.nextNumber }
 
 func (b *Loader) addPermission(r *PermissionRecord) error {
@@ -249,7 +249,7 @@ func (b *Loader) addRole(r RoleRecord) error {
 	return nil
 }
 
-// load is put for a record of a snapshot. It fails if the id, name or number is taken, and leaves the catalogue unusable then.
+// load is put for a record of a snapshot. It fails if the ID, name or number is taken, and leaves the catalogue unusable then.
 func (c *catalogue[T]) load(t T) error {
 	if c.numbers == nil { // a project without records needs no trees
 		*c = c.copy()
@@ -266,7 +266,7 @@ func (c *catalogue[T]) load(t T) error {
 	return nil
 }
 
-// addGrant keeps no text of the record, like addMembership: see snapshot_fast.go.
+// addGrant must not retain the strings of the record, like addMembership: see snapshot_fast.go.
 func (b *Loader) addGrant(r GrantRecord) error {
 	if err := ValidateGrantee(b.project, r.Principal, b.level); err != nil {
 		return err
@@ -472,7 +472,7 @@ func (b *Loader) endGrants() {
 	}
 }
 
-// largeIndex is from how many grants on a garbage collection costs less than the fresh memory that it saves.
+// largeIndex is the number of grants from which a garbage collection costs less than the fresh memory that it saves.
 const largeIndex = 1_000_000
 
 // finishIndexes gives the project its grants, memberships, expiries, closed resources and links.

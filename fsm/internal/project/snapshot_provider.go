@@ -8,7 +8,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// In a snapshot, the providers follow their organisation. Each has its users and groups behind it, and then their memberships.
+// In a snapshot, the providers follow their organisation. Each is followed by its users and groups, and then by their memberships.
 
 func writeProvider(w *codec.RecordWriter, p *Provider) {
 	w.Record(codec.RecordProvider, &p.ProviderSettings)

@@ -8,16 +8,16 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// stops are the principals of a project that are stopped, by name. They never change: each command makes new ones.
+// stops are the stopped principals of a project, by name. They are immutable: each command makes a copy.
 type stops struct {
 	base.OrderedMap[string]
 	bytes int64
 }
 
-// StopBytes is what a stopped principal takes, beside its name. It is a part of level 15.
+// StopBytes is the memory of a stopped principal, excluding its name. It is part of level 15.
 const StopBytes = 100
 
-// with returns the stops with one more, or one less.
+// with returns a copy with a principal added or removed.
 func (s stops) with(principal string, isStopped bool) stops {
 	next := stops{s.Copy(), s.bytes}
 	if isStopped {
@@ -67,22 +67,23 @@ func (p *Project) Deactivated(after string) iter.Seq[string] {
 	return Metered(p, 1, base.Chained(all...))
 }
 
-// HasStopsOf reports whether the project has the same stops as another state of it. It may say no although nobody was stopped since.
+// HasStopsOf reports whether the project has the same stops as another version of it. It can return false even if they are the same.
 func (p *Project) HasStopsOf(other *Project) bool {
 	return p.stopped.Tree == other.stopped.Tree &&
 		slices.EqualFunc(p.providers.all(), other.providers.all(), func(a, b *Provider) bool { return a.deactivated.Tree == b.deactivated.Tree })
 }
 
-// isStoppedKey reports whether one of the project's keys cannot call, since it or who it is bound to is stopped.
+// IsStoppedKey reports whether one of the project's keys is blocked, because it or its actor is stopped or deactivated.
 func (p View) IsStoppedKey(k *Key) bool {
 	return p.HasStopOfKey(k) || k.Actor != "" && p.providers.HasDeactivated(k.Actor)
 }
 
+// HasStopOfKey is IsStoppedKey, but ignores a deactivation.
 func (p View) HasStopOfKey(k *Key) bool {
 	return p.stopped.Tree != nil && (p.HasStop(KeyPrincipal(k.ID)) || k.Actor != "" && p.HasStop(k.Actor))
 }
 
-// KeysStoppedWith returns the principals of the keys that cannot call while a principal is stopped.
+// KeysStoppedWith returns the principals of the API keys that are blocked while a principal is stopped.
 func (p View) KeysStoppedWith(principal string) (keys []string) {
 	if IsKeyPrincipal(principal) {
 		keys = append(keys, principal)
@@ -95,7 +96,7 @@ func (p View) KeysStoppedWith(principal string) (keys []string) {
 	return keys
 }
 
-// isStopped reports whether the subject is, or who acts for it.
+// isStopped reports whether the subject or its actor is stopped.
 func (p *Project) isStopped(who *Subject) bool {
 	return (p.stopped.Tree != nil || p.providers != nil) && (p.IsStopped(who.Principal) || who.Actor != "" && p.IsStopped(who.Actor))
 }

@@ -89,8 +89,7 @@ func (p *Project) GrantItem(principal, pattern string, id ID) (exists bool, unti
 	return true, p.expiries.Of(GrantExpiry(principal, pattern, n))
 }
 
-// HeldBy returns the ids of the permissions and roles that a principal has anywhere in the project, and of
-// deleted ones that it had.
+// HeldBy returns the IDs of the permissions and roles that a principal was granted anywhere in the project, including kept deletions.
 func (p *Project) HeldBy(principal string) map[ID]bool {
 	numbers, ids := map[number]bool{}, map[ID]bool{}
 	for _, value := range p.grantsOf(principal).Held(principal, "") {
@@ -107,7 +106,7 @@ func (p *Project) HeldBy(principal string) map[ID]bool {
 	return ids
 }
 
-// OwnOf returns the ids of what a role has itself, with what was deleted and is kept. The role can be deleted, too.
+// OwnOf returns the IDs of a role's own permissions and included roles, including kept deletions. The role itself may be deleted, too.
 func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
 	if role, ok := p.roles.ByID(id); ok {
 		return p.idsOf(role.own), p.idsOf(role.includes)
@@ -120,7 +119,7 @@ func (p *Project) OwnOf(id ID) (permissions, roles []ID) {
 	return nil, nil
 }
 
-// idsOf returns the ids of permissions and roles. Of deleted ones, it has those that the project keeps.
+// idsOf returns the IDs of permissions and roles. It omits deleted ones, unless the project keeps the deletion.
 func (p *Project) idsOf(numbers []number) (ids []ID) {
 	for _, n := range numbers {
 		if permission, ok := p.permissions.ByNumber(n); ok {

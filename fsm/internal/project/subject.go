@@ -9,24 +9,24 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// MaxSubjectGroups limits the groups that a call can name beside a principal.
+// MaxSubjectGroups limits the groups that a request can name in addition to a principal.
 const MaxSubjectGroups = 1000
 
 // A Subject is who a request is about.
 type Subject struct {
 	Principal string
-	// Groups are groups that the principal is in besides those that the project knows, such as those of a directory.
-	// All have GroupPrefix. Otherwise whoever creates a directory group named alice would have what alice has.
+	// Groups are groups of the principal in addition to the stored ones, such as those of a directory. All have GroupPrefix. Otherwise
+	// whoever creates a directory group named alice would get alice's access.
 	Groups []string
-	// WithoutGroups asks only about what the principal itself was granted, whatever groups it is in.
+	// WithoutGroups counts only the principal's own grants, and ignores its groups.
 	WithoutGroups bool
-	// Actor acts for the principal, such as an agent: both have to be allowed then. It is in none of the groups above.
+	// Actor acts on behalf of the principal, such as an agent. Both must then be allowed. Groups does not apply to the actor.
 	Actor string
-	// Values are what the request says about itself, for roles with conditions.
+	// Values are the attributes of the request, for roles with conditions.
 	Values map[string]string
-	// OnConditions counts what roles with conditions give as if they were met.
+	// OnConditions treats all conditions as met.
 	OnConditions bool
-	// WithoutEveryone leaves out what everyone was granted. So a list of holders has everyone once, and not with each of them.
+	// WithoutEveryone ignores the grants to everyone, so that a list of holders shows those once, and not for each principal.
 	WithoutEveryone bool
 	// Parents are links that the request adds to the stored ones.
 	Parents *RequestLinks
@@ -46,32 +46,32 @@ func (s *Subject) user() string {
 	return user
 }
 
-// Apart returns the principal alone, and who acts for it, as subjects of their own.
+// Apart returns the principal and its actor as separate subjects.
 func (s *Subject) Apart() (principal, actor Subject) {
 	principal = *s
 	principal.Actor = ""
 	return principal, s.acting()
 }
 
-// acting returns who acts for the subject.
+// acting returns the subject's actor as a subject.
 func (s *Subject) acting() Subject {
 	return Subject{
 		Principal: s.Actor, actsFor: s.Principal, Values: s.Values, OnConditions: s.OnConditions, WithoutEveryone: s.WithoutEveryone, Parents: s.Parents,
 	}
 }
 
-// equal ignores Parents, which nothing that a Checker keeps depends on.
+// equal ignores Parents, on which the cache of a Checker does not depend.
 func (s *Subject) equal(other *Subject) bool {
 	return s.Principal == other.Principal && s.Actor == other.Actor && s.actsFor == other.actsFor && s.OnConditions == other.OnConditions &&
 		s.WithoutGroups == other.WithoutGroups && s.WithoutEveryone == other.WithoutEveryone &&
 		slices.Equal(s.Groups, other.Groups) && maps.Equal(s.Values, other.Values)
 }
 
-// Validate fails if the names cannot be those of a principal and its groups.
+// Validate fails if the subject's principal, actor, values or groups are invalid.
 func (s *Subject) Validate() error { return base.OrNil(s.validate()) }
 
 func (s *Subject) validate() *Error {
-	if s.Principal != base.Everyone { // which asks about somebody without an account
+	if s.Principal != base.Everyone { // which stands for an anonymous user
 		if err := base.ValidatePrincipal(s.Principal, base.MaxLevel); err != nil {
 			return err
 		}
@@ -101,23 +101,22 @@ func (s *Subject) validate() *Error {
 // A holder is the principal of a subject, or a group that it is in.
 type holder struct {
 	name string
-	// member is the place of the holder that is a member of this group. It is -1 for the principal, and for groups that
-	// the caller named.
+	// member is the position of the holder that is a member of this group. It is -1 for the principal, and for groups that the caller
+	// named.
 	member int
 }
 
-// holders lists what a subject's permissions can come from: first its principal, then its groups, the nearest first.
-// It finds groups as they are asked for.
+// holders lists the principals whose grants apply to a subject: first its own, then its groups, the nearest first. It finds groups lazily.
 type holders struct {
 	project  *Project
 	who      Subject
 	all      []holder
-	expanded int            // of all, whose own groups are in the list
-	places   map[string]int // by name, made when the list is long
+	expanded int            // how many of all have their own groups in the list
+	places   map[string]int // positions by name, built when the list is long
 	space    [8]holder      // for all, without another allocation
 }
 
-// maxScanned is up to which length a search through the list is quicker than a map.
+// maxScanned is the length up to which scanning the list is faster than a map.
 const maxScanned = 32
 
 func (p *Project) holders(who Subject) *holders {
@@ -137,14 +136,14 @@ func (p *Project) holders(who Subject) *holders {
 	return h
 }
 
-// Holders yields what a subject's permissions can come from: its principal, and then its groups, the nearest first.
+// Holders yields the principals whose grants apply to a subject: its own, and then its groups, the nearest first.
 func (p *Project) Holders(who Subject) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		p.holders(who).each(func(_ int, name string) bool { return yield(name) })
 	}
 }
 
-// each yields the holders with their places. It looks for groups only as far as it is read.
+// each yields the holders with their positions. It looks up groups only as far as it is read.
 func (h *holders) each(yield func(place int, name string) bool) {
 	for i := 0; ; i++ {
 		if name, ok := h.at(i); !ok || !yield(i, name) {
@@ -161,7 +160,7 @@ func (p *Project) isInGroups(who *Subject) bool {
 	return len(who.Groups) > 0 || p.toEveryone || p.groups != nil && p.groups.memberships.Has(who.Principal)
 }
 
-// at returns the holder at a place, if there are so many.
+// at returns the holder at a position, if there is one.
 func (h *holders) at(i int) (name string, ok bool) {
 	for i >= len(h.all) {
 		if h.expanded >= len(h.all) || !h.expand(math.MaxInt) {
@@ -171,7 +170,7 @@ func (h *holders) at(i int) (name string, ok bool) {
 	return h.all[i].name, true
 }
 
-// expand adds the groups of the next holder. It is not ok if there are more than so many holders then.
+// expand adds the groups of the next holder. It returns false if that exceeds the budget, or most holders.
 func (h *holders) expand(most int) (ok bool) {
 	if !h.project.budget.Spend(MembershipSteps) {
 		return false
@@ -226,7 +225,7 @@ func (h *holders) add(group string, member int) {
 	h.all = append(h.all, holder{group, member})
 }
 
-// placeAll makes the map of places.
+// placeAll builds the map of positions.
 func (h *holders) placeAll() {
 	if h.places == nil {
 		h.places = make(map[string]int, 2*len(h.all))
@@ -236,7 +235,7 @@ func (h *holders) placeAll() {
 	}
 }
 
-// path returns the groups through which the subject has what the holder at a place has, the nearest to it first.
+// path returns the chain of groups from the subject to the holder at a position.
 func (h *holders) path(i int) (groups []string) {
 	for ; i > 0; i = h.all[i].member {
 		groups = append(groups, h.all[i].name)
@@ -245,8 +244,8 @@ func (h *holders) path(i int) (groups []string) {
 	return groups
 }
 
-// aboveIn returns what yields the groups whose grants a member has directly: its own and then, unless the request leaves it out,
-// everyone. Groups are not in that, since their members are.
+// aboveIn returns a function that yields the groups whose grants apply directly to a member: its own and then, unless the request excludes
+// it, everyone. Groups are not members of everyone, since their members are.
 func (p *Project) aboveIn(who *Subject) func(member string) iter.Seq[string] {
 	if !p.toEveryone || who.WithoutEveryone {
 		return func(member string) iter.Seq[string] { return p.GroupsOf(member, "") }

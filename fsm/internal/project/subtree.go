@@ -12,8 +12,8 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// A Subtree is a resource with all below it, as an export reads it: its principals by name, and the records that it needs. The indexes
-// have neither in that order, so the first method that is called surveys the subtree. All methods must get the same version of one project.
+// A Subtree is a resource and everything below it, as an export reads it: its principals by name, and the records that it refers to. The
+// indexes have neither in that order, so the first method call surveys the subtree. All methods must get the same version of one project.
 //
 // A subtree with more than maxSurveyed records is not surveyed. It is a large part of its project, so going through all principals and
 // all unscoped records costs little more.
@@ -47,14 +47,14 @@ func (s *Subtree) Bytes() int64 {
 	return s.bytes
 }
 
-// Result returns what Reuse takes.
+// Result returns the survey, for Reuse.
 func (s *Subtree) Result() any { return s.survey }
 
-// Reuse takes the survey of an equal subtree.
+// Reuse adopts the Result of an identical subtree.
 func (s *Subtree) Reuse(result any) { s.survey = result.(*survey) }
 
 // IsLarge reports whether the subtree is too large for a survey. Then the other methods yield more than it needs, but no record that is
-// scoped beside it.
+// scoped to another subtree.
 func (s *Subtree) IsLarge(p *Project) bool {
 	if s.survey == nil {
 		s.survey = p.survey(s.URI, maxSurveyed)
@@ -101,7 +101,7 @@ func (s *Subtree) Stopped(p *Project, after string) iter.Seq[string] {
 	return s.among(p, after, p.Stopped, p.HasStop)
 }
 
-// Deactivated is the same for Project.Deactivated.
+// Deactivated is Stopped for Project.Deactivated.
 func (s *Subtree) Deactivated(p *Project, after string) iter.Seq[string] {
 	return s.among(p, after, p.Deactivated, p.providers.HasDeactivated)
 }
@@ -151,7 +151,7 @@ func (p *Project) survey(uri string, most int) *survey {
 	return found
 }
 
-// count takes note of one record, and reports whether the survey can go on.
+// count accounts for one record, and reports whether the survey can continue.
 func (s *surveyor) count(steps int) bool {
 	if s.left--; !s.budget.Spend(steps) {
 		s.left = -1
@@ -226,7 +226,7 @@ func (s *surveyor) addGroup(group string) {
 	}
 }
 
-// stoppedAmong returns those of the principals and of the groups' members that are stopped or deactivated. It is not ok if testing each
+// stoppedAmong returns those of the principals and of the groups' members that are stopped or deactivated. ok is false if testing each
 // stopped principal of the project costs less.
 func (s *surveyor) stoppedAmong(principals []string) (stopped []string, ok bool) {
 	restricted := s.stopped.Len()

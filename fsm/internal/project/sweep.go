@@ -54,7 +54,7 @@ func (h Horizon) Sweep(d *Draft, budget int, all bool) {
 	h.releaseOtherEpoch(d)
 	if all || h.isReleaseDue(d.Project) {
 		if h.release(d, base.MaxDeletions, all) == base.MaxDeletions && h.Level >= base.LevelOfScopes {
-			return // one sweep is to serve the rest too
+			return // one sweep will cover the rest too
 		}
 	}
 	h.sweepScopes(d, budget, all)
@@ -72,7 +72,7 @@ func (h Horizon) Sweep(d *Draft, budget int, all bool) {
 	}
 }
 
-// IsSweepDue reports whether sweep has work to do.
+// IsSweepDue reports whether Sweep has work to do.
 func (h Horizon) IsSweepDue(p *Project) bool {
 	hasDeletionsToRelease := p.deletions != nil && (p.deletions.epoch != h.Epoch || h.isReleaseDue(p) || h.nextScoped(p, false) != nil)
 	return p.sweep.isRunning() || p.hasDeletedGroups() || hasDeletionsToRelease
@@ -83,7 +83,7 @@ func NeedsSweep(o *Organisation, p *Project) bool {
 	return p.sweep.isRunning() || p.deletions != nil || p.hasDeletedGroups() || p.IsBuiltIn() && len(o.deletedProjects) > 0
 }
 
-// hasDropped reports whether the history does not have a deletion of this epoch any more.
+// hasDropped reports whether the history has dropped a deletion of this epoch.
 func (h Horizon) hasDropped(d *Deletion) bool {
 	return h.Start.Epoch == h.Epoch && d.Revision <= h.Start.Revision // otherwise the history begins before this epoch
 }
@@ -102,7 +102,7 @@ func (h Horizon) isReleaseDue(p *Project) bool {
 	return ok && h.hasDropped(d)
 }
 
-// releaseOtherEpoch releases the deletions of before a restore.
+// releaseOtherEpoch releases the deletions from before a restore.
 func (h Horizon) releaseOtherEpoch(d *Draft) {
 	if d.deletions != nil && d.deletions.epoch != h.Epoch {
 		d.deletions = nil
@@ -190,7 +190,7 @@ func (h Horizon) KeepDeletion(d *Draft, one *Deletion) {
 	d.editDeletions(h.Epoch).add(one)
 }
 
-// sweepRoles returns the rest of the budget.
+// sweepRoles sweeps the next roles, and returns the rest of the budget.
 func (d *Draft) sweepRoles(budget int) int {
 	var found []*Role
 	d.roles.numbers.Ascend(d.sweep.Role, func(n number, r *Role) bool {

@@ -21,7 +21,7 @@ func (p View) PermissionTable() catalogue[*Permission] { return p.permissions }
 // RoleTable returns the roles by name, ID and number.
 func (p View) RoleTable() catalogue[*Role] { return p.roles }
 
-// NextNumber returns how many numbers were given to permissions and roles.
+// NextNumber returns how many numbers were assigned to permissions and roles.
 func (p View) NextNumber() number { return p.nextNumber }
 
 // SensitiveCount returns the number of sensitive permissions.
@@ -71,7 +71,7 @@ func (p View) NestedGroups(group string) iter.Seq[string] { return p.groupsIn(gr
 // GrantIndexOf returns the index with the grants of a principal.
 func (p View) GrantIndexOf(principal string) *index.Index { return p.grantsOf(principal) }
 
-// Evaluator returns what tests the project's grants for a subject.
+// Evaluator returns an evaluator of the project's grants for a subject.
 func (p View) Evaluator(who *Subject) *eval.Evaluator { return p.evaluator(who) }
 
 // IsDeleted reports whether a permission or role no longer exists.
@@ -90,6 +90,7 @@ func (p View) InheritedPatterns(uri string, requested *RequestLinks) []string {
 	return p.inheritedPatterns(uri, requested)
 }
 
+// GroupRecords returns the project's own groups.
 func (p View) GroupRecords() (records base.OrderedMap[*Group]) { return p.groupRecords() }
 
 // GrantEntriesWithin yields the stored grants on the canonical URI and below it, as long as the budget lasts.
@@ -98,11 +99,11 @@ func (p View) GrantEntriesWithin(uri string) iter.Seq[index.Grant] { return p.gr
 // IsDeletedGroup reports whether a principal is a deleted group that still has members or grants.
 func (p View) IsDeletedGroup(principal string) bool { return p.isDeletedGroup(principal) }
 
-// IDsOf returns the ids of permissions and roles.
+// IDsOf returns the IDs of permissions and roles, including kept deletions.
 func (p View) IDsOf(numbers []number) (ids []ID) { return p.idsOf(numbers) }
 
-// AboveIn returns what yields the groups whose grants a member has directly: its own and then, unless the request leaves it out,
-// everyone.
+// AboveIn returns a function that yields the groups whose grants apply directly to a member, including everyone unless the request excludes
+// it.
 func (p View) AboveIn(who *Subject) func(member string) iter.Seq[string] { return p.aboveIn(who) }
 
 // ProvidersOf returns the identity providers of an organisation.
