@@ -118,13 +118,19 @@ func (b *batch) finish(revision uint64) *State {
 	b.state.bytes = b.bytes()
 	for _, o := range b.drafts {
 		b.organisations().Tree.Set(base.MapKey(o.ID), o.Finish(func(p *Project, firstExpiry int64) {
-			b.setSweeping(Scope{Organisation: o.ID, Project: p.ID}, project.NeedsSweep(&o.Organisation, p))
-			b.setFirstExpiry(Scope{Organisation: o.ID, Project: p.ID}, firstExpiry, project.ViewOf(p).Expiries().First())
+			b.indexProject(&o.Organisation, p, firstExpiry)
 		}))
 	}
 	b.state.Revision = revision
 	next := b.state
 	return &next
+}
+
+// indexProject updates the lists of projects that need sweeps and that have expiries. firstExpiry is the project's earliest expiry so far.
+func (b *batch) indexProject(o *Organisation, p *Project, firstExpiry int64) {
+	scope := Scope{Organisation: o.ID, Project: p.ID}
+	b.setSweeping(scope, project.NeedsSweep(o, p))
+	b.setFirstExpiry(scope, firstExpiry, project.ViewOf(p).Expiries().First())
 }
 
 // bytes returns the memory that all organisations take, drafts included.
@@ -210,6 +216,11 @@ func (b *batch) project(scope Scope) (*project.OrganisationDraft, *project.Draft
 		return nil, nil, base.ProjectNotFound.With(scope.Project)
 	}
 	return o, o.Edit(p), nil
+}
+
+// scopeIn returns the scope of a project's draft.
+func scopeIn(o *project.OrganisationDraft, p *project.Draft) Scope {
+	return Scope{Organisation: o.ID, Project: p.ID}
 }
 
 // editableProject returns the draft of a project whose permissions and roles may be changed.

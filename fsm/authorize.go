@@ -177,10 +177,8 @@ func (b *batch) mayGrant(o *project.OrganisationDraft, principal, pattern string
 	if err := base.FirstOf(b.requireAll(pattern, granted), b.mayGiveUntil(pattern, granted)); err != nil {
 		return err
 	}
-	for _, uri := range o.DeletedProjectURIs() {
-		if index.Covers(uri, pattern) {
-			return base.ResourceBeingDeleted.With(base.Excerpt(pattern))
-		}
+	if slices.ContainsFunc(o.DeletedProjectURIs(), func(uri string) bool { return index.Covers(uri, pattern) }) {
+		return base.ResourceBeingDeleted.With(base.Excerpt(pattern))
 	}
 	d := o.EditBuiltIn()
 	if _, ok := d.Builder.Get(principal, pattern); ok {
@@ -234,13 +232,6 @@ func (b *batch) validKeyOf(organisation ID, principal string) (*Key, *Error) {
 		}
 	}
 	return nil, base.PrincipalNoKey.With(base.Excerpt(principal), project.KeyPrincipalPrefix)
-}
-
-// isOwner reports whether the owner role, granted to the principal on the pattern, makes a key an
-// owner. The key must be of the built-in project, and the pattern must be the organisation.
-func (b *batch) isOwner(o *project.OrganisationDraft, principal, pattern string) bool {
-	key, err := b.validKeyOf(o.ID, principal)
-	return err == nil && key != nil && key.Project == BuiltInProject && pattern == ManagementURI(o.ID)
 }
 
 // mayRemoveOwner decides who may take away a key's ownership: another owner, or, if the key is an

@@ -25,7 +25,7 @@ func (b *batch) hideRole(o *project.OrganisationDraft, p *project.Draft, err *Er
 
 // hideMoved hides whose grant below a resource cannot move, and where it is, unless the caller may read the grants there.
 func (b *batch) hideMoved(o *project.OrganisationDraft, p *project.Draft, err *Error, from string) *Error {
-	if err == nil || b.mayRead("principal.assignment.get", resourceURI(o, p, from)) && b.mayList(o.ID, p, from) {
+	if err == nil || b.mayRead("principal.assignment.get", p.ResourceURI(o.ID, from)) && b.mayList(o.ID, p, from) {
 		return err
 	}
 	return base.HideValues(err, "principal", "resource", "name", "scope")
@@ -39,7 +39,7 @@ func (b *batch) requireMembership(o *project.OrganisationDraft, p *project.Draft
 	case err == nil || b.mayList(o.ID, p, scope):
 		return err
 	case scope != "":
-		return Denied("group.update", resourceURI(o, p, "/"))
+		return Denied("group.update", p.ResourceURI(o.ID, "/"))
 	}
 	return Denied("group.update", ManagementURI(o.ID, "group"))
 }

@@ -52,7 +52,7 @@ func (b *batch) close(o *project.OrganisationDraft, p *project.Draft, most int, 
 	}
 	for _, uri := range uris {
 		p.SetClosed(uri, true)
-		b.changed(Change{Action: Closed, Type: TypeResource, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{URI: uri}})
+		b.changed(Change{Action: Closed, Type: TypeResource, Scope: scopeIn(o, p), Grant: Grant{URI: uri}})
 	}
 	return nil
 }
@@ -64,7 +64,7 @@ func (b *batch) open(o *project.OrganisationDraft, p *project.Draft, uris ...str
 			continue
 		}
 		p.SetClosed(uri, false)
-		b.changed(Change{Action: Opened, Type: TypeResource, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
+		b.changed(Change{Action: Opened, Type: TypeResource, Scope: scopeIn(o, p), Grant: Grant{URI: uri}, Escalation: p.SensitiveCount() > 0})
 	}
 }
 

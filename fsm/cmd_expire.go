@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,8 +14,7 @@ import (
 func (b *batch) changeExpiries(o *project.OrganisationDraft, d *project.Draft, principal, pattern string, numbers []number, escalates bool) {
 	for expiry, moved := range d.GroupByExpiry(principal, pattern, numbers) {
 		c := Change{
-			Action: Updated, Type: TypeGrant, Scope: Scope{Organisation: o.ID, Project: d.ID},
-			Grant:   Grant{Principal: principal, URI: pattern, Permissions: d.PermissionTable().Existing(moved), Roles: d.RoleTable().Existing(moved)},
+			Action: Updated, Type: TypeGrant, Scope: scopeIn(o, d), Grant: grantWith(d, principal, pattern, moved),
 			Content: Content{Until: b.until}, Before: Content{Until: expiry}, Escalation: escalates && b.escalates(d, moved),
 		}
 		if b.hide(d, c, moved); c.Grant.HoldsAnything() || !b.state.HasExactHistory() {
@@ -54,7 +54,7 @@ func (b *batch) mayGiveUntil(uri string, set project.PermissionSet) *Error {
 	if b.byCluster {
 		return nil
 	}
-	if expiry := b.heldUntil(uri, set); expiry != 0 && (b.until == 0 || b.until > expiry) {
+	if expiry := b.heldUntil(uri, set); project.IsLater(b.until, expiry) {
 		return base.GivenTooLong.With(base.UTC(expiry))
 	}
 	return nil
@@ -76,10 +76,7 @@ func (b *batch) heldUntil(uri string, set project.PermissionSet) int64 {
 	for _, principal := range b.holders {
 		for pattern, value := range d.Builder.Covering(principal, uri) {
 			for _, n := range packed.Set(value).Numbers() {
-				until := d.Expiries().Of(project.GrantExpiry(principal, pattern, n))
-				if until == 0 {
-					until = never
-				}
+				until := cmp.Or(d.Expiries().Of(project.GrantExpiry(principal, pattern, n)), never)
 				for place := range last {
 					if project.Management.Granted[n]&set&(1<<place) != 0 {
 						last[place] = max(last[place], until)
@@ -152,7 +149,8 @@ func (b *batch) expireDue(o *project.OrganisationDraft, p *project.Draft, by int
 			due = b.expireGrant(o, p, due)
 			continue
 		case project.MembershipTag:
-			b.expireMembership(o, p, due[0])
+			member, group := due[0].Membership()
+			b.leaveGroups(scopeIn(o, p), p, member, []string{group})
 		case project.KeyTag:
 			b.invalidate(o, p, base.Must(p.KeyAt(due[0].KeyPlace())))
 		}
@@ -172,11 +170,4 @@ func (b *batch) expireGrant(o *project.OrganisationDraft, p *project.Draft, due 
 	slices.Sort(numbers)
 	b.take(o, p, principal, pattern, numbers)
 	return due
-}
-
-func (b *batch) expireMembership(o *project.OrganisationDraft, p *project.Draft, e project.ExpiryName) {
-	member, group := e.Membership()
-	next := p.Memberships().Build()
-	b.removeMember(Scope{Organisation: o.ID, Project: p.ID}, p, next, member, group)
-	p.SetMemberships(next)
 }

@@ -13,12 +13,12 @@ func (c *PutGrant) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	return Result{Err: b.putGrant(o, p, c.Principal, pattern, numbers, func() *Error { return b.requireNamed("permission.get", c.Scope, p, c.Permissions) })}
+	return Result{Err: b.putGrant(o, p, c.Principal, pattern, numbers, c.Permissions)}
 }
 
-// putGrant authorizes a grant, and makes it. Outside of the built-in project, readable says whether the caller may read what it grants, if
-// that is not known yet.
-func (b *batch) putGrant(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number, readable func() *Error) *Error {
+// putGrant authorizes a grant, and makes it. Outside of the built-in project, the caller must be able to read the permissions that it
+// grants. unchecked are those for which that is not known yet.
+func (b *batch) putGrant(o *project.OrganisationDraft, p *project.Draft, principal, pattern string, numbers []number, unchecked []ID) *Error {
 	if _, err := b.validKeyOf(o.ID, principal); err != nil {
 		return err
 	}
@@ -38,13 +38,8 @@ func (b *batch) putGrant(o *project.OrganisationDraft, p *project.Draft, princip
 	var err *Error
 	if p.IsBuiltIn() {
 		err = b.mayGrant(o, principal, pattern, numbers)
-	} else {
-		if readable != nil {
-			err = readable()
-		}
-		if err == nil {
-			err = p.CheckSize(principal, pattern, all)
-		}
+	} else if err = b.requireNamed("permission.get", scopeIn(o, p), p, unchecked); err == nil {
+		err = p.CheckSize(principal, pattern, all)
 	}
 	if err := base.FirstOf(err, b.checkQuotas(o, growth)); err != nil {
 		return err
@@ -84,16 +79,11 @@ func (c *Revoke) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	owner := project.NumberOf(project.Management.Owner)
-	value, _ := p.Builder.Get(c.Principal, pattern)
-	isOwned := p.IsBuiltIn() && slices.Contains(packed.Set(value).Numbers(), owner)
-	if isOwned && slices.Contains(numbers, owner) && b.isOwner(o, c.Principal, pattern) {
-		key, _ := b.validKeyOf(o.ID, c.Principal)
-		if err := b.mayRemoveOwner(o, key); err != nil {
-			return failed(err)
-		}
-		if o.OwnerCount() == 1 && b.ownsForGood(o, c.Principal) {
-			return failed(base.LastOwner.With(BuiltInProject))
+	if p.IsBuiltIn() && pattern == ManagementURI(o.ID) && slices.Contains(numbers, project.NumberOf(project.Management.Owner)) {
+		if key, _ := b.validKeyOf(o.ID, c.Principal); key != nil && b.ownsOrganisation(o, key) {
+			if err := base.FirstOf(b.mayRemoveOwner(o, key), b.requireOtherOwner(o, key)); err != nil {
+				return failed(err)
+			}
 		}
 	}
 	if err := b.mayRevokeOwnership(o, p, c.Principal, pattern, numbers); err != nil {

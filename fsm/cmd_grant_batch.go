@@ -76,13 +76,12 @@ func (c *ChangeGrants) put(b *batch) (result Result, err *Error) {
 // putRows changes the grants in the project's draft. See preparedGrants for what it may depend on.
 func (c *ChangeGrants) putRows(b *batch, o *project.OrganisationDraft, p *project.Draft, numbers [][]number) (result Result, _ *Error) {
 	result.Parts = make([]Result, len(c.Grants))
-	bounds := make([]int, len(c.Grants)) // where the changes of each grant stop
 	b.changes = slices.Grow(b.changes, len(c.Grants))
 	for i := range c.Grants {
 		if i%grantsAtATime == 0 {
 			runtime.Gosched()
 		}
-		g := &c.Grants[i]
+		g, first := &c.Grants[i], len(b.changes)
 		items := &c.Rights[g.Rights]
 		b.until = items.Until
 		pattern, err := base.ValidatePattern(g.URI)
@@ -99,12 +98,9 @@ func (c *ChangeGrants) putRows(b *batch, o *project.OrganisationDraft, p *projec
 		if err != nil {
 			return result, err
 		}
-		bounds[i] = len(b.changes)
+		result.Parts[i].Changes = b.changes[first:]
 	}
-	from := 0
-	for i, to := range bounds {
-		result.Parts[i].Changes, from = b.changes[from:to:to], to
-	}
+	b.shareChanges(result.Parts)
 	if c.mostBytes(p) <= base.MaxEntryBytes { // as nearly always, and much quicker to find out
 		return result, nil
 	}

@@ -29,11 +29,7 @@ type AddMembers struct {
 }
 
 // RemoveMembers removes members from a group.
-type RemoveMembers struct {
-	Scope
-	Group   string   `msgpack:"group"`
-	Members []string `msgpack:"members"`
-}
+type RemoveMembers AddMembers
 
 // groupProject returns the draft of a project that can have groups.
 func (b *batch) groupProject(scope Scope, group string) (*project.OrganisationDraft, *project.Draft, *Error) {

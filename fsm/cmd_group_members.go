@@ -152,17 +152,12 @@ func (b *batch) mayRevoke(o *project.OrganisationDraft, p *project.Draft, group 
 	for _, pattern := range what.Patterns {
 		if err := b.requireOn(revoke, o, p, pattern); err != nil {
 			if !b.mayRead("principal.assignment.list", p.GroupURI(o.ID, "principal", group)) {
-				return Denied(revoke, resourceURI(o, p, p.ReachOf(group)))
+				return Denied(revoke, p.ResourceURI(o.ID, p.ReachOf(group)))
 			}
 			return err
 		}
 	}
 	return nil
-}
-
-// resourceURI is where the admin permissions on a resource of a project are granted.
-func resourceURI(o *project.OrganisationDraft, p *project.Draft, pattern string) string {
-	return p.ResourceURI(o.ID, pattern)
 }
 
 // mayGive fails unless the caller may grant all of this to the principals: to add a member to a group is to grant.
@@ -172,21 +167,14 @@ func (b *batch) mayGive(o *project.OrganisationDraft, p *project.Draft, group st
 		principals = nil // whatever the group has or will have is in its scope
 	}
 	for _, principal := range principals {
-		to := ManagementURI(o.ID, "principal", principal)
-		err := b.require(grant, to)
-		if err == nil {
-			continue
-		}
-		if what.More || len(what.Patterns) == 0 {
-			return err
-		}
-		// Who may grant on a resource may grant there to everybody.
-		for _, pattern := range what.Patterns {
-			if b.require(grant, resourceURI(o, p, pattern)) != nil {
+		if err := b.require(grant, ManagementURI(o.ID, "principal", principal)); err != nil {
+			// A caller who may grant on a resource may grant there to any principal.
+			isDenied := func(pattern string) bool { return b.requireOn(grant, o, p, pattern) != nil }
+			if what.More || len(what.Patterns) == 0 || slices.ContainsFunc(what.Patterns, isDenied) {
 				return err
 			}
+			break // the others need no more than this
 		}
-		break // the others need no more than this
 	}
 	if what.More {
 		return b.mayNameAny(o, p, p.ReachOf(group))
@@ -199,14 +187,15 @@ func (b *batch) mayGive(o *project.OrganisationDraft, p *project.Draft, group st
 func (b *batch) mayName(o *project.OrganisationDraft, p *project.Draft, numbers []number) *Error {
 	all := [2]*Error{b.require("permission.get", ManagementURI(o.ID, "permission")), b.require("role.get", ManagementURI(o.ID, "role"))}
 	for _, n := range numbers {
-		if permission, ok := p.PermissionTable().ByNumber(n); ok && all[0] != nil && b.require("permission.get", ManagementURI(o.ID, "permission", permission.Name)) != nil {
+		permission, ok := p.PermissionTable().ByNumber(n)
+		if ok && all[0] != nil && b.require("permission.get", ManagementURI(o.ID, "permission", permission.Name)) != nil {
 			return all[0]
 		}
 		role, ok := p.RoleTable().ByNumber(n)
 		switch isScoped := ok && p.ScopeOf(role.Name) != ""; {
 		case !ok || !isScoped && all[1] == nil || b.require("role.get", p.RoleURI(o.ID, role)) == nil:
 		case isScoped:
-			return Denied("role.get", resourceURI(o, p, "/"))
+			return Denied("role.get", p.ResourceURI(o.ID, "/"))
 		default:
 			return all[1]
 		}

@@ -94,12 +94,12 @@ func (b *batch) addKey(o *project.OrganisationDraft, p *project.Draft, k *Key, g
 	}
 	if oldest != nil {
 		b.keyring().remove(oldest)
-		b.changed(Change{Action: Deleted, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: oldest.ID, Content: project.ContentOf(oldest)})
+		b.changed(Change{Action: Deleted, Type: TypeKey, Scope: scopeIn(o, p), ID: oldest.ID, Content: project.ContentOf(oldest)})
 	}
 	k.Organisation, k.Project, k.ProjectID, k.Created = o.ID, p.Name, p.ID, b.time
 	b.keyring().add(k)
 	p.PutKey(k, oldest)
-	b.changed(Change{Action: Created, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: k.ID, Content: project.ContentOf(k)})
+	b.changed(Change{Action: Created, Type: TypeKey, Scope: scopeIn(o, p), ID: k.ID, Content: project.ContentOf(k)})
 	return nil
 }
 
@@ -128,8 +128,8 @@ func (c *CreateKey) apply(b *batch) Result {
 			return failed(base.OperatorKeyProject.With(BuiltInProject, p.Name))
 		}
 	}
-	if expiry := b.callerExpiry(); expiry != 0 && (b.until == 0 || b.until > expiry) {
-		return failed(base.GivenTooLong.With(base.UTC(expiry)))
+	if !b.byCluster && project.IsLater(b.until, b.caller.Until) {
+		return failed(base.GivenTooLong.With(base.UTC(b.caller.Until)))
 	}
 	if c.Actor != "" {
 		if err := base.FirstOf(b.requireLevel(base.LevelOfActors), ValidatePrincipal(c.Actor, b.state.Level)); err != nil {
@@ -167,14 +167,6 @@ func (b *batch) grantBuiltIn(o *project.OrganisationDraft, principal, pattern st
 	d := o.EditBuiltIn()
 	all, added, _ := d.Union(principal, pattern, numbers)
 	b.give(o, d, principal, pattern, all, added, numbers)
-}
-
-// callerExpiry returns when the caller's key expires, or 0 if it does not.
-func (b *batch) callerExpiry() int64 {
-	if b.byCluster {
-		return 0
-	}
-	return b.caller.Until
 }
 
 func (c *InvalidateKey) apply(b *batch) Result {
@@ -222,7 +214,7 @@ func (b *batch) invalidate(o *project.OrganisationDraft, p *project.Draft, key *
 	b.replaceKey(o, p, key, &invalid)
 	p.SetExpiry(project.KeyExpiry(key), 0)
 	b.removeGrantsOf(o, KeyPrincipal(key.ID))
-	b.changed(Change{Action: Invalidated, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: key.ID, Content: project.ContentOf(key)})
+	b.changed(Change{Action: Invalidated, Type: TypeKey, Scope: scopeIn(o, p), ID: key.ID, Content: project.ContentOf(key)})
 	return &invalid
 }
 
@@ -272,14 +264,12 @@ func (b *batch) ownsForGood(o *project.OrganisationDraft, principal string) bool
 	return d.Expiries().Of(project.GrantExpiry(principal, ManagementURI(o.ID), project.NumberOf(project.Management.Owner))) == 0
 }
 
-// ownsOrganisation reports whether the key owns the organisation.
+// ownsOrganisation reports whether a key is a valid key of the built-in project, and has the owner role on the whole organisation.
 func (b *batch) ownsOrganisation(o *project.OrganisationDraft, key *Key) bool {
-	principal, root := KeyPrincipal(key.ID), ManagementURI(o.ID)
-	if !b.isOwner(o, principal, root) {
+	if valid, ok := b.validKey(key.ID); !ok || valid.Organisation != o.ID || valid.Project != BuiltInProject {
 		return false
 	}
-	d := o.EditBuiltIn()
-	value, _ := d.Builder.Get(principal, root)
+	value, _ := o.EditBuiltIn().Builder.Get(KeyPrincipal(key.ID), ManagementURI(o.ID))
 	return slices.Contains(packed.Set(value).Numbers(), project.NumberOf(project.Management.Owner))
 }
 

@@ -60,17 +60,12 @@ func (c *LinkResource) apply(b *batch) Result {
 	} else {
 		b.noOp(p.ID, Record{Type: TypeLink, Who: link.Parent, On: link.Child})
 	}
-	if err := b.changeLinks(o, p, removed, added); err != nil {
+	if err := p.ChangeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) }); err != nil {
 		return failed(err)
 	}
 	b.linksChanged(Unlinked, c.Scope, p, removed)
 	b.linksChanged(Linked, c.Scope, p, added)
 	return Result{IsClosed: p.IsClosed(link.Child)}
-}
-
-// changeLinks removes and adds up to one link each, if the quotas allow it.
-func (b *batch) changeLinks(o *project.OrganisationDraft, p *project.Draft, removed, added []Link) *Error {
-	return p.ChangeLinks(removed, added, func(growth Usage) *Error { return b.checkQuotas(o, growth) })
 }
 
 func (c *UnlinkResource) apply(b *batch) Result {
@@ -148,7 +143,7 @@ func (b *batch) describeCycle(o *project.OrganisationDraft, p *project.Draft, li
 		case i > atEachEnd && i < len(uris)-atEachEnd:
 		case i == atEachEnd && i < len(uris)-atEachEnd:
 			names = append(names, "…")
-		case uri == link.Child || uri == link.Parent || b.mayRead("principal.assignment.get", resourceURI(o, p, uri)):
+		case uri == link.Child || uri == link.Parent || b.mayRead("principal.assignment.get", p.ResourceURI(o.ID, uri)):
 			names = append(names, base.Excerpt(uri))
 		default:
 			names = append(names, base.HiddenValue)

@@ -35,13 +35,8 @@ func (s *State) ProviderOf(issuer, audience string) (*Provider, bool) {
 
 // ProvidersNamed yields the providers of all organisations that have a name, or all if it is empty.
 func (s *State) ProvidersNamed(name string) iter.Seq[*Provider] {
-	return func(yield func(*Provider) bool) {
-		for found := range s.providers.From("name\n" + name) { // which are the last keys
-			if name != "" && found.name != name || !yield(base.Must(s.FindProvider(found.organisation, found.name))) {
-				return
-			}
-		}
-	}
+	named := base.While(s.providers.From("name\n"+name), func(found providerName) bool { return name == "" || found.name == name }) // the last keys
+	return base.Mapped(named, func(found providerName) *Provider { return base.Must(s.FindProvider(found.organisation, found.name)) })
 }
 
 // reindex replaces how a provider is found. Either may be nil.
@@ -97,7 +92,8 @@ func (c *PutProvider) apply(b *batch) Result {
 			next.ClientSecret = old.ClientSecret
 		}
 	}
-	if err := base.FirstOf(b.mayReplace(o, old, next, c.SamePeople), b.checkQuotas(o, project.SubtractUsage(project.ProviderUsage(next), project.ProviderUsage(old)))); err != nil {
+	growth := project.SubtractUsage(project.ProviderUsage(next), project.ProviderUsage(old))
+	if err := base.FirstOf(b.mayReplace(o, old, next, c.SamePeople), b.checkQuotas(o, growth)); err != nil {
 		return failed(err)
 	}
 	change := providerChange(&o.Organisation, Created, TypeProvider, project.ContentOf(next))

@@ -11,14 +11,9 @@ import (
 
 // A provider's people and groups can have something in every project. When they are deleted or renamed, that goes, project by project.
 
+// only returns the set that has one principal.
 func only(principal string) project.PrincipalSet {
-	return func(x *index.Index) iter.Seq[string] {
-		return func(yield func(string) bool) {
-			if x.Has(principal) {
-				yield(principal)
-			}
-		}
-	}
+	return func(x *index.Index) iter.Seq[string] { return base.Where(slices.Values([]string{principal}), x.Has) }
 }
 
 // cascade takes grants and memberships from some principals, as many as one command may, and gives them to another one if that is not
@@ -29,15 +24,9 @@ func (b *batch) cascade(o *project.OrganisationDraft, these project.PrincipalSet
 		return false
 	}
 	p := o.Edit(found)
-	shares, left, _ := p.AtOnce(base.MaxRemovedAtOnce/2, func(yield func(index.Grant) bool) { // each may be a revoke and a grant
-		for principal := range these(project.ViewOf(found).GrantIndex()) {
-			for pattern, value := range project.ViewOf(found).GrantIndex().Held(principal, "") {
-				if !yield(index.Grant{Principal: principal, Pattern: pattern, Value: value}) {
-					return
-				}
-			}
-		}
-	})
+	stored := project.ViewOf(found).GrantIndex()
+	grants := base.FlatMapped(these(stored), func(principal string) iter.Seq[index.Grant] { return asGrants(principal, stored.Held(principal, "")) })
+	shares, left, _ := p.AtOnce(base.MaxRemovedAtOnce/2, grants) // each may be a revoke and a grant
 	for _, g := range shares {
 		if to == "" {
 			b.take(o, p, g.Principal, g.Pattern, g.Numbers)
@@ -46,7 +35,7 @@ func (b *batch) cascade(o *project.OrganisationDraft, these project.PrincipalSet
 		}
 	}
 	if p.Memberships() != nil {
-		b.cascadeMemberships(Scope{Organisation: o.ID, Project: p.ID}, p, these, to, left)
+		b.cascadeMemberships(scopeIn(o, p), p, these, to, left)
 	}
 	found, _ = o.FirstHolding(these)
 	return found != nil
@@ -63,7 +52,7 @@ func (b *batch) cascadeMemberships(scope Scope, p *project.Draft, these project.
 			expiry, there := p.Expiries().Of(project.MembershipExpiry(member, group)), p.Expiries().Of(project.MembershipExpiry(to, group))
 			switch _, isIn := next.Get(to, group); {
 			case to == "" || p.IsDeletedGroup(group):
-			case isIn && there != 0 && (expiry == 0 || expiry > there) && b.state.Level >= base.LevelOfMergedMemberships:
+			case isIn && project.IsLater(expiry, there) && b.state.Level >= base.LevelOfMergedMemberships:
 				b.until = expiry
 				b.changeMembershipExpiry(scope, p, to, group, false)
 				b.until = 0
@@ -87,7 +76,7 @@ func (b *batch) copyStops(o *project.OrganisationDraft, from, to string) {
 		if found.HasStop(from) && !found.HasStop(to) {
 			p := o.Edit(found)
 			p.SetStopped(to, true)
-			b.changed(Change{Action: Stopped, Type: TypePrincipal, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{Principal: to}})
+			b.changed(Change{Action: Stopped, Type: TypePrincipal, Scope: scopeIn(o, p), Grant: Grant{Principal: to}})
 		}
 	}
 }

@@ -26,10 +26,8 @@ func (s *State) FirstRateLimits() []*SetRateLimits {
 // RestoredRateLimits returns the commands that a state needs once a backup has replaced the one before. If the
 // operators' organisation had no limits, that of the backup, which may be older than all limits, has none either.
 func (s *State) RestoredRateLimits(before *State) []*SetRateLimits {
-	for o := range before.operatorOrganisations() {
-		if project.OwnRateLimits(o) == noRateLimits {
-			return s.freeOperators()
-		}
+	if base.Any(before.operatorOrganisations(), func(o *Organisation) bool { return project.OwnRateLimits(o) == noRateLimits }) {
+		return s.freeOperators()
 	}
 	return nil
 }
@@ -114,7 +112,7 @@ func (b *batch) limitKey(id ID, limits RateLimits) Result {
 		return failed(err)
 	}
 	b.replaceKey(o, p, key, &limited)
-	b.changed(Change{Action: Updated, Type: TypeKey, Scope: Scope{Organisation: o.ID, Project: p.ID}, ID: key.ID, Content: project.ContentOf(&limited), Before: project.ContentOf(key)})
+	b.changed(Change{Action: Updated, Type: TypeKey, Scope: scopeIn(o, p), ID: key.ID, Content: project.ContentOf(&limited), Before: project.ContentOf(key)})
 	return Result{Key: &limited}
 }
 

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
@@ -48,13 +49,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	if IsGroup(c.Principal) || IsKeyPrincipal(c.Principal) {
 		return failed(base.NoPerson.With(c.Principal))
 	}
-	found, left, more := p.AtOnce(base.MaxRemovedAtOnce, func(yield func(index.Grant) bool) {
-		for pattern, value := range p.Builder.Held(c.Principal) {
-			if !yield(index.Grant{Principal: c.Principal, Pattern: pattern, Value: value}) {
-				return
-			}
-		}
-	})
+	found, left, more := p.AtOnce(base.MaxRemovedAtOnce, asGrants(c.Principal, p.Builder.Held(c.Principal)))
 	var groups []string
 	if !more {
 		groups = slices.Collect(p.GroupsOf(c.Principal, "")) // MaxMemberships limits them
@@ -81,6 +76,15 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 		b.addCause(Cause{Kind: PrincipalRemoved, Project: p.ID, From: c.Principal, More: more, First: first, Count: len(b.changes) - first})
 	}
 	return Result{Removed: len(found) + len(groups), More: more, isRemoval: true}
+}
+
+// asGrants yields the patterns and values of a principal as grants.
+func asGrants(principal string, held iter.Seq2[string, string]) iter.Seq[index.Grant] {
+	return func(yield func(index.Grant) bool) {
+		held(func(pattern, value string) bool {
+			return yield(index.Grant{Principal: principal, Pattern: pattern, Value: value})
+		})
+	}
 }
 
 func (c *RemovePrincipalFrom) apply(b *batch) Result {
@@ -247,5 +251,5 @@ func (b *batch) resource(scope Scope, text string, level uint32, isRoot *base.Pr
 
 // requireOn fails unless the caller has an admin permission on a resource of a project.
 func (b *batch) requireOn(permission string, o *project.OrganisationDraft, p *project.Draft, uri string) *Error {
-	return b.require(permission, resourceURI(o, p, uri))
+	return b.require(permission, p.ResourceURI(o.ID, uri))
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
-	"github.com/remit-io/remit/fsm/internal/project"
 )
 
 const (
@@ -206,13 +205,11 @@ func (b *batch) replace(backup *State, epoch Epoch) {
 	state.recount(backup.Level)
 	state.requests, state.upload, state.sum, state.retention = b.state.requests, nil, 0, retention{}
 	state.history, state.historyLimits, state.rateLimits = b.state.history.Behind(backup.history), b.state.historyLimits, b.state.rateLimits
-	b.state = state
+	b.restart(state)
 	if state.Level >= base.LevelOfHistory {
 		b.beginHistory(b.revision - 1)
 		b.indexHistory()
 	}
-	b.drafts = map[ID]*project.OrganisationDraft{}
-	b.ownsOrganisations, b.ownsKeys, b.ownsSweeps, b.ownsExpiring = false, false, false, false
 }
 
 // expireAllDue removes everything that expires by a time. The history does not list it.

@@ -27,6 +27,6 @@ func (c *SignReview) apply(b *batch) Result {
 	case c.Review.Kept < 0 || c.Review.Removed < 0 || c.Review.Report == [32]byte{}:
 		return failed(base.ReviewWrong.With(c.Review.Kept, c.Review.Removed))
 	}
-	b.changed(Change{Action: Created, Type: TypeReview, Scope: Scope{Organisation: o.ID, Project: p.ID}, Content: Content{Review: c.Review}, Grant: Grant{URI: uri}})
+	b.changed(Change{Action: Created, Type: TypeReview, Scope: scopeIn(o, p), Content: Content{Review: c.Review}, Grant: Grant{URI: uri}})
 	return Result{}
 }

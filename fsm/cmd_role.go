@@ -9,10 +9,7 @@ import (
 
 func (c *PutPermission) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
-	if err != nil {
-		return failed(err)
-	}
-	if err := base.FirstOf(ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
+	if err := base.FirstOf(err, ValidatePermissionName(c.Name), ValidateDescription(c.Description)); err != nil {
 		return failed(err)
 	}
 	permission := &Permission{ID: c.ID, Name: c.Name, Description: c.Description}
@@ -21,16 +18,20 @@ func (c *PutPermission) apply(b *batch) Result {
 		*permission = *old
 		permission.Description = c.Description
 	}
-	if err := base.FirstOf(b.markSensitive(p, permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(permission)})); err != nil {
+	return b.putPermission(o, p, old, permission, c.Sensitive)
+}
+
+// putPermission stores a permission in place of the old one, which may be nil.
+func (b *batch) putPermission(o *project.OrganisationDraft, p *project.Draft, old, permission *Permission, sensitive *bool) Result {
+	err := base.FirstOf(b.markSensitive(p, permission, sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(permission)}))
+	if err == nil && old == nil {
+		err = p.NumberPermission(permission)
+	}
+	if err != nil {
 		return failed(err)
 	}
-	if !exists {
-		if err := p.NumberPermission(permission); err != nil {
-			return failed(err)
-		}
-	}
 	p.PutPermission(permission)
-	b.permissionChanged(c.Scope, old, permission)
+	b.permissionChanged(scopeIn(o, p), old, permission)
 	return Result{Permission: permission}
 }
 
@@ -60,12 +61,7 @@ func (c *UpdatePermission) apply(b *batch) Result {
 	if other, ok := p.PermissionTable().Named(permission.Name); ok && other.ID != c.ID {
 		return failed(base.PermissionExists.With(permission.Name))
 	}
-	if err := base.FirstOf(b.markSensitive(p, &permission, c.Sensitive), b.checkQuotas(o, Usage{Bytes: p.PermissionTable().Growth(&permission)})); err != nil {
-		return failed(err)
-	}
-	p.PutPermission(&permission)
-	b.permissionChanged(c.Scope, old, &permission)
-	return Result{Permission: &permission}
+	return b.putPermission(o, p, old, &permission, c.Sensitive)
 }
 
 func (c *DeletePermission) apply(b *batch) Result {
@@ -76,13 +72,14 @@ func (c *DeletePermission) apply(b *batch) Result {
 	if err := b.requireNamed("permission.delete", c.Scope, p, []ID{c.ID}); err != nil {
 		return failed(err)
 	}
-	if permission, ok := p.PermissionTable().ByID(c.ID); ok {
-		p.RemovePermission(permission)
-		b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(permission), ID: permission.ID})
-		b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: permission.ID, Content: project.ContentOf(permission), Escalation: permission.Sensitive})
-	} else {
+	permission, ok := p.PermissionTable().ByID(c.ID)
+	if !ok {
 		b.noOp(p.ID, Record{Type: TypePermission, ID: c.ID})
+		return Result{}
 	}
+	p.RemovePermission(permission)
+	b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(permission), ID: c.ID})
+	b.changed(Change{Action: Deleted, Type: TypePermission, Scope: c.Scope, ID: c.ID, Content: project.ContentOf(permission), Escalation: permission.Sensitive})
 	return Result{}
 }
 
@@ -93,11 +90,8 @@ func (c *PutRole) put(b *batch, optIn bool) Result {
 	if err != nil {
 		return failed(err)
 	}
-	if err := b.requireNamed("permission.get", c.Scope, p, c.Permissions); err != nil {
-		return failed(err)
-	}
 	role := &Role{ID: c.ID, Name: c.Name, Description: c.Description}
-	if err := project.ValidateRole(role, b.state.Level); err != nil {
+	if err := base.FirstOf(b.requireNamed("permission.get", c.Scope, p, c.Permissions), project.ValidateRole(role, b.state.Level)); err != nil {
 		return failed(err) // first, so that the error does not reveal whether the role exists
 	}
 	old, exists := p.RoleTable().Named(c.Name)
@@ -186,12 +180,14 @@ func (b *batch) deleteRole(scope Scope, p *project.Draft, role *Role) *Error {
 		return err
 	}
 	p.RemoveRole(role)
+	rule := project.RuleOf(role)
 	var kept *project.DeletedRole
 	if b.state.Level >= base.LevelOfTransactions { // for whoever undoes it
-		kept = &project.DeletedRole{Own: project.RuleOf(role).Permissions, Includes: project.RuleOf(role).Includes, Conditions: project.ConditionTexts(role), Scope: p.ScopeOf(role.Name)}
+		kept = &project.DeletedRole{Own: rule.Permissions, Includes: rule.Includes, Conditions: project.ConditionTexts(role), Scope: p.ScopeOf(role.Name)}
 	}
 	b.state.horizon().KeepDeletion(p, &project.Deletion{Revision: b.revision, Number: project.NumberOf(role), ID: role.ID, Role: kept})
-	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: project.ContentOf(role), Removed: p.PermissionTable().Existing(project.RuleOf(role).Permissions)})
+	removed := p.PermissionTable().Existing(rule.Permissions)
+	b.changed(Change{Action: Deleted, Type: TypeRole, Scope: scope, ID: role.ID, Content: project.ContentOf(role), Removed: removed})
 	return nil
 }
 

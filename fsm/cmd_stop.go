@@ -53,7 +53,7 @@ func (c *Stop) apply(b *batch) Result {
 	}
 	b.countingOwner(o, p, c.Principal, ManagementURI(o.ID), func() { p.SetStopped(c.Principal, !c.Started) })
 	b.changed(Change{
-		Action: action, Type: TypePrincipal, Scope: Scope{Organisation: o.ID, Project: p.ID}, Grant: Grant{Principal: c.Principal},
+		Action: action, Type: TypePrincipal, Scope: scopeIn(o, p), Grant: Grant{Principal: c.Principal},
 		Escalation: c.Started && (p.IsBuiltIn() || p.SensitiveCount() > 0),
 	})
 	return Result{}
@@ -84,10 +84,15 @@ func (b *batch) mayStop(o *project.OrganisationDraft, p *project.Draft, id ID, s
 
 // requireOtherKey fails for the last key that runs the cluster, or owns its organisation.
 func (b *batch) requireOtherKey(o *project.OrganisationDraft, key *Key) *Error {
-	switch {
-	case b.state.IsOperator(key.ID) && key.Until == 0 && b.lastingOperators() == 1:
+	if b.state.IsOperator(key.ID) && key.Until == 0 && b.lastingOperators() == 1 {
 		return base.LastOperator.With()
-	case b.ownsOrganisation(o, key) && o.OwnerCount() == 1 && b.ownsForGood(o, KeyPrincipal(key.ID)):
+	}
+	return b.requireOtherOwner(o, key)
+}
+
+// requireOtherOwner fails for the last key that permanently owns its organisation.
+func (b *batch) requireOtherOwner(o *project.OrganisationDraft, key *Key) *Error {
+	if o.OwnerCount() == 1 && b.ownsForGood(o, KeyPrincipal(key.ID)) {
 		return base.LastOwner.With(BuiltInProject)
 	}
 	return nil
@@ -100,11 +105,9 @@ func (b *batch) isStoppedKey(k *Key) bool {
 		return false
 	}
 	p, ok := o.Project(k.Project)
-	if draft, changed := b.drafts[k.Organisation]; changed {
-		o = &draft.Organisation // whose projects get its providers only when the batch ends
-		if d, changed := draft.ProjectDrafts[k.ProjectID]; changed {
-			p = d.Project
-		}
+	if draft, changed := b.drafts[k.Organisation]; changed && draft.ProjectDrafts[k.ProjectID] != nil {
+		p = draft.ProjectDrafts[k.ProjectID].Project
 	}
+	// The organisation has the current providers. Its projects get them only when the batch ends.
 	return ok && (project.ViewOf(p).HasStopOfKey(k) || k.Actor != "" && project.IsDeactivated(o, k.Actor))
 }

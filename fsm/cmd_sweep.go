@@ -29,13 +29,7 @@ func (s *State) Sweeping() iter.Seq[Scope] { return base.Where(s.sweeps.From("")
 
 // sweepingIn yields those of one organisation that need them now or later.
 func (s *State) sweepingIn(organisation ID) iter.Seq[Scope] {
-	return func(yield func(Scope) bool) {
-		for scope := range s.sweeps.From(base.MapKey(organisation)) {
-			if scope.Organisation != organisation || !yield(scope) {
-				return
-			}
-		}
-	}
+	return base.While(s.sweeps.From(base.MapKey(organisation)), func(scope Scope) bool { return scope.Organisation == organisation })
 }
 
 // IsSweeping reports whether the project needs Sweep commands.
@@ -81,9 +75,7 @@ type keySweep struct {
 }
 
 func (s *keySweep) start() {
-	if s.Active {
-		s.Again = true
-	}
+	s.Again = s.Again || s.Active
 	s.Active = true
 }
 

@@ -90,12 +90,17 @@ func (c *Transaction) run(b *batch) (result Result, _ *Error) {
 			return result, err
 		}
 	}
-	rest := b.changes // in one piece by now
-	for i := range result.Parts {
-		n := len(result.Parts[i].Changes)
-		result.Parts[i].Changes, rest = rest[:n:n], rest[n:]
-	}
+	b.shareChanges(result.Parts)
 	return result, b.requireUnchanged()
+}
+
+// shareChanges points the results of a command's parts at their ranges of its changes, which may have been reallocated as they grew.
+func (b *batch) shareChanges(parts []Result) {
+	rest := b.changes
+	for i := range parts {
+		n := len(parts[i].Changes)
+		parts[i].Changes, rest = rest[:n:n], rest[n:]
+	}
 }
 
 // maxEntryChanges is about how many changes fit into an entry. So a transaction that removes much more fails early.

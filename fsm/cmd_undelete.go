@@ -56,11 +56,8 @@ func (c *UndeletePermission) apply(b *batch) Result {
 
 func (c *UndeleteRole) apply(b *batch) Result {
 	o, p, err := b.editableProject(c.Scope)
-	if err != nil {
-		return failed(err)
-	}
 	role := &Role{ID: c.ID, Name: c.Name, Description: c.Description}
-	if err := project.ValidateRole(role, b.state.Level); err != nil {
+	if err := base.FirstOf(err, project.ValidateRole(role, b.state.Level)); err != nil {
 		return failed(err)
 	}
 	if _, exists := p.RoleTable().Named(c.Name); exists {

@@ -77,13 +77,7 @@ type PutPermission struct {
 }
 
 // UpdatePermission replaces the description and, unless Name is empty, the name.
-type UpdatePermission struct {
-	Scope
-	ID          ID     `msgpack:"id"`
-	Name        string `msgpack:"name"`
-	Description string `msgpack:"description"`
-	Sensitive   *bool  `msgpack:"sensitive,omitempty"` // as in PutPermission
-}
+type UpdatePermission PutPermission
 
 // DeletePermission deletes a permission. It also disappears from all roles and grants at once.
 type DeletePermission struct {
@@ -104,15 +98,7 @@ type PutRole struct {
 }
 
 // UpdateRole replaces description and permissions and, unless Name is empty, the name.
-type UpdateRole struct {
-	Scope
-	ID          ID     `msgpack:"id"`
-	Name        string `msgpack:"name"`
-	Description string `msgpack:"description"`
-	Permissions []ID   `msgpack:"permissions"`
-
-	Includes *IncludedRoles `msgpack:"includes,omitempty"` // as in PutRole
-}
+type UpdateRole PutRole
 
 // DeleteRole deletes a role. It also disappears from all grants at once.
 type DeleteRole struct {
@@ -130,13 +116,7 @@ type PutGrant struct {
 }
 
 // Revoke removes permissions and roles from a grant.
-type Revoke struct {
-	Scope
-	Principal   string `msgpack:"principal"`
-	URI         string `msgpack:"uri"`
-	Permissions []ID   `msgpack:"permissions"`
-	Roles       []ID   `msgpack:"roles"`
-}
+type Revoke PutGrant
 
 // Sweep cleans up after deletions in a project, in steps of limited size.
 type Sweep struct {

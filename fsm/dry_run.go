@@ -56,7 +56,7 @@ func (t *Trial) Add(c *Command) (*Result, error) {
 		t.changes = append(t.changes, r.Changes...)
 	}
 	if len(t.changes) >= maxEntryChanges {
-		t.bytes, t.sized = t.bytes+len(journal.AppendEntry((&Entry{Changes: t.changes[t.sized:]}), nil, 0)), len(t.changes)
+		t.bytes, t.sized = t.bytes+len(journal.AppendEntry(&Entry{Changes: t.changes[t.sized:]}, nil, 0)), len(t.changes)
 		if err := fitsEntry(t.bytes); err != nil {
 			return nil, err
 		}

@@ -37,7 +37,7 @@ func (s *Store) Prepare(t *Trial) (release func()) {
 	}
 	p.draft.Builder.Index() // inserts the buffered grants
 	t.batch.nameProjects(p.result.Changes)
-	p.encoded = journal.AppendEntry((&Entry{Changes: p.result.Changes}), nil, p.before.Level)
+	p.encoded = journal.AppendEntry(&Entry{Changes: p.result.Changes}, nil, p.before.Level)
 	s.prepared.Store(id, p)
 	return func() { s.prepared.CompareAndDelete(id, p) }
 }

@@ -125,7 +125,7 @@ func (b *batch) record(c *Command, changes []Change) {
 // entryBytes is how many bytes changes and causes take in the history, if they are no table. So it adds up over parts of them.
 func (b *batch) entryBytes(changes []Change, causes []Cause) int {
 	b.nameProjects(changes)
-	b.entry = journal.AppendEntry((&Entry{Changes: changes, Causes: causes}), b.entry[:0], 0)
+	b.entry = journal.AppendEntry(&Entry{Changes: changes, Causes: causes}, b.entry[:0], 0)
 	return len(b.entry)
 }
 
@@ -145,8 +145,7 @@ func (b *batch) projectName(c *Change) string {
 		return c.Name
 	}
 	if o, ok := b.organisation(c.Organisation); ok {
-		name := project.ProjectNameOf(o, c.Project)
-		return name
+		return project.ProjectNameOf(o, c.Project)
 	}
 	return ""
 }

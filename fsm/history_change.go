@@ -15,8 +15,8 @@ func (b *batch) changed(c Change) { b.changes = append(b.changes, c) }
 // grantChanged reports permissions and roles, by number, that were granted or are to be revoked: one change for each expiry.
 func (b *batch) grantChanged(action Action, o *project.OrganisationDraft, d *project.Draft, principal, pattern string, numbers []number) {
 	for expiry, numbers := range d.GroupByExpiry(principal, pattern, numbers) {
-		what := Grant{Principal: principal, URI: pattern, Permissions: d.PermissionTable().Existing(numbers), Roles: d.RoleTable().Existing(numbers)}
-		c := Change{Action: action, Type: TypeGrant, Scope: Scope{Organisation: o.ID, Project: d.ID}, Grant: what, Content: Content{Until: expiry}}
+		what := grantWith(d, principal, pattern, numbers)
+		c := Change{Action: action, Type: TypeGrant, Scope: scopeIn(o, d), Grant: what, Content: Content{Until: expiry}}
 		if d.KeptDeletions() != nil {
 			b.hide(d, c, numbers)
 		}
@@ -25,6 +25,11 @@ func (b *batch) grantChanged(action Action, o *project.OrganisationDraft, d *pro
 			b.changed(c)
 		}
 	}
+}
+
+// grantWith returns a grant with those of the permissions and roles that exist.
+func grantWith(d *project.Draft, principal, pattern string, numbers []number) Grant {
+	return Grant{Principal: principal, URI: pattern, Permissions: d.PermissionTable().Existing(numbers), Roles: d.RoleTable().Existing(numbers)}
 }
 
 // permissionChanged reports a permission that is new, if old is nil, or that replaced the old one.
@@ -149,7 +154,7 @@ func (b *batch) had(d *project.Draft, group string) iter.Seq[*Change] {
 		}
 		for pattern, value := range d.Builder.Held(group) {
 			for expiry, numbers := range d.GroupByExpiry(group, pattern, packed.Set(value).Numbers()) {
-				what := Grant{URI: pattern, Permissions: d.PermissionTable().Existing(numbers), Roles: d.RoleTable().Existing(numbers)}
+				what := grantWith(d, "", pattern, numbers)
 				if b.addDeleted(d, &what, numbers); what.HoldsAnything() && !yield(&Change{Type: TypeGrant, Grant: what, Content: Content{Until: expiry}}) {
 					return
 				}

@@ -199,28 +199,15 @@ func writeRequests(w *codec.RecordWriter, m *idempotencyRecords) {
 }
 
 func writeGeneration(w *codec.RecordWriter, g generation, old bool) {
-	if g.len() == 0 {
-		return
-	}
-	r, n := requestsRecord{Old: old}, 0
-	flush := func() {
+	for part := range slices.Chunk(g.all(), requestsInRecord) {
+		r := requestsRecord{Old: old, Requests: make([]byte, 0, len(part)*requestBytes)}
+		for i, q := range part {
+			r.Requests = append(r.Requests, q[:]...)
+			if err, ok := g.errors.Get(q.key()); ok {
+				r.Failures = append(r.Failures, base.RecordOfError(err, i))
+			}
+		}
 		w.Record(codec.RecordRequests, &r)
-		r, n = requestsRecord{Old: old, Requests: r.Requests[:0]}, 0
-	}
-	for _, q := range g.all() {
-		r.Requests = append(r.Requests, q[:]...)
-		if err, ok := g.errors.Get(q.key()); ok {
-			r.Failures = append(r.Failures, base.RecordOfError(err, n))
-		}
-		if n++; n == requestsInRecord {
-			flush()
-		}
-		if w.Err != nil {
-			return
-		}
-	}
-	if n > 0 {
-		flush()
 	}
 }
 

@@ -172,7 +172,8 @@ func (l *Lifted) addOfProject(o *Organisation, old, p *Project) {
 	}
 	for _, n := range project.ViewOf(old).RolesOnConditions() {
 		was := base.Must(project.ViewOf(old).RoleTable().ByNumber(n))
-		if role, ok := project.SameRecord(project.ViewOf(p).RoleTable(), was); ok && (!eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(was).Conditions) || project.ViewOf(p).BypassesConditions(role, old, was)) {
+		role, ok := project.SameRecord(project.ViewOf(p).RoleTable(), was)
+		if ok && (!eval.Implies(project.RuleOf(role).Conditions, project.RuleOf(was).Conditions) || project.ViewOf(p).BypassesConditions(role, old, was)) {
 			l.add(Restriction{RestrictionRoleConditions, o.ID, p.Name, role.Name, ""})
 		}
 	}

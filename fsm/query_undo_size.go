@@ -89,8 +89,7 @@ func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budge
 	}
 	for g := range project.Metered(p.Project, steps/2, grants) {
 		for until, numbers := range p.GroupByExpiry(g.Principal, g.Pattern, project.NumbersIn(g)) {
-			what := Grant{Principal: g.Principal, URI: g.Pattern, Permissions: p.PermissionTable().Existing(numbers), Roles: p.RoleTable().Existing(numbers)}
-			add(Change{Type: TypeGrant, Grant: what, Content: Content{Until: until}}, numbers...)
+			add(Change{Type: TypeGrant, Grant: grantWith(p, g.Principal, g.Pattern, numbers), Content: Content{Until: until}}, numbers...)
 		}
 	}
 	if principal != "" {

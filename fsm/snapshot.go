@@ -57,13 +57,13 @@ type trailerRecord struct {
 // WriteSnapshot writes the state. Later commands may be applied at the same time.
 func (s *State) WriteSnapshot(w io.Writer) error {
 	out := &codec.RecordWriter{Sum: crc32.New(base.Castagnoli)}
-	buffered := bufio.NewWriterSize(w, 64<<10)
-	out.Out = bufio.NewWriterSize(io.MultiWriter(buffered, out.Sum), 4<<10)
+	out.Out = bufio.NewWriterSize(io.MultiWriter(w, out.Sum), codec.BlockBytes)
 	out.Encoder = msgpack.NewEncoder(&out.Buffer)
 	writeHeader(out, s)
 	out.Record(codec.RecordCluster, &clusterRecord{s.Cluster, s.Secret, s.operators, s.keySweep, s.sum, project.RateLimitsRecord(s.rateLimits)})
 	for k := range s.keys.ids.From("") {
-		out.Record(codec.RecordKey, &keyRecord{k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, project.RateLimitsRecord(k.RateLimits), k.Until, k.Actor})
+		limits := project.RateLimitsRecord(k.RateLimits)
+		out.Record(codec.RecordKey, &keyRecord{k.ID, k.Name, k.Hash, k.Organisation, k.Project, k.ProjectID, k.Created, k.Invalidated, limits, k.Until, k.Actor})
 	}
 	for o := range s.organisations.From("") {
 		project.WriteOrganisation(out, o, s.Level)
@@ -74,9 +74,6 @@ func (s *State) WriteSnapshot(w io.Writer) error {
 	out.Flush()
 	out.Record(codec.RecordTrailer, &trailerRecord{out.Records, out.Sum.Sum32()})
 	out.Flush()
-	if out.Err == nil {
-		out.Err = buffered.Flush()
-	}
 	return out.Err
 }
 

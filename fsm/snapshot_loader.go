@@ -81,28 +81,29 @@ func (b *snapshotLoader) addKey(r *keyRecord) error {
 	if r.Actor != "" && (b.state.Level < base.LevelOfActors || r.Project == BuiltInProject || ValidatePrincipal(r.Actor, b.state.Level) != nil) {
 		return fmt.Errorf("key %s cannot be bound to %q", r.ID, base.Excerpt(r.Actor))
 	}
-	k := &Key{ID: r.ID, Name: r.Name, Hash: r.Hash, Organisation: r.Organisation, Project: r.Project, ProjectID: r.ProjectID, Created: r.Created, Invalidated: r.Invalidated, RateLimits: limits, Until: r.Until, Actor: r.Actor}
+	k := &Key{
+		ID: r.ID, Name: r.Name, Hash: r.Hash, Organisation: r.Organisation, Project: r.Project, ProjectID: r.ProjectID,
+		Created: r.Created, Invalidated: r.Invalidated, RateLimits: limits, Until: r.Until, Actor: r.Actor,
+	}
 	b.state.keys.add(k)
 	b.organisations.AddKey(k)
 	return nil
 }
 
-// addOrganisation adds a loaded organisation to the state and its indexes.
-func (b *snapshotLoader) addOrganisation(o *Organisation) {
-	b.state.organisations.Tree.Set(base.MapKey(o.ID), o)
-	b.state.bytes += o.Usage().Bytes
-	for _, provider := range project.ProvidersOf(o) {
-		b.state.reindex(nil, provider)
-	}
-	for p := range o.Projects("") {
-		scope := Scope{Organisation: o.ID, Project: p.ID}
-		if project.NeedsSweep(o, p) {
-			b.state.sweeps.Tree.Set(base.ScopeMapKey(scope), scope)
+// addOrganisations adds the loaded organisations to the state and its indexes.
+func (b *snapshotLoader) addOrganisations(all []*Organisation) {
+	next := newBatch(&b.state)
+	for _, o := range all {
+		next.organisations().Tree.Set(base.MapKey(o.ID), o)
+		next.state.bytes += o.Usage().Bytes
+		for _, provider := range project.ProvidersOf(o) {
+			next.state.reindex(nil, provider)
 		}
-		if first := project.ViewOf(p).Expiries().First(); first != 0 {
-			b.state.expiring.Tree.Set(project.QueueKey(first, project.ExpiryName(base.ScopeMapKey(scope))), scope)
+		for p := range o.Projects("") {
+			next.indexProject(o, p, 0)
 		}
 	}
+	b.state = next.state
 }
 
 func (b *snapshotLoader) finish() (*State, error) {
@@ -110,9 +111,7 @@ func (b *snapshotLoader) finish() (*State, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read snapshot: %w", err)
 	}
-	for _, o := range organisations {
-		b.addOrganisation(o)
-	}
+	b.addOrganisations(organisations)
 	if b.state.organisations.Tree == nil {
 		return nil, fmt.Errorf("read snapshot: the cluster record is missing")
 	}

@@ -8,11 +8,8 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// BootstrapOrganisation is the name of the first organisation. BuiltInProject is the name of the
-// project, in every organisation, that holds the rights to manage it.
-const (
-	BootstrapOrganisation = "default"
-)
+// BootstrapOrganisation is the name of the first organisation.
+const BootstrapOrganisation = "default"
 
 // A State is everything that the cluster stores, as of one revision. It never changes, so any
 // number of goroutines may read it without a lock. A new node has an empty state with revision 0.

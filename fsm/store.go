@@ -120,8 +120,15 @@ func (s *Store) Wait(ctx context.Context, revision uint64) (*State, error) {
 		if state.Revision >= revision {
 			return state, nil
 		}
-		if err := s.await(ctx, state, revision); err != nil {
+		w, err := s.addWaiter(state, revision)
+		if err != nil {
 			return nil, err
+		}
+		select {
+		case <-w.reached:
+		case <-ctx.Done():
+			s.removeWaiter(w)
+			return nil, base.RevisionNotReached.With(s.Revision(), revision)
 		}
 	}
 }
@@ -130,34 +137,14 @@ func (s *Store) Wait(ctx context.Context, revision uint64) (*State, error) {
 // an *Error if this node does not have that state. A node keeps only the newest checkpoint, and has
 // none that it skipped by loading a snapshot.
 func (s *Store) Checkpoint(ctx context.Context, revision uint64) (*State, error) {
-	for {
-		state := s.State() // load it first, since a checkpoint is stored before its state is published
-		if kept := s.checkpoint.Load(); kept != nil && kept.Revision == revision {
-			return kept, nil
-		}
-		if state.Revision >= revision {
-			return nil, base.CheckpointNotKept.With(state.Revision, revision)
-		}
-		if err := s.await(ctx, state, revision); err != nil {
-			return nil, err
-		}
+	state, err := s.Wait(ctx, revision) // a checkpoint is stored before its state is published
+	if kept := s.checkpoint.Load(); kept != nil && kept.Revision == revision {
+		return kept, nil
 	}
-}
-
-// await waits for a state of the revision. It also returns if the state is no longer the one that
-// the caller has seen.
-func (s *Store) await(ctx context.Context, seen *State, revision uint64) error {
-	w, err := s.addWaiter(seen, revision)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	select {
-	case <-w.reached:
-		return nil
-	case <-ctx.Done():
-		s.removeWaiter(w)
-		return base.RevisionNotReached.With(s.Revision(), revision)
-	}
+	return nil, base.CheckpointNotKept.With(state.Revision, revision)
 }
 
 // addWaiter returns a waiter for the revision. It is woken at once if the state is no longer the

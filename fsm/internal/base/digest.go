@@ -13,7 +13,7 @@ type Digest struct{ Hash hash.Hash }
 // Add hashes a record. Lengths come first, so that different records cannot hash the same bytes.
 func (d Digest) Add(kind string, parts ...[]byte) {
 	d.part([]byte(kind))
-	d.part(binary.BigEndian.AppendUint64(nil, uint64(len(parts))))
+	d.part(Number64(int64(len(parts))))
 	for _, p := range parts {
 		d.part(p)
 	}

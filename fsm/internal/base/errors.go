@@ -7,22 +7,6 @@ import (
 	"strings"
 )
 
-func Must[T any](v T, ok bool) T {
-	if !ok {
-		panic("fsm: a record that was found before is gone")
-	}
-	return v
-}
-
-func FirstOf(errs ...*Error) *Error {
-	for _, err := range errs {
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // A Code says what kind of error it is. The numbers are those of gRPC.
 type Code uint8
 

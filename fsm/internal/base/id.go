@@ -26,10 +26,8 @@ func ParseID(s string) (id ID, ok bool) {
 			return ID{}, false
 		}
 	}
-	if _, err := hex.Decode(id[:], digits); err != nil {
-		return ID{}, false
-	}
-	return id, true
+	_, err := hex.Decode(id[:], digits)
+	return id, err == nil
 }
 
 // IDBytes is the length of the text of an ID.

@@ -211,9 +211,8 @@ func ValidateDisplayNameAt(name string, level uint32) *Error {
 // GroupPrefix begins the name of every group.
 const GroupPrefix = "group:"
 
-const (
-	BuiltInProject = "remit"
-)
+// BuiltInProject is the name of the project, in every organisation, that holds its admin permissions.
+const BuiltInProject = "remit"
 
 // Everyone is a group that all principals are in, also those that nobody has heard of. No command can name such a group: names have no
 // such character. It sorts before all other groups.

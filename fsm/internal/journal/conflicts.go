@@ -1,6 +1,11 @@
 package journal
 
-import "github.com/remit-io/remit/fsm/internal/project"
+import (
+	"maps"
+
+	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/project"
+)
 
 // A footprint says what changes are about: what they change, and what they only name. A grant changes what a principal has, and
 // names permissions and roles. So other changes matter to it that change one of these, or what the principal has.
@@ -48,17 +53,8 @@ func FootprintOf(changes []Change) footprint {
 
 // Meets reports whether one of them changes what the other changes or names.
 func (f footprint) Meets(other footprint) bool {
-	for what := range other.changed {
-		if f.changed[what] || f.named[what] {
-			return true
-		}
-	}
-	for what := range other.named {
-		if f.changed[what] {
-			return true
-		}
-	}
-	return false
+	return base.Any(maps.Keys(other.changed), func(what any) bool { return f.changed[what] || f.named[what] }) ||
+		base.Any(maps.Keys(other.named), func(what any) bool { return f.changed[what] })
 }
 
 // These queries find every entry that a test for conflicts can object to, so that the test does not have to read the others.

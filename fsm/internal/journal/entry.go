@@ -357,17 +357,11 @@ func parseFields(record history.Record, withChanges bool) (*Entry, error) {
 				e.hidden, r.err = parseTable(text, e.Organisation)
 			}
 		case entryChange:
-			c, err := parseChange(text, e.Organisation)
-			if err != nil {
-				return nil, err
-			}
+			var c Change
+			c, r.err = parseChange(text, e.Organisation)
 			e.Changes = append(e.Changes, c)
 		case entryTable:
-			changes, err := parseTable(text, e.Organisation)
-			if err != nil {
-				return nil, err
-			}
-			e.Changes = changes
+			e.Changes, r.err = parseTable(text, e.Organisation)
 		default:
 			r.fail("unknown field %d in an entry", n)
 		}

@@ -3,6 +3,7 @@ package journal
 import (
 	"bytes"
 	"iter"
+	"maps"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -222,20 +223,11 @@ func CompileQuery(q *HistoryQuery) *history.Query {
 }
 
 func (q *HistoryQuery) appendKeys(to []history.Key) []history.Key {
-	for key := range q.keys {
-		to = append(to, key)
-	}
-	return to
+	return slices.AppendSeq(to, maps.Keys(q.keys))
 }
 
 func StoredHits(hits iter.Seq[history.Hit]) iter.Seq[StoredEntry] {
-	return func(yield func(StoredEntry) bool) {
-		for hit := range hits {
-			if !yield(StoredEntry{hit.Record, hit.Marks}) {
-				return
-			}
-		}
-	}
+	return base.Mapped(hits, func(hit history.Hit) StoredEntry { return StoredEntry{hit.Record, hit.Marks} })
 }
 
 // Whole returns the entry with all its changes.

@@ -10,7 +10,7 @@ import (
 
 // HistoryBytesOf returns how many bytes the changes of one command take in the history, without who made them and why.
 func HistoryBytesOf(changes []Change) int {
-	return len(AppendEntry((&Entry{Changes: changes}), nil, base.MaxLevel))
+	return len(AppendEntry(&Entry{Changes: changes}, nil, base.MaxLevel))
 }
 
 // A StoredEntry is an entry as the state keeps it.
@@ -91,11 +91,5 @@ func (e StoredEntry) Read() *Entry {
 }
 
 func StoredEntries(records iter.Seq[history.Record]) iter.Seq[StoredEntry] {
-	return func(yield func(StoredEntry) bool) {
-		for r := range records {
-			if !yield(StoredEntry{record: r}) {
-				return
-			}
-		}
-	}
+	return base.Mapped(records, func(r history.Record) StoredEntry { return StoredEntry{record: r} })
 }

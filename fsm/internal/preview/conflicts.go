@@ -1,8 +1,10 @@
 package preview
 
 import (
+	"maps"
 	"slices"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/journal"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -125,10 +127,7 @@ func (d *Dependencies) addGrant(g Grant) {
 // addOpened adds the grants above that reach into a resource once it is open.
 func (d *Dependencies) addOpened(uri string) {
 	d.opened = append(d.opened, uri)
-	for g := range d.after.GranteesNear(uri, false, false, nil, project.Grantee{}) {
-		if !d.budget.Spend(project.HoldingSteps) {
-			return
-		}
+	for g := range project.Metered(d.after.Project, project.HoldingSteps, d.after.GranteesNear(uri, false, false, nil, project.Grantee{})) {
 		if d.reachesIn(g.Grant.Pattern, uri) {
 			d.addGrant(d.after.Grant(g.Principal, g.Grant.Pattern))
 		}
@@ -244,7 +243,7 @@ func (d *Dependencies) spreadBy(c *Change) bool {
 	}
 	switch c.Type {
 	case journal.TypeGrant:
-		return c.Action == journal.Granted && slices.ContainsFunc(c.Grant.Roles, d.carries)
+		return c.Action == journal.Granted && d.givesWidened(c.Grant)
 	case journal.TypeMembership, journal.TypePushedMembership:
 		return c.Action == journal.Granted && d.holdsWidened(c.Name)
 	case journal.TypePrincipal, journal.TypePushedUser:
@@ -270,37 +269,19 @@ func (d *Dependencies) carries(named *Role) bool {
 
 // holdsWidened reports whether a principal has a widened role, itself or as a member. What everyone gains was reviewed as that.
 func (d *Dependencies) holdsWidened(principal string) bool {
-	for holder := range d.after.Holders(project.Subject{Principal: principal, WithoutEveryone: true}) {
-		if _, isKnown := d.holders[holder]; !isKnown {
-			d.holders[holder] = d.wasGrantedWidened(holder)
-		}
-		if d.holders[holder] {
-			return true
-		}
-	}
-	return false
+	return base.Any(d.after.Holders(project.Subject{Principal: principal, WithoutEveryone: true}), func(holder string) bool {
+		return cached(d.holders, holder, func() bool { return base.Any(d.after.Grants(holder, ""), d.givesWidened) })
+	})
 }
 
-func (d *Dependencies) wasGrantedWidened(principal string) bool {
-	for g := range d.after.Grants(principal, "") {
-		if slices.ContainsFunc(g.Roles, d.carries) {
-			return true
-		}
-	}
-	return false
-}
+// givesWidened reports whether a grant has a role that is or includes a widened one.
+func (d *Dependencies) givesWidened(g Grant) bool { return slices.ContainsFunc(g.Roles, d.carries) }
 
 // widenedReachesIn reports whether a grant of a widened role counts in a resource only because that is open.
 func (d *Dependencies) widenedReachesIn(uri string) bool {
-	for g := range d.after.GranteesNear(uri, false, false, nil, project.Grantee{}) {
-		if !d.budget.Spend(project.HoldingSteps) {
-			return true
-		}
-		if d.reachesIn(g.Grant.Pattern, uri) && slices.ContainsFunc(d.after.Grant(g.Principal, g.Grant.Pattern).Roles, d.carries) {
-			return true
-		}
-	}
-	return false
+	return base.Any(d.after.GranteesNear(uri, false, false, nil, project.Grantee{}), func(g project.Grantee) bool {
+		return !d.budget.Spend(project.HoldingSteps) || d.reachesIn(g.Grant.Pattern, uri) && d.givesWidened(d.after.Grant(g.Principal, g.Grant.Pattern))
+	})
 }
 
 // givesMore reports whether a change of a role lets it give more.
@@ -310,12 +291,7 @@ func losesCondition(c *Change) bool { return project.DropsCondition(c.Before.Con
 
 // gains reports whether a principal gains something, itself or as a member.
 func (d *Dependencies) gains(principal string) bool {
-	for group := range d.after.GroupsOf(principal, "") {
-		if d.gainers[group] {
-			return true
-		}
-	}
-	return d.gainers[principal]
+	return base.Any(d.after.GroupsOf(principal, ""), func(group string) bool { return d.gainers[group] }) || d.gainers[principal]
 }
 
 // widensRole reports whether a change of a role or a permission lets one of the roles give more.
@@ -333,12 +309,7 @@ func (d *Dependencies) widensRole(c *Change) bool {
 		return false
 	}
 	d.complete()
-	for _, r := range d.roles { // included ones too
-		if d.budget.Spend(1) && r.HasOwn(permission) {
-			return true
-		}
-	}
-	return false
+	return base.Any(maps.Values(d.roles), func(r *Role) bool { return d.budget.Spend(1) && r.HasOwn(permission) }) // included roles too
 }
 
 // isBoundary reports whether it matters on a pattern that a resource is closed: it is on the pattern, above or below it, and no other
@@ -352,12 +323,7 @@ func (d *Dependencies) isBoundary(uri, pattern string) bool {
 
 // any reports whether something is true of one of the patterns.
 func (d *Dependencies) any(patterns map[string]bool, is func(pattern string) bool) bool {
-	for pattern := range patterns {
-		if !d.budget.Spend(project.ResourceSteps) || is(pattern) {
-			return true
-		}
-	}
-	return false
+	return base.Any(maps.Keys(patterns), func(pattern string) bool { return !d.budget.Spend(project.ResourceSteps) || is(pattern) })
 }
 
 // NewDependencies returns empty dependencies for two versions of a project.

@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"iter"
 	"maps"
 	"slices"
 
@@ -37,11 +38,17 @@ func (d *Dependencies) addSources(heir string, sources []string) {
 				continue
 			}
 			d.passedOn[pattern] = true
-			for principal := range project.Metered(d.after.Project, project.HoldingSteps, d.after.GrantIndex().On(pattern, "")) {
-				d.addGrant(d.after.Grant(principal, pattern))
+			for g := range d.grantsOn(pattern) {
+				d.addGrant(g)
 			}
 		}
 	}
+}
+
+// grantsOn yields the grants on exactly one pattern, while the budget lasts.
+func (d *Dependencies) grantsOn(pattern string) iter.Seq[Grant] {
+	principals := project.Metered(d.after.Project, project.HoldingSteps, d.after.GrantIndex().On(pattern, ""))
+	return base.Mapped(principals, func(principal string) Grant { return d.after.Grant(principal, pattern) })
 }
 
 // widensInherited reports whether a later grant, link or opening adds to what the reviewed changes pass on through links.
@@ -75,17 +82,7 @@ func (d *Dependencies) spreadThroughLinks(c *Change) bool {
 
 // isWidenedOn reports whether a widened role was granted on a matching pattern that applies to a resource by its path.
 func (d *Dependencies) isWidenedOn(uri string, matches func(pattern string) bool) bool {
-	if len(d.widened) == 0 {
-		return false
-	}
-	for pattern := range base.Where(d.after.PatternsAbove(uri), matches) {
-		for principal := range project.Metered(d.after.Project, project.HoldingSteps, d.after.GrantIndex().On(pattern, "")) {
-			if slices.ContainsFunc(d.after.Grant(principal, pattern).Roles, d.carries) {
-				return true
-			}
-		}
-	}
-	return false
+	return len(d.widened) > 0 && base.Any(base.FlatMapped(base.Where(d.after.PatternsAbove(uri), matches), d.grantsOn), d.givesWidened)
 }
 
 // Beyond so many links or linked descendants, a search for conflicts reads all later links and openings instead.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/project"
@@ -100,15 +101,7 @@ func (e *Effect) IsPartial() bool { return e.isPartial }
 
 // Differences yields who gains and who loses which permission where, in order of principal, starting after the given one.
 func (e *Effect) Differences(after string) iter.Seq[Difference] {
-	return func(yield func(Difference) bool) {
-		for impact := range e.Impacts(after) {
-			for d := range impact.Differences() {
-				if !yield(d) {
-					return
-				}
-			}
-		}
-	}
+	return base.FlatMapped(e.Impacts(after), Impact.Differences)
 }
 
 // compare returns the differences between what a principal had and has.
@@ -174,4 +167,14 @@ func (e *Effect) isCovered(p *Project, list *grantList, place int, byExpiry bool
 		g := list.all[i]
 		return i != place && (!byExpiry || g.until >= own.until) && e.covers(p, g, own) && (i < place || !e.covers(p, own, g))
 	})
+}
+
+// cached returns the value of a key in a cache, and computes it the first time.
+func cached[K comparable, V any](cache map[K]V, key K, compute func() V) V {
+	v, known := cache[key]
+	if !known {
+		v = compute()
+		cache[key] = v
+	}
+	return v
 }

@@ -150,23 +150,13 @@ func (e *Effect) isConcerned(permission number) bool { return e.all || e.concern
 
 // given returns the concerned permissions that the value of a grant gives.
 func (e *Effect) given(s *side, value string) []limited {
-	all, known := s.gives[value]
-	if !known {
-		all = e.gives(s, packed.Set(value), e.isConcerned)
-		s.gives[value] = all
-	}
-	return all
+	return cached(s.gives, value, func() []limited { return e.gives(s, packed.Set(value), e.isConcerned) })
 }
 
 // itemGives returns all that one permission or role gives.
 func (e *Effect) itemGives(s *side, item number) []limited {
 	value := packed.Make([]number{item})
-	all, known := s.items[value]
-	if !known {
-		all = e.gives(s, value, func(number) bool { return true })
-		s.items[value] = all
-	}
-	return all
+	return cached(s.items, value, func() []limited { return e.gives(s, value, func(number) bool { return true }) })
 }
 
 // gives returns those of the wanted permissions that the value of a grant gives, in order.
@@ -201,12 +191,7 @@ type grantList struct {
 
 // newGrantList sorts what was granted. Of duplicates it keeps the one that expires last.
 func newGrantList(all []granted) *grantList {
-	slices.SortFunc(all, func(a, b granted) int {
-		if order := a.compare(b); order != 0 {
-			return order
-		}
-		return cmp.Compare(b.until, a.until)
-	})
+	slices.SortFunc(all, func(a, b granted) int { return cmp.Or(a.compare(b), cmp.Compare(b.until, a.until)) })
 	return &grantList{all: slices.CompactFunc(all, func(a, b granted) bool { return a.compare(b) == 0 })}
 }
 

@@ -17,12 +17,7 @@ func (s *side) inherits(place string) []string {
 	if s.project.LinkIndex() == nil || s.within != "" { // a moved resource has no links below it, and addInherited covers those above
 		return nil
 	}
-	all, known := s.inherited[place]
-	if !known {
-		all = project.ViewOf(s.project.WithRedaction(nil)).InheritedPatterns(place, nil)
-		s.inherited[place] = all
-	}
-	return all
+	return cached(s.inherited, place, func() []string { return project.ViewOf(s.project.WithRedaction(nil)).InheritedPatterns(place, nil) })
 }
 
 // applies reports whether a grant on a pattern applies to a place, by its path or through links.
@@ -61,12 +56,7 @@ func (s *side) isRedacted(pattern, place string) bool {
 }
 
 func (s *side) readableOn(uri string) []string {
-	all, known := s.readable[uri]
-	if !known {
-		all = s.project.InheritedPatterns(uri, nil)
-		s.readable[uri] = all
-	}
-	return all
+	return cached(s.readable, uri, func() []string { return s.project.InheritedPatterns(uri, nil) })
 }
 
 // addRelinked adds the grants that a resource inherits through links on one side only.

@@ -98,10 +98,7 @@ func effectOfMove(before, after *Project, m Move, unfinished bool) *Effect {
 	found := newSearch(e)
 	for _, s := range []*side{&e.before, &e.after} {
 		found.addInherited(s, s.within, s.as, func(string) bool { return true })
-		for g := range s.project.GranteesNear(s.within, true, false, nil, project.Grantee{}) {
-			if !s.project.Budget().Spend(1) {
-				break
-			}
+		for g := range project.Metered(s.project.Project, 1, s.project.GranteesNear(s.within, true, false, nil, project.Grantee{})) {
 			if _, counts := s.report(g.Grant.Pattern); counts {
 				found.holders[g.Principal] = true
 			}

@@ -1,6 +1,7 @@
 package preview
 
 import (
+	"cmp"
 	"iter"
 	"maps"
 	"slices"
@@ -149,10 +150,7 @@ func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
 		}
 		break
 	}
-	if scope == "" {
-		scope = "/"
-	}
-	return scope, ok
+	return cmp.Or(scope, "/"), ok
 }
 
 // hasRoom spends steps, and reports whether the search can go on.
@@ -209,11 +207,9 @@ func (s *effectSearch) addRedefined(scopes []string) {
 		}
 		last = scope
 		for g := range s.before.project.GrantEntriesWithin(scope) {
-			is, known := differs[g.Value]
-			if !known {
-				is = !slices.Equal(s.gives(&s.before, packed.Set(g.Value), s.isConcerned), s.gives(&s.after, packed.Set(g.Value), s.isConcerned))
-				differs[g.Value] = is
-			}
+			is := cached(differs, g.Value, func() bool {
+				return !slices.Equal(s.gives(&s.before, packed.Set(g.Value), s.isConcerned), s.gives(&s.after, packed.Set(g.Value), s.isConcerned))
+			})
 			if !s.hasRoom(0) {
 				return
 			}
