@@ -5,9 +5,9 @@ import "github.com/remit-io/remit/fsm/internal/base"
 // This file exports the public part of internal/base, which has the full documentation.
 
 type (
-	// A Code says what kind of error it is.
+	// A Code classifies an error.
 	Code = base.Code
-	// An Error says what is wrong, with which value, and what to do about it.
+	// An Error says what is wrong, with which value, and how to fix it.
 	Error = base.Error
 	// A Reason describes what Error.Reason returns, for documentation.
 	Reason = base.Reason
@@ -28,10 +28,10 @@ const (
 	CodeFailedPrecondition = base.CodeFailedPrecondition
 	CodeUnavailable        = base.CodeUnavailable
 	CodeUnauthenticated    = base.CodeUnauthenticated
-	// PartNumber names the change that failed, of several that were to be made together, in Metadata.
+	// PartNumber is the key in Metadata for the number of the change that failed in a transaction.
 	PartNumber = base.PartNumber
-	// NamesChanged is the reason of changes that do not fit any more, since somebody else has just created the same names, or changed what
-	// they are about.
+	// NamesChanged is the reason for changes that conflict with a concurrent write, which created the same names or changed the same
+	// records.
 	NamesChanged = base.NamesChanged
 	// MaxLevel is the highest level that this version supports.
 	MaxLevel                = base.MaxLevel
@@ -60,10 +60,11 @@ const (
 	MaxCheckPairs    = base.MaxCheckPairs
 	MaxRequestLinks  = base.MaxRequestLinks
 	MaxCommandBytes  = base.MaxCommandBytes
-	// GroupPrefix begins the name of every group.
-	GroupPrefix    = base.GroupPrefix
+	// GroupPrefix is the prefix of every group's name.
+	GroupPrefix = base.GroupPrefix
+	// BuiltInProject is the name of the project, in every organisation, that holds its admin permissions.
 	BuiltInProject = base.BuiltInProject
-	// Everyone is a group that all principals are in, also those that nobody has heard of.
+	// Everyone is the implicit group of all principals, including unknown ones.
 	Everyone = base.Everyone
 )
 
@@ -73,52 +74,51 @@ var ErrUpgrade = base.ErrUpgrade
 // Reasons returns all reasons of this package, sorted by name.
 func Reasons() []Reason { return base.Reasons() }
 
-// ParseID reads the text of an ID.
+// ParseID parses an ID.
 func ParseID(s string) (id ID, ok bool) { return base.ParseID(s) }
 
-// ValidatePermissionName fails if a text cannot be the name of a permission.
+// ValidatePermissionName validates the name of a permission.
 func ValidatePermissionName(name string) *Error { return base.ValidatePermissionName(name) }
 
-// ValidateRoleName fails if a text cannot be the name of a role.
+// ValidateRoleName validates the name of a role.
 func ValidateRoleName(name string, level uint32) *Error { return base.ValidateRoleName(name, level) }
 
-// ValidatePrincipal fails if a text cannot be the id of a principal.
+// ValidatePrincipal validates the ID of a principal.
 func ValidatePrincipal(principal string, level uint32) *Error {
 	return base.ValidatePrincipal(principal, level)
 }
 
-// ValidateOrigin fails if texts cannot be the reason of a change and the person behind it.
+// ValidateOrigin validates the reason for a change and the person on whose behalf it is made.
 func ValidateOrigin(reason, onBehalfOf string, level uint32) *Error {
 	return base.ValidateOrigin(reason, onBehalfOf, level)
 }
 
-// ValidateOperation fails if a text cannot be what callers call changes that belong together.
+// ValidateOperation validates the name with which a caller groups related changes.
 func ValidateOperation(operation string, level uint32) *Error {
 	return base.ValidateOperation(operation, level)
 }
 
-// ValidateDescription fails if a text cannot be a description.
+// ValidateDescription validates a description.
 func ValidateDescription(description string) *Error { return base.ValidateDescription(description) }
 
-// IsInvisible reports whether a character could make two different names look the same: control
-// characters, changes of direction, and characters without width.
+// IsInvisible reports whether a character could make two different names look the same: a control, bidirectional or zero-width character.
 func IsInvisible(r rune) bool { return base.IsInvisible(r) }
 
-// WithoutHidden returns a text without the characters that only hide in it.
+// WithoutHidden removes the invisible characters that no script or emoji in the string needs.
 func WithoutHidden(s string) string { return base.WithoutHidden(s) }
 
-// ValidateOrganisationName fails if a text cannot be the name of an organisation.
+// ValidateOrganisationName validates the name of an organisation.
 func ValidateOrganisationName(name string, level uint32) *Error {
 	return base.ValidateOrganisationName(name, level)
 }
 
-// ValidateKeyName fails if a text cannot be the name of an API key.
+// ValidateKeyName validates the name of an API key.
 func ValidateKeyName(name string, level uint32) *Error { return base.ValidateKeyName(name, level) }
 
-// ValidateProjectName fails if a text cannot be the name of a new project.
+// ValidateProjectName validates the name of a new project.
 func ValidateProjectName(name string) *Error { return base.ValidateProjectName(name) }
 
-// InWords is how errors name a principal.
+// InWords returns a principal as messages name it.
 func InWords(principal string) string { return base.InWords(principal) }
 
 // CleanDisplayName returns what a cluster at the level can store of a display name.

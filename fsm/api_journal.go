@@ -9,24 +9,23 @@ type (
 	Cause = journal.Cause
 	// A CauseKind says what was requested.
 	CauseKind = journal.CauseKind
-	// A Change is one thing that a command did to one record.
+	// A Change is what a command did to one record.
 	Change = journal.Change
 	// An Action says what happened to a record.
 	Action = journal.Action
 	// A RecordType says what kind of record changed.
 	RecordType = journal.RecordType
-	// A Kind is the second byte and says what the command does.
+	// A Kind identifies the type of a command, and is its second byte in the log.
 	Kind = journal.Kind
-	// An Entry of the history is one command, with what it changed.
+	// An Entry is one command in the history, with its changes.
 	Entry = journal.Entry
-	// A NoOp is a record that a command has set to the value that it had.
+	// A NoOp is a record that a command set to the value that it already had.
 	NoOp = journal.NoOp
-	// A Record identifies what a project stores one value for, and so what an undo restores: one permission or role of a grant, a
-	// membership, a link, a closed resource, a stop, a display name, a group, a role, a permission or a key.
+	// A Record identifies one stored value of a project, which is the unit that an undo restores.
 	Record = journal.Record
-	// A HistoryQuery says which changes of one organisation a search must find.
+	// A HistoryQuery selects the changes of one organisation that a search must find.
 	HistoryQuery = journal.HistoryQuery
-	// A StoredEntry is an entry as the state keeps it.
+	// A StoredEntry is an encoded entry, which is decoded on demand.
 	StoredEntry = journal.StoredEntry
 )
 
@@ -59,29 +58,29 @@ const (
 	TypeGrant            = journal.TypeGrant
 	TypeBackup           = journal.TypeBackup
 	TypeGroup            = journal.TypeGroup
-	// TypeMembership is granted and revoked.
+	// TypeMembership is a membership in a group, which is granted and revoked.
 	TypeMembership = journal.TypeMembership
-	// TypeReview is signed once.
+	// TypeReview is an access review, which is signed once.
 	TypeReview = journal.TypeReview
-	// TypeResource is closed and opened.
+	// TypeResource is a resource that is closed or opened.
 	TypeResource = journal.TypeResource
-	// TypePrincipal is stopped and started.
+	// TypePrincipal is a principal that is stopped or started.
 	TypePrincipal = journal.TypePrincipal
-	// TypeProvider has its settings as the description.
+	// TypeProvider is an identity provider, with its settings as the description.
 	TypeProvider = journal.TypeProvider
-	// TypePushedUser is also stopped and started.
+	// TypePushedUser is a provisioned user, which can also be stopped and started.
 	TypePushedUser  = journal.TypePushedUser
 	TypePushedGroup = journal.TypePushedGroup
-	// TypePushedMembership is like TypeMembership.
+	// TypePushedMembership is a provisioned membership, with the fields of TypeMembership.
 	TypePushedMembership = journal.TypePushedMembership
-	// TypeLink is linked and unlinked.
+	// TypeLink is a link from a resource to a parent, which is linked and unlinked.
 	TypeLink = journal.TypeLink
-	// TypeDisplayName is created, updated and deleted.
+	// TypeDisplayName is the display name of a resource, which is created, updated and deleted.
 	TypeDisplayName = journal.TypeDisplayName
 )
 
 // NewHistoryQuery returns an empty query.
 func NewHistoryQuery(organisation ID) *HistoryQuery { return journal.NewHistoryQuery(organisation) }
 
-// HistoryBytesOf returns how many bytes the changes of one command take in the history, without who made them and why.
+// HistoryBytesOf returns the encoded size of the changes of one command, without the caller and the reason.
 func HistoryBytesOf(changes []Change) int { return journal.HistoryBytesOf(changes) }

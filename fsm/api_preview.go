@@ -5,12 +5,11 @@ import "github.com/remit-io/remit/fsm/internal/preview"
 // This file exports the public part of internal/preview, which has the full documentation.
 
 type (
-	// A Difference is what a principal gains or loses by a change: a permission on a resource and below it, as far as it did not have
-	// it there before, or has it there no more.
+	// A Difference is a permission that a principal gains or loses on a resource and below it.
 	Difference = preview.Difference
-	// An Effect is the difference that changes make to who has what in a project.
+	// An Effect is how some changes alter access in a project.
 	Effect = preview.Effect
-	// An Impact is what changes mean for one principal.
+	// An Impact has the differences of one principal.
 	Impact = preview.Impact
 )
 

@@ -192,7 +192,7 @@ func (b *batch) organisation(id ID) (*Organisation, bool) {
 	return b.state.Organisation(id)
 }
 
-// OrganisationDraft returns the draft of an organisation.
+// organisationDraft returns the draft of an organisation.
 func (b *batch) organisationDraft(id ID) (*project.OrganisationDraft, *Error) {
 	if draft, ok := b.drafts[id]; ok {
 		return draft, nil

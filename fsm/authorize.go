@@ -97,7 +97,7 @@ func (b *batch) heldOn(uri string) (set project.PermissionSet) {
 	return set
 }
 
-// HeldBy is the same for one principal.
+// heldBy is the same for one principal.
 func (b *batch) heldBy(organisation ID, principal, uri string) project.PermissionSet {
 	if o, ok := b.drafts[organisation]; ok {
 		if d, ok := o.ProjectDrafts[base.Must(o.Project(BuiltInProject)).ID]; ok {

@@ -155,7 +155,7 @@ func (a Caller) Sign(e *Envelope) {
 // Actor is who the caller's key is bound to: all its questions are about this principal, too. It is empty for most.
 func (a Caller) Actor() string { return a.key.Actor }
 
-// AdmitPerson makes somebody who has signed in the caller of the current command.
+// admitPerson makes somebody who has signed in the caller of the current command.
 func (b *batch) admitPerson(shown *Person) *Error {
 	o, err := b.organisationDraft(shown.Organisation)
 	if err != nil || b.time > shown.Until || shown.Name != "" && ValidateKeyName(shown.Name, b.state.Level) != nil {

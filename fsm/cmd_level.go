@@ -31,7 +31,7 @@ func knownLevel(body Body) error {
 	return nil
 }
 
-// RequireLevel fails if the cluster's level is lower.
+// requireLevel fails if the cluster's level is lower.
 func (s *State) requireLevel(level uint32) *Error { return base.RequireLevel(s.Level, level) }
 
 func (b *batch) requireLevel(level uint32) *Error { return b.state.requireLevel(level) }

@@ -253,7 +253,7 @@ type escalations struct {
 	visited    int // roles, in all projects
 }
 
-// escalates is Project.escalates for many grants, which would otherwise follow the includes of the same roles again and again. From
+// escalates is View.Escalates for many grants, which would otherwise follow the includes of the same roles again and again. From
 // LevelOfScopes on, once a command has visited MaxVisitedRoles, every further role that includes others counts as an escalation.
 func (b *batch) escalates(d *project.Draft, numbers []number) bool {
 	if d.SensitiveCount() == 0 || d.ComposedRoles().Len() == 0 {

@@ -98,7 +98,7 @@ func (b *batch) requireOtherOwner(o *project.OrganisationDraft, key *Key) *Error
 	return nil
 }
 
-// isStoppedKey is Project.isStoppedKey with the changes of this batch.
+// isStoppedKey is View.IsStoppedKey with the changes of this batch.
 func (b *batch) isStoppedKey(k *Key) bool {
 	o, ok := b.organisation(k.Organisation)
 	if !ok {

@@ -24,7 +24,7 @@ func (s *State) Check(organisation ID, project, principal string, uris, permissi
 	return p.Check(principal, uris, permissions)
 }
 
-// Totals counts them. It takes a step for each project.
+// Totals counts the organisations, and what they contain. It takes a step for each project.
 func (s *State) Totals() (t Totals) {
 	for o := range s.Organisations(ID{}) {
 		t.Organisations++

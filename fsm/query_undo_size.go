@@ -55,7 +55,7 @@ func (b *batch) endCall() int64 {
 	return int64(bytes)
 }
 
-// sizeOfRest encodes what a valid removal or move has left, in calls of about the size that atOnce allows. It only reads the state, which
+// sizeOfRest encodes what a valid removal or move has left, in calls of about the size that AtOnce allows. It only reads the state, which
 // is several times faster than running the command until it is done. An empty uri stands for the whole project.
 func (b *batch) sizeOfRest(scope Scope, principal, uri, to string, budget *Budget) (bytes int64) {
 	const steps, changeBytes = 8, 150

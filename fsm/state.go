@@ -25,7 +25,7 @@ type State struct {
 	keys          keyring
 	// operators are the ids of the API keys that may run the cluster, in ascending order.
 	operators []ID
-	providers base.OrderedMap[providerName] // by Provider.keys
+	providers base.OrderedMap[providerName] // by project.ProviderKeys
 	sweeps    base.OrderedMap[Scope]        // the projects that need Sweep commands now or later
 	expiring  base.OrderedMap[Scope]        // the projects in which something expires, by their earliest expiry
 	keySweep  keySweep

@@ -6,8 +6,10 @@ import (
 	"hash/crc32"
 )
 
-func Number64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }
+// Castagnoli is the CRC-32C table for the checksums of commands and snapshots.
+var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// A Digest hashes the records of a state.
 type Digest struct{ Hash hash.Hash }
 
 // Add hashes a record. Lengths come first, so that different records cannot hash the same bytes.
@@ -26,4 +28,5 @@ func (d Digest) part(p []byte) {
 	d.Hash.Write(p)
 }
 
-var Castagnoli = crc32.MakeTable(crc32.Castagnoli)
+// Number64 returns a number as 8 big-endian bytes, for a Digest.
+func Number64(n int64) []byte { return binary.BigEndian.AppendUint64(nil, uint64(n)) }

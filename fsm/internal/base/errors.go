@@ -5,9 +5,14 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
-// A Code says what kind of error it is. The numbers are those of gRPC.
+// ErrUpgrade marks a command or snapshot that a later version wrote. A node must not skip it, or its state would diverge from the others.
+var ErrUpgrade = codec.ErrUpgrade
+
+// A Code classifies an error. The numbers are gRPC status codes.
 type Code uint8
 
 // The codes that this package uses.
@@ -22,16 +27,16 @@ const (
 	CodeUnauthenticated    Code = 16
 )
 
-// An Error says what is wrong, with which value, and what to do about it. As the result of a
-// command it is the same on every node.
+// An Error says what is wrong, with which value, and how to fix it. As the result of a command it is the same on every node.
 type Error struct {
 	Code    Code
-	Message string // in the words of this version
+	Message string // as this version words it
 	problem *Problem
-	values  []string // in the order of the problem's
-	part    int      // the number of the change that failed, of several that were made together; otherwise 0
+	values  []string // in the order of problem.values
+	part    int      // the number of the change that failed in a transaction; otherwise 0
 }
 
+// Error returns the message, after the number of the failed change if it was part of a transaction.
 func (e *Error) Error() string {
 	if e.part > 0 {
 		return fmt.Sprintf("change %d: %s", e.part, e.Message)
@@ -47,11 +52,11 @@ func OrNil(e *Error) error {
 	return e
 }
 
-// PartNumber names the change that failed, of several that were to be made together, in Metadata.
+// PartNumber is the key in Metadata for the number of the change that failed in a transaction.
 const PartNumber = "change"
 
-// Reason returns the stable name of the error, such as PERMISSION_NOT_FOUND. Programs decide by it.
-// It is empty for a remembered error from before level 4.
+// Reason returns the stable name of the error, such as PERMISSION_NOT_FOUND, for applications to branch on. It is empty for an error from
+// an idempotency record that predates level 4.
 func (e *Error) Reason() string {
 	if e.problem == nil {
 		return ""
@@ -59,8 +64,8 @@ func (e *Error) Reason() string {
 	return e.problem.reason()
 }
 
-// NamesChanged is the reason of changes that do not fit any more, since somebody else has just created the same names, or changed what
-// they are about. Judged anew, they may fit.
+// NamesChanged is the reason for changes that conflict with a concurrent write, which created the same names or changed the same records.
+// They may succeed if they are validated again.
 const NamesChanged = "NAMES_CHANGED"
 
 // maxMetadataBytes limits one value of Metadata. gRPC sends them in headers.
@@ -79,18 +84,34 @@ func (e *Error) Metadata() map[string]string {
 	return metadata
 }
 
-// A Problem is one thing that can be wrong. From level 4 on, the state stores its name, code and
-// values, so these never change.
+// SetPart records which change of a transaction failed, counting from 1.
+func SetPart(e *Error, part int) { e.part = part }
+
+// HiddenValue replaces a value that the caller may not read.
+const HiddenValue = "(hidden)"
+
+// HideValues returns a copy of the error with the named values redacted.
+func HideValues(e *Error, names ...string) *Error {
+	values := slices.Clone(e.values)
+	for i, name := range e.problem.values {
+		if slices.Contains(names, name) {
+			values[i] = HiddenValue
+		}
+	}
+	return e.problem.message(values)
+}
+
+// A Problem is the template of an error. From level 4 on, the state stores its name, code and values, so these never change.
 type Problem struct {
 	name   string // the reason; followed by "." and more where one reason has several messages
 	code   Code
 	values []string // their names
 	format func(values []string) string
-	// formerly has the words that levels below LevelOfReasons store; nil if they are the same.
+	// formerly formats the message that levels below LevelOfReasons store; nil if it is the current one.
 	formerly func(values []string) string
 }
 
-// reworded sets the words that old levels store. They never change.
+// reworded sets the message that old levels store, which never changes.
 func (p *Problem) reworded(formerly string) { p.formerly = formatOf(formerly) }
 
 func (p *Problem) reason() string {
@@ -101,7 +122,7 @@ func (p *Problem) reason() string {
 // problems has every problem by its name.
 var problems = map[string]*Problem{}
 
-// newProblem makes a problem. The format gets the values as strings.
+// newProblem registers a problem. The format gets the values as strings.
 func newProblem(name string, code Code, format string, values ...string) *Problem {
 	return addProblem(&Problem{name: name, code: code, values: values, format: formatOf(format)})
 }
@@ -135,6 +156,16 @@ func (p *Problem) message(values []string) *Error {
 	return &Error{Code: p.code, Message: p.format(values), problem: p, values: values}
 }
 
+// Excerpt truncates a value for use in a message.
+func Excerpt(s string) string { return cut(s, 256) }
+
+func cut(s string, limit int) string {
+	if len(s) <= limit {
+		return strings.Clone(s) // s may point into the whole command
+	}
+	return strings.ToValidUTF8(s[:limit], "") + "…"
+}
+
 // A Reason describes what Error.Reason returns, for documentation.
 type Reason struct {
 	Name   string
@@ -163,8 +194,7 @@ func Reasons() []Reason {
 // maxStoredBytes limits the message or the values of an error in the state.
 const maxStoredBytes = 512
 
-// StoredError returns the error in the form that the state keeps. It is cut short, since it may quote
-// what the client sent.
+// StoredError returns the error in the form that the state stores. It is truncated, since it may quote what the client sent.
 func StoredError(e *Error, level uint32) *Error {
 	switch {
 	case e == nil:
@@ -192,20 +222,7 @@ func WithMessage(e *Error) *Error {
 	return err
 }
 
-// Excerpt limits a value that goes into a message.
-func Excerpt(s string) string { return cut(s, 256) }
-
-func cut(s string, limit int) string {
-	if len(s) <= limit {
-		return strings.Clone(s) // it may be a part of the whole command
-	}
-	return strings.ToValidUTF8(s[:limit], "") + "…"
-}
-
-// SetPart notes which change of a transaction has failed, counting from 1.
-func SetPart(e *Error, part int) { e.part = part }
-
-// DigestParts returns what the digest of a state has of a stored error.
+// DigestParts returns the fields of a stored error that go into the digest of a state.
 func DigestParts(err *Error) [][]byte {
 	parts := [][]byte{{byte(err.Code)}, []byte(err.Message)}
 	if err.problem != nil {
@@ -220,28 +237,14 @@ func DigestParts(err *Error) [][]byte {
 	return parts
 }
 
-// HiddenValue replaces such a value.
-const HiddenValue = "(hidden)"
-
-// HideValues returns the error without the values of these names.
-func HideValues(e *Error, names ...string) *Error {
-	values := slices.Clone(e.values)
-	for i, name := range e.problem.values {
-		if slices.Contains(names, name) {
-			values[i] = HiddenValue
-		}
-	}
-	return e.problem.message(values)
-}
-
-// FailedRecord has either a message, or a problem with its values.
+// A FailedRecord is a stored error in a snapshot. It has either a message, or a problem with its values.
 type FailedRecord struct {
-	Request int      `msgpack:"request"` // its place in requestsRecord.Requests
+	Request int      `msgpack:"request"` // its index among the requests of the snapshot record
 	Code    Code     `msgpack:"code"`
 	Message string   `msgpack:"message"`
 	Problem string   `msgpack:"problem,omitempty"` // from level 4 on
 	Values  []string `msgpack:"values,omitempty"`
-	Part    int      `msgpack:"part,omitempty"` // of the change that failed, of several; from level 10 on
+	Part    int      `msgpack:"part,omitempty"` // the change that failed in a transaction; from level 10 on
 }
 
 // RecordOfError returns the record of a stored error.

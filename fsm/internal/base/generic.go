@@ -74,6 +74,7 @@ func Take[T any](all iter.Seq[T], limit int) (list []T, left int) {
 	return list, limit
 }
 
+// KeysOf yields the keys of a sequence of pairs.
 func KeysOf(entries iter.Seq2[string, string]) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		entries(func(key, _ string) bool { return yield(key) })

@@ -3,15 +3,18 @@ package base
 import (
 	"bytes"
 	"encoding/hex"
-
-	"github.com/remit-io/remit/fsm/internal/codec"
 )
 
-// An ID identifies a cluster, an epoch or a record. It is a UUID, which the sender of a command
-// draws at random.
+// An ID identifies a cluster, an epoch or a record. It is a random UUID, which the sender of a command generates.
 type ID [16]byte
 
-// ParseID reads the text of an ID. It accepts only the form that String writes.
+// An Epoch identifies one history of a cluster. It changes when a backup replaces the data.
+type Epoch = ID
+
+// IDBytes is the length of an ID as a string.
+const IDBytes = 36
+
+// ParseID parses an ID. It accepts only the form that String returns.
 func ParseID(s string) (id ID, ok bool) {
 	if len(s) != IDBytes || s[8] != '-' || s[13] != '-' || s[18] != '-' || s[23] != '-' {
 		return ID{}, false
@@ -30,14 +33,13 @@ func ParseID(s string) (id ID, ok bool) {
 	return id, err == nil
 }
 
-// IDBytes is the length of the text of an ID.
-const IDBytes = 36
-
+// String returns the ID as a lowercase UUID.
 func (id ID) String() string {
 	var space [IDBytes]byte
 	return string(AppendID(id, space[:0]))
 }
 
+// AppendID appends the string form of an ID.
 func AppendID(id ID, b []byte) []byte {
 	b = append(hex.AppendEncode(b, id[:4]), '-')
 	b = append(hex.AppendEncode(b, id[4:6]), '-')
@@ -46,8 +48,11 @@ func AppendID(id ID, b []byte) []byte {
 	return hex.AppendEncode(b, id[10:])
 }
 
-// MapKey returns the ID as a key for maps.
+// MapKey returns the ID as the key of an OrderedMap.
 func MapKey(id ID) string { return string(id[:]) }
+
+// CompareIDs orders IDs by their bytes.
+func CompareIDs(id, other ID) int { return bytes.Compare(id[:], other[:]) }
 
 // A Scope names the project that a command changes.
 type Scope struct {
@@ -57,10 +62,6 @@ type Scope struct {
 
 func (s Scope) scope() Scope { return s }
 
-// ErrUpgrade marks a command or snapshot that a later version wrote. A node must not skip it, or
-// its state would differ from that of the others.
-var ErrUpgrade = codec.ErrUpgrade
-
 // EmbeddedScope returns the Scope that a struct embeds.
 func EmbeddedScope(v any) (Scope, bool) {
 	if s, ok := v.(interface{ scope() Scope }); ok {
@@ -69,9 +70,5 @@ func EmbeddedScope(v any) (Scope, bool) {
 	return Scope{}, false
 }
 
-// An Epoch identifies one history of a cluster. It changes when a backup replaces the data.
-type Epoch = ID
-
-func CompareIDs(id ID, other ID) int { return bytes.Compare(id[:], other[:]) }
-
+// ScopeMapKey returns the scope as the key of an OrderedMap. The projects of one organisation are adjacent.
 func ScopeMapKey(s Scope) string { return MapKey(s.Organisation) + MapKey(s.Project) }

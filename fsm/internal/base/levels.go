@@ -16,7 +16,7 @@ const (
 	LevelOfJoiners      = 9  // names with the invisible characters that a script or an emoji needs; reasons with several lines
 	LevelOfTransactions = 10 // Transaction, RemovePrincipal, RemoveResource, MoveResource, UndeletePermission, UndeleteRole
 	LevelOfExpiry       = 11 // expiring grants, memberships and keys; Envelope.Until; EndAccess
-	LevelOfOperations   = 12 // Envelope.Operation; Require; the history keeps what deleted groups had
+	LevelOfOperations   = 12 // Envelope.Operation; Require; the history keeps the members and grants of deleted groups
 	LevelOfManyGrants   = 13 // ChangeGrants; the history encodes bulk changes as a table
 	LevelOfEveryone     = 14 // grants to everyone; CloseResource
 	LevelOfActors       = 15 // SetConditions; Stop; CreateKey.Actor
@@ -25,7 +25,7 @@ const (
 	LevelOfCauses            = 17 // the history records moves, renames, removals and undos as such; Envelope.Undo
 	LevelOfLifting           = 17 // apply authorizes lifting a restriction like a grant, and errors hide what the caller may not read
 	LevelOfKeptRestrictions  = 17 // a restore keeps deactivations, and follows stops to renamed users and recreated projects
-	LevelOfMergedMemberships = 17 // the later expiry counts if both names of a renamed user are in a group
+	LevelOfMergedMemberships = 17 // the later expiry wins if both names of a renamed user are in a group
 	LevelOfWideDigest        = 17 // the digest covers rate limits, included roles and history retention
 
 	// LevelOfScopes adds PutScopedRole, PutScopedGroup, RemovePrincipalFrom, EndAccessInProjects and a lower memory estimate. Only the

@@ -1,8 +1,8 @@
 package base
 
-// These limits are part of the replicated state: nodes that judge a command by different ones come to different states. So
-// none of them ever changes. A new limit holds from a new level on, beside the old one. TestLimitsNeverChange pins them, with
-// those of quotas, histories and resources.
+// These limits are part of the replicated state: nodes that validate a command against different limits diverge. So none of them ever
+// changes. A new limit applies from a new level on, beside the old one. TestLimitsNeverChange pins them, with the limits of quotas,
+// the history and resources.
 const (
 	MaxNameBytes        = 256
 	MaxDescriptionBytes = 1024
@@ -11,8 +11,8 @@ const (
 
 	MaxRolePermissions      = 1000
 	MaxGrantRights          = 10_000 // permissions and roles of one grant
-	MaxBuiltInGrants        = 1000   // of one principal: every node goes through them whenever that writes
-	MaxSensitivePermissions = 256    // of a project: it is decided for each role whether a grant gives one of them
+	MaxBuiltInGrants        = 1000   // of one principal: every node scans them for each of its writes
+	MaxSensitivePermissions = 256    // of a project: each granted role is checked for each of them
 	MaxProjectKeys          = 10_000 // of one project, invalid ones included
 
 	// MaxComposedRoles limits the roles that include others: those in a project below level 18, and from then on those that a role includes
@@ -21,7 +21,7 @@ const (
 	MaxIncludedRoles = 20 // in one role, directly
 
 	MaxGroups      = 10_000 // in a project below level 18, and of a provider
-	MaxGroupDepth  = 10     // a group in a group in a group …
+	MaxGroupDepth  = 10     // levels of nested groups
 	MaxMemberships = 1000   // groups that a principal is in directly
 	MaxCallMembers = 1000   // added or removed by one call
 
@@ -31,10 +31,10 @@ const (
 
 	MaxRateLimit = 1_000_000_000
 
-	// MaxSearched limits how many memberships one command looks at, to find out what its new members lead to.
+	// MaxSearched limits how many memberships one command traverses to check the nesting of its new members.
 	MaxSearched = 50_000
-	// MaxInspected limits how many grants, permissions and roles one command inspects. If a group has more, the caller needs the
-	// rights to all.
+	// MaxInspected limits how many grants, permissions and roles one command inspects. If a group has more, the caller needs the admin
+	// permissions for all permissions and roles.
 	MaxInspected = 5000
 	// MaxVisitedRoles limits how many included roles one command visits to mark escalations. From level 18 on.
 	MaxVisitedRoles = 200_000
@@ -43,16 +43,16 @@ const (
 	MaxRemovedAtOnce = 1000
 	// MaxExpiredAtOnce limits how many permissions and roles of grants, memberships and keys one command removes as expired.
 	MaxExpiredAtOnce = 500
-	// MaxEntryBytes limits what several changes together say in the history: a snapshot has no larger records than 4 MiB.
+	// MaxEntryBytes limits the history entry of a transaction, since a snapshot record cannot exceed 4 MiB.
 	MaxEntryBytes = 3 << 20
 	// MaxDeletions limits the deletions that a project keeps below level 18, that one command releases, and that stay in a role or grant
 	// when it grows.
 	MaxDeletions = 1000
-	// GenerationSize is how many of the newest requests the state remembers at least. It remembers twice as many at most.
+	// GenerationSize is the minimum number of recent idempotency keys that the state keeps. The maximum is twice that.
 	GenerationSize = 131_072
 )
 
-// These limits are judged before a command is in the log, so they may change.
+// These limits are enforced before a command enters the log, so they may change.
 const (
 	MaxCallRights   = 1000    // permissions in one call, and roles
 	MaxCheckPairs   = 10_000  // resources times permissions

@@ -11,13 +11,31 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// What a name may hold depends on the level of the cluster. Validate a name that is only looked for at MaxLevel: nothing
-// has it yet if the cluster is below.
+// BuiltInProject is the name of the project, in every organisation, that holds its admin permissions.
+const BuiltInProject = "remit"
+
+// GroupPrefix is the prefix of every group's name.
+const GroupPrefix = "group:"
+
+// Everyone is the implicit group of all principals, including unknown ones. No command can create a group with this name, since it contains
+// a control character. It sorts before all other groups.
+const Everyone = GroupPrefix + "\x01everyone"
+
+// InWords returns a principal as messages name it.
+func InWords(principal string) string {
+	if principal == Everyone {
+		return "everyone"
+	}
+	return principal
+}
+
+// The characters that a name may contain depend on the cluster's level. A name that is only looked up is validated at MaxLevel: at a lower
+// level, it simply matches nothing.
 
 // reservedNames are paths of the API below /permissions/.
 var reservedNames = []string{"assign", "assignments", "check", "principals", "revoke", "user"}
 
-// ValidatePermissionName fails if a text cannot be the name of a permission.
+// ValidatePermissionName validates the name of a permission.
 func ValidatePermissionName(name string) *Error {
 	if name == "" {
 		return PermissionNameEmpty.With()
@@ -43,7 +61,7 @@ func isAlphanumeric(c byte) bool {
 	return '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z'
 }
 
-// ValidateRoleName fails if a text cannot be the name of a role.
+// ValidateRoleName validates the name of a role.
 func ValidateRoleName(name string, level uint32) *Error {
 	if err := ValidateText("role name", name, level); err != nil {
 		return err
@@ -54,13 +72,64 @@ func ValidateRoleName(name string, level uint32) *Error {
 	return nil
 }
 
-// ValidatePrincipal fails if a text cannot be the id of a principal.
+// ValidatePrincipal validates the ID of a principal.
 func ValidatePrincipal(principal string, level uint32) *Error {
 	return ValidateText("principal", principal, level)
 }
 
-// ValidateOrigin fails if texts cannot be the reason of a change and the person behind it. Both may be
-// empty.
+// ValidateOrganisationName validates the name of an organisation.
+func ValidateOrganisationName(name string, level uint32) *Error {
+	return ValidateText("organisation name", name, level)
+}
+
+// ValidateKeyName validates the name of an API key.
+func ValidateKeyName(name string, level uint32) *Error { return ValidateText("key name", name, level) }
+
+// ValidateProjectName validates the name of a new project.
+func ValidateProjectName(name string) *Error {
+	if name == BuiltInProject {
+		return ProjectNameReserved.With(name)
+	}
+	valid := name != "" && len(name) <= MaxProjectNameBytes && name[0] != '-'
+	for i := range len(name) {
+		c := name[i]
+		valid = valid && ('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-')
+	}
+	if !valid {
+		return ProjectNameWrong.With(Excerpt(name), MaxProjectNameBytes)
+	}
+	return nil
+}
+
+// ValidateDisplayNameAt validates the display name of a resource by the rules of a level.
+func ValidateDisplayNameAt(name string, level uint32) *Error {
+	const field = "display name"
+	switch {
+	case level < LevelOfLongNames || name == "":
+		return ValidateText(field, name, LevelOfLinks)
+	case len(name) > MaxDisplayNameBytes:
+		return NameTooLong.With(field, Excerpt(name), len(name), MaxDisplayNameBytes)
+	case !utf8.ValidString(name):
+		return NameNotUTF8.With(field, Excerpt(name))
+	}
+	for _, r := range name {
+		if visible.DisruptsLine(r) {
+			return NameInvisible.With(field, name, fmt.Sprintf("%U", r))
+		}
+	}
+	return nil
+}
+
+// ValidatePattern validates a resource URI that may have wildcards, and returns its canonical form.
+func ValidatePattern(uri string) (string, *Error) {
+	pattern, err := index.ParsePattern(uri)
+	if err != nil {
+		return "", InvalidURI(err)
+	}
+	return pattern, nil
+}
+
+// ValidateOrigin validates the reason for a change and the person on whose behalf it is made. Both may be empty.
 func ValidateOrigin(reason, onBehalfOf string, level uint32) *Error {
 	if reason != "" {
 		if err := ValidateText(reasonField, reason, level); err != nil {
@@ -73,13 +142,12 @@ func ValidateOrigin(reason, onBehalfOf string, level uint32) *Error {
 	return nil
 }
 
-// ValidateOperation fails if a text cannot be what callers call changes that belong together.
+// ValidateOperation validates the name with which a caller groups related changes.
 func ValidateOperation(operation string, level uint32) *Error {
 	return ValidateText("operation", operation, level)
 }
 
-// ValidateDescription fails if a text cannot be a description. Line breaks and tabs are allowed,
-// other control characters are not.
+// ValidateDescription validates a description. Line breaks and tabs are allowed, other control characters are not.
 func ValidateDescription(description string) *Error {
 	if len(description) > MaxDescriptionBytes {
 		return DescriptionTooLong.With(len(description), MaxDescriptionBytes)
@@ -99,10 +167,10 @@ func isInvalidInDescription(r rune) bool { return index.IsControl(r) && r != '\n
 
 func isInvalidInReason(r rune) bool { return isInvalidInDescription(r) || visible.ChangesDirection(r) }
 
-// reasonField is the one text that may have several lines.
+// reasonField is the only field of ValidateText that may have several lines.
 const reasonField = "reason"
 
-// ValidateText fails if a text cannot be in a field at a level of the cluster.
+// ValidateText validates a name or another short string by the rules of a level. Errors refer to it as field.
 func ValidateText(field, s string, level uint32) *Error {
 	if s == "" {
 		return NameEmpty.With(field)
@@ -127,7 +195,7 @@ func ValidateText(field, s string, level uint32) *Error {
 	return nil
 }
 
-// disallowed returns the place of the first character that a field may not have from LevelOfJoiners on, or -1.
+// disallowed returns the index of the first character that a field may not contain from LevelOfJoiners on, or -1.
 func disallowed(field, s string) int {
 	if field == reasonField {
 		return strings.IndexFunc(s, isInvalidInReason)
@@ -135,6 +203,7 @@ func disallowed(field, s string) int {
 	return visible.IndexHidden(s)
 }
 
+// IsPlainASCII reports whether a string has only printable ASCII characters.
 func IsPlainASCII(s string) bool {
 	const eachByte = 0x0101010101010101
 	for ; len(s) >= 8; s = s[8:] {
@@ -151,77 +220,8 @@ func IsPlainASCII(s string) bool {
 	return true
 }
 
-// IsInvisible reports whether a character could make two different names look the same: control
-// characters, changes of direction, and characters without width.
+// IsInvisible reports whether a character could make two different names look the same: a control, bidirectional or zero-width character.
 func IsInvisible(r rune) bool { return visible.IsInvisible(r) }
 
-// WithoutHidden returns a text without the characters that only hide in it.
+// WithoutHidden removes the invisible characters that no script or emoji in the string needs.
 func WithoutHidden(s string) string { return visible.WithoutHidden(s) }
-
-func ValidatePattern(uri string) (string, *Error) {
-	pattern, err := index.ParsePattern(uri)
-	if err != nil {
-		return "", InvalidURI(err)
-	}
-	return pattern, nil
-}
-
-// ValidateOrganisationName fails if a text cannot be the name of an organisation.
-func ValidateOrganisationName(name string, level uint32) *Error {
-	return ValidateText("organisation name", name, level)
-}
-
-// ValidateKeyName fails if a text cannot be the name of an API key.
-func ValidateKeyName(name string, level uint32) *Error { return ValidateText("key name", name, level) }
-
-// ValidateProjectName fails if a text cannot be the name of a new project.
-func ValidateProjectName(name string) *Error {
-	if name == BuiltInProject {
-		return ProjectNameReserved.With(name)
-	}
-	valid := name != "" && len(name) <= MaxProjectNameBytes && name[0] != '-'
-	for i := range len(name) {
-		c := name[i]
-		valid = valid && ('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '-')
-	}
-	if !valid {
-		return ProjectNameWrong.With(Excerpt(name), MaxProjectNameBytes)
-	}
-	return nil
-}
-
-func ValidateDisplayNameAt(name string, level uint32) *Error {
-	const field = "display name"
-	switch {
-	case level < LevelOfLongNames || name == "":
-		return ValidateText(field, name, LevelOfLinks)
-	case len(name) > MaxDisplayNameBytes:
-		return NameTooLong.With(field, Excerpt(name), len(name), MaxDisplayNameBytes)
-	case !utf8.ValidString(name):
-		return NameNotUTF8.With(field, Excerpt(name))
-	}
-	for _, r := range name {
-		if visible.DisruptsLine(r) {
-			return NameInvisible.With(field, name, fmt.Sprintf("%U", r))
-		}
-	}
-	return nil
-}
-
-// GroupPrefix begins the name of every group.
-const GroupPrefix = "group:"
-
-// BuiltInProject is the name of the project, in every organisation, that holds its admin permissions.
-const BuiltInProject = "remit"
-
-// Everyone is a group that all principals are in, also those that nobody has heard of. No command can name such a group: names have no
-// such character. It sorts before all other groups.
-const Everyone = GroupPrefix + "\x01everyone"
-
-// InWords is how errors name a principal.
-func InWords(principal string) string {
-	if principal == Everyone {
-		return "everyone"
-	}
-	return principal
-}

@@ -7,10 +7,10 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// An OrderedMap is a copy-on-write B-tree with text keys. Change only a copy: a published map never
-// changes.
+// An OrderedMap is a copy-on-write B-tree with string keys. The zero value is empty. Change only a copy: a published map is immutable.
 type OrderedMap[V any] struct{ Tree *btree.Map[string, V] }
 
+// Copy returns a copy whose Tree can be changed.
 func (t OrderedMap[V]) Copy() OrderedMap[V] { return OrderedMap[V]{CopyTree(t.Tree)} }
 
 // CopyTree returns a copy that can be changed. Others may read or copy the same tree at the same
@@ -23,6 +23,7 @@ func CopyTree[K cmp.Ordered, V any](t *btree.Map[K, V]) *btree.Map[K, V] {
 	return own.Copy()
 }
 
+// Get returns the value of a key.
 func (t OrderedMap[V]) Get(key string) (v V, ok bool) {
 	if t.Tree == nil {
 		return v, false
@@ -30,6 +31,7 @@ func (t OrderedMap[V]) Get(key string) (v V, ok bool) {
 	return t.Tree.Get(key)
 }
 
+// Len returns the number of keys.
 func (t OrderedMap[V]) Len() int {
 	if t.Tree == nil {
 		return 0
@@ -46,7 +48,7 @@ func (t OrderedMap[V]) From(key string) iter.Seq[V] {
 	}
 }
 
-// After is from without the value of the given key.
+// After is From without the value of the given key.
 func (t OrderedMap[V]) After(key string) iter.Seq[V] {
 	return func(yield func(V) bool) {
 		if t.Tree != nil {

@@ -11,6 +11,7 @@ import (
 // copying it is free.
 type OrderedSet[K cmp.Ordered] struct{ tree *btree.Map[K, struct{}] }
 
+// Copy returns a copy that can be changed.
 func (s OrderedSet[K]) Copy() OrderedSet[K] {
 	if s.tree == nil {
 		return s
@@ -18,6 +19,7 @@ func (s OrderedSet[K]) Copy() OrderedSet[K] {
 	return OrderedSet[K]{CopyTree(s.tree)}
 }
 
+// Len returns the number of keys.
 func (s OrderedSet[K]) Len() int {
 	if s.tree == nil {
 		return 0
@@ -25,6 +27,7 @@ func (s OrderedSet[K]) Len() int {
 	return s.tree.Len()
 }
 
+// Has reports whether the set contains a key.
 func (s OrderedSet[K]) Has(key K) (ok bool) {
 	if s.tree != nil {
 		_, ok = s.tree.Get(key)
@@ -57,6 +60,7 @@ func (s OrderedSet[K]) From(key K) iter.Seq[K] {
 	}
 }
 
+// All yields the keys in order.
 func (s OrderedSet[K]) All() iter.Seq[K] {
 	var first K
 	return s.From(first)

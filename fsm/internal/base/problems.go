@@ -7,7 +7,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// This file has all errors of the package with their messages.
+// This file has all errors of fsm with their messages.
 //
 // Add problems, and change nothing about an old one but its message. Levels below 4 store messages
 // in the state, so before you change one, make sure that problems_frozen.go has its original wording.
@@ -201,7 +201,7 @@ var (
 	}})
 )
 
-// InvalidURI returns the error for a URI that package index refused.
+// InvalidURI returns the error for a URI that package index rejected.
 func InvalidURI(err error) *Error {
 	e := err.(*index.URIError)
 	return UriWrong.With(Excerpt(e.URI), e.Problem, e.Value)

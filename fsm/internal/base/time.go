@@ -2,10 +2,10 @@ package base
 
 import "fmt"
 
-// UTC writes a time in Unix milliseconds as RFC 3339 does, in whole seconds. This package cannot use package time, which has clocks.
+// UTC formats Unix milliseconds as RFC 3339, in whole seconds. This package must not import time, which gives access to the clock.
 func UTC(ms int64) string {
 	days, seconds := ms/86_400_000, ms/1000%86_400
-	// The days since 1970 in the calendar, with years that begin in March: so a leap day is the last one.
+	// Convert the days since 1970 to a date. Years begin in March here, so that a leap day comes last.
 	days += 719_468
 	era := days / 146_097
 	ofEra := days % 146_097

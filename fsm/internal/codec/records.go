@@ -9,8 +9,10 @@ import (
 	"github.com/vmihailenco/msgpack/v5"
 )
 
+// A RecordKind is the first byte of a snapshot record. The format is frozen, so only append kinds.
 type RecordKind byte
 
+// These are the kinds of records.
 const (
 	RecordCluster RecordKind = iota + 1
 	RecordKey
@@ -39,7 +41,10 @@ const (
 	RecordTrailer RecordKind = 0xff
 )
 
-// A RecordWriter writes records. After an error it writes nothing more.
+// BlockBytes is the size of the buffers in which snapshots are read and written.
+const BlockBytes = 64 << 10
+
+// A RecordWriter writes the records of a snapshot. After an error it writes nothing more.
 type RecordWriter struct {
 	Out     *bufio.Writer
 	Sum     hash.Hash32
@@ -49,6 +54,7 @@ type RecordWriter struct {
 	Err     error
 }
 
+// Record encodes a value with msgpack and writes it.
 func (w *RecordWriter) Record(kind RecordKind, v any) {
 	if w.Err != nil {
 		return
@@ -58,6 +64,7 @@ func (w *RecordWriter) Record(kind RecordKind, v any) {
 	w.Encoded(kind, w.Buffer.Bytes())
 }
 
+// Encoded writes a record that is already encoded.
 func (w *RecordWriter) Encoded(kind RecordKind, data []byte) {
 	if w.Err != nil {
 		return
@@ -69,13 +76,14 @@ func (w *RecordWriter) Encoded(kind RecordKind, data []byte) {
 	w.Records++
 }
 
+// Flush writes the buffered records.
 func (w *RecordWriter) Flush() {
 	if w.Err == nil {
 		w.Err = w.Out.Flush()
 	}
 }
 
-// Decoding returns a function that decodes a record and adds it.
+// Decoding returns a function that decodes a record and passes it to add.
 func Decoding[L, T any](add func(L, *T) error) func(L, []byte) error {
 	return func(b L, data []byte) error {
 		var r T
@@ -85,5 +93,3 @@ func Decoding[L, T any](add func(L, *T) error) func(L, []byte) error {
 		return add(b, &r)
 	}
 }
-
-const BlockBytes = 64 << 10

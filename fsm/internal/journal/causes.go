@@ -2,11 +2,11 @@ package journal
 
 import "slices"
 
-// A Cause is a request that changes many grants at once. Its changes alone would not tell what was asked for, which undo has to know:
-// a revoke and a grant may or may not be a move, and a principal can be removed who has nothing left.
+// A Cause is a request that changes many grants at once. Undo needs it because the changes alone are ambiguous: a revocation and a grant
+// may or may not be a move, and removing a principal who has nothing left changes nothing.
 type Cause struct {
 	Kind CauseKind
-	// Project is zero for a cause that holds in all projects of the organisation.
+	// Project is zero for a cause that applies to all projects of the organisation.
 	Project ID
 	// From is the resource or principal, and To its new path or name. Entries from below level 17 may lack them.
 	From, To string
@@ -36,6 +36,14 @@ func (e *Entry) CauseOf(change int) *Cause {
 	}
 	return nil
 }
+
+// These are the kinds of commands whose causes are inferred for old entries. Package fsm has the whole list.
+const (
+	callRemovePrincipal Kind = 34
+	callRemoveResource  Kind = 35
+	callMoveResource    Kind = 36
+	callPush            Kind = 46
+)
 
 // inferCause gives an entry from below level 17 the cause that its call implies.
 func (e *Entry) inferCause() {
@@ -69,11 +77,3 @@ func inferredKind(call Kind, first RecordType) CauseKind {
 	}
 	return 0
 }
-
-// These are the kinds of commands whose causes are inferred for old entries. Package fsm has the whole list.
-const (
-	callRemovePrincipal Kind = 34
-	callRemoveResource  Kind = 35
-	callMoveResource    Kind = 36
-	callPush            Kind = 46
-)

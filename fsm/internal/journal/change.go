@@ -2,12 +2,11 @@ package journal
 
 import "slices"
 
-// A Change is one thing that a command did to one record. All changes together tell what the state
-// holds. A command that changes nothing visible has no changes.
+// A Change is what a command did to one record. Replaying all changes gives the content of the state. A command that changes nothing
+// visible has no changes.
 //
-// A deletion is one change, and removes more than its record: a permission or role wherever it was
-// granted, a project with all that is in it and all admin permissions on it. A key that is invalidated loses
-// its own admin permissions.
+// A deletion is one change, although it cascades: a permission or role is removed wherever it was granted, and a project with its content
+// and all admin permissions on it. An invalidated key loses its own admin permissions.
 type Change struct {
 	Action      Action
 	Type        RecordType
@@ -21,16 +20,22 @@ type Change struct {
 	Grant Grant
 	// Added and Removed are the permissions that a role gained and lost, without those of included roles.
 	Added, Removed []*Permission
-	// Included and Excluded are the roles that a role includes now, and does not any more.
+	// Included and Excluded are the roles that a role now includes, and no longer includes.
 	Included, Excluded []*Role
-	// Escalation says that somebody was given a sensitive permission or an admin permission, that
-	// the name of a sensitive permission does not stand for it any more, or that the history was cut.
+	// Escalation is set if a principal was given a sensitive permission or an admin permission, if a name no longer refers to a sensitive
+	// permission, or if the limits of the history were lowered.
 	Escalation bool
 	// undeleted says that a created permission or role is back in the roles and grants that had it. From level 24 on.
 	undeleted bool
-	// kept is what a deleted group had, as the history stores it. KeptChanges reads it.
+	// kept has the encoded memberships and grants of a deleted group. KeptChanges decodes it.
 	kept []byte
 }
+
+// MarkUndeleted records that a created permission or role is back in the roles and grants that had it.
+func MarkUndeleted(c *Change) { c.undeleted = true }
+
+// IsUndeleted reports whether MarkUndeleted was called for a change.
+func IsUndeleted(c *Change) bool { return c.undeleted }
 
 // An Action says what happened to a record.
 type Action string
@@ -67,25 +72,26 @@ const (
 	TypeGrant        RecordType = "grant"
 	TypeBackup       RecordType = "backup" // a backup that is being restored
 	TypeGroup        RecordType = "group"
-	// TypeMembership is granted and revoked. Its content has the name of the group, and Grant the member.
+	// TypeMembership is a membership in a group, which is granted and revoked. Content has the name of the group, and Grant the member.
 	TypeMembership RecordType = "membership"
-	// TypeReview is signed once. Grant has the resource.
+	// TypeReview is an access review, which is signed once. Grant has the resource.
 	TypeReview RecordType = "review"
-	// TypeResource is closed and opened. Grant has the resource.
+	// TypeResource is a resource that is closed or opened. Grant has the resource.
 	TypeResource RecordType = "resource"
-	// TypePrincipal is stopped and started. Grant has the principal.
+	// TypePrincipal is a principal that is stopped or started. Grant has the principal.
 	TypePrincipal RecordType = "principal"
-	// TypeProvider has its settings as the description. Like the next three, it is in the built-in project, and counts in all.
+	// TypeProvider is an identity provider, with its settings as the description. Like the next three, it is recorded in the built-in
+	// project and applies to all projects.
 	TypeProvider RecordType = "provider"
-	// TypePushedUser is also stopped and started. Like the next one, it has its principal as its name and in Grant, and what the
-	// provider calls it as the description.
+	// TypePushedUser is a provisioned user, which can also be stopped and started. Like the next one, it has its principal as its name and
+	// in Grant, and its name at the provider as the description.
 	TypePushedUser  RecordType = "pushed user"
 	TypePushedGroup RecordType = "pushed group"
-	// TypePushedMembership is like TypeMembership.
+	// TypePushedMembership is a provisioned membership, with the fields of TypeMembership.
 	TypePushedMembership RecordType = "pushed membership"
-	// TypeLink is linked and unlinked. Grant has the child, and the content the parent.
+	// TypeLink is a link from a resource to a parent, which is linked and unlinked. Grant has the child, and Content the parent.
 	TypeLink RecordType = "link"
-	// TypeDisplayName is created, updated and deleted. Grant has the resource.
+	// TypeDisplayName is the display name of a resource, which is created, updated and deleted. Grant has the resource.
 	TypeDisplayName RecordType = "display name"
 )
 
@@ -96,21 +102,22 @@ type recordType struct {
 	Identifier recordIdentifier
 }
 
-// A recordOwner says where a record counts.
+// A recordOwner says where a record applies.
 type recordOwner byte
 
 const (
 	ofOrganisation recordOwner = iota // or of one of its projects
 	ofCluster
-	ofProvider // it is in the built-in project, and counts in all
+	ofProvider // recorded in the built-in project, and applies to all projects
 )
 
-// A recordIdentifier says which fields of a change tell its record from others. All but ids are unique only within a project.
+// A recordIdentifier says which fields of a change identify its record. Except for IDs, they are unique only within a project.
 type recordIdentifier byte
 
+// These are the ways to identify a record.
 const (
 	ByID        recordIdentifier = iota
-	ByName                       // which is that of a principal
+	ByName                       // the group's name as a principal
 	ByPrincipal                  // and by Grant.URI, if it has one
 	ByMember                     // Grant.Principal, in the group that Name has
 	ByURI
@@ -144,13 +151,8 @@ func (t RecordType) index() int {
 	return slices.IndexFunc(recordTypes, func(row recordType) bool { return row.name == t })
 }
 
+// TypeInfo returns the row of a type, or the zero row for an unknown one.
 func TypeInfo(t RecordType) recordType { return recordTypes[max(t.index(), 0)] }
 
-// IsOfProvider reports whether such a record counts in all projects of its organisation.
+// IsOfProvider reports whether such a record belongs to an identity provider, and so applies to all projects of its organisation.
 func (t RecordType) IsOfProvider() bool { return TypeInfo(t).owner == ofProvider }
-
-// MarkUndeleted notes that a created permission or role is back in the roles and grants that had it.
-func MarkUndeleted(c *Change) { c.undeleted = true }
-
-// IsUndeleted reports whether a change has that mark.
-func IsUndeleted(c *Change) bool { return c.undeleted }

@@ -7,16 +7,19 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// A footprint says what changes are about: what they change, and what they only name. A grant changes what a principal has, and
-// names permissions and roles. So other changes matter to it that change one of these, or what the principal has.
+// A footprint is the write set and the read set of some changes: the records that they change, and those that they only name. A grant
+// changes what a principal has, and names permissions and roles. So it conflicts with a change to one of these, or to what the principal
+// has.
 type footprint struct{ changed, named map[any]bool }
 
-// A closedURI is what closings and links change: where a resource inherits from. A principal can have the same name.
+// A closedURI is what closing and linking change: where a resource inherits from. It is a distinct type because a principal can have the
+// same name.
 type closedURI string
 
 // A namedURI is what a display name changes.
 type namedURI string
 
+// FootprintOf returns the footprint of some changes.
 func FootprintOf(changes []Change) footprint {
 	f := footprint{map[any]bool{}, map[any]bool{}}
 	for i := range changes {
@@ -51,15 +54,13 @@ func FootprintOf(changes []Change) footprint {
 	return f
 }
 
-// Meets reports whether one of them changes what the other changes or names.
+// Meets reports whether two footprints conflict: one changes what the other changes or names.
 func (f footprint) Meets(other footprint) bool {
 	return base.Any(maps.Keys(other.changed), func(what any) bool { return f.changed[what] || f.named[what] }) ||
 		base.Any(maps.Keys(other.named), func(what any) bool { return f.changed[what] })
 }
 
-// These queries find every entry that a test for conflicts can object to, so that the test does not have to read the others.
-
-// AddTo adds the changes whose footprint can meet this one.
+// AddTo extends a query to all changes that can conflict with the footprint, so that a conflict check can skip the other entries.
 func (f footprint) AddTo(q *HistoryQuery) *HistoryQuery {
 	changes := func(what any) {
 		switch what := what.(type) {

@@ -2,8 +2,8 @@ package journal
 
 import "iter"
 
-// EncodeKept encodes what a deleted group had, or returns nil if that takes more than room bytes. exists is false if there were only
-// grants to its name.
+// EncodeKept encodes the memberships and grants of a deleted group, or returns nil if they take more than room bytes. exists is false if
+// there were only grants to its name.
 func EncodeKept(had iter.Seq[*Change], exists bool, room int) []byte {
 	var w fieldWriter
 	for c := range had {
@@ -15,23 +15,8 @@ func EncodeKept(had iter.Seq[*Change], exists bool, room int) []byte {
 	return w
 }
 
-// GroupDeletion returns the change that deletes a group. kept comes from EncodeKept.
-func GroupDeletion(scope Scope, group Content, kept []byte) Change {
-	return Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group, kept: kept}
-}
-
-// EmptyGroupDeletion is GroupDeletion for a group that had nothing.
-func EmptyGroupDeletion(scope Scope, group Content) Change {
-	var kept fieldWriter
-	kept.end(true)
-	return GroupDeletion(scope, group, kept)
-}
-
-// KeptBytes returns the size of what a deleted group had.
-func KeptBytes(c *Change) int { return len(c.kept) }
-
-// keptEnd is the number of a field that stands behind all that a group had. It is 1 if there was a group, and 2 if there were only
-// grants to its name.
+// keptEnd is the field that follows the memberships and grants. Its value is 1 if the group existed, and 2 if there were only grants to its
+// name.
 const keptEnd = entryChange + 1
 
 func (w *fieldWriter) end(exists bool) {
@@ -42,13 +27,28 @@ func (w *fieldWriter) end(exists bool) {
 	}
 }
 
-// KeepsGroup reports whether the history has all that a deleted group had.
+// GroupDeletion returns the change that deletes a group. kept comes from EncodeKept.
+func GroupDeletion(scope Scope, group Content, kept []byte) Change {
+	return Change{Action: Deleted, Type: TypeGroup, Scope: scope, Content: group, kept: kept}
+}
+
+// EmptyGroupDeletion is GroupDeletion for a group without memberships or grants.
+func EmptyGroupDeletion(scope Scope, group Content) Change {
+	var kept fieldWriter
+	kept.end(true)
+	return GroupDeletion(scope, group, kept)
+}
+
+// KeptBytes returns the encoded size of a deleted group's memberships and grants.
+func KeptBytes(c *Change) int { return len(c.kept) }
+
+// KeepsGroup reports whether the history has all memberships and grants of a deleted group.
 func (c *Change) KeepsGroup() bool { return len(c.kept) > 0 }
 
 // WasGroup reports whether there was a group, and not only grants to its name.
 func (c *Change) WasGroup() bool { return !c.KeepsGroup() || c.kept[len(c.kept)-1] == 1 }
 
-// KeptChanges yields what a deleted group had, as if each had been revoked.
+// KeptChanges yields the memberships and grants of a deleted group, as if each had been revoked.
 func (c *Change) KeptChanges() iter.Seq[Change] {
 	return func(yield func(Change) bool) {
 		r := fieldReader{rest: c.kept}

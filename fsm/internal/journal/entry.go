@@ -11,42 +11,45 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// An Entry of the history is one command, with what it changed.
+// An Entry is one command in the history, with its changes.
 type Entry struct {
 	Epoch        base.Epoch
 	Revision     uint64
 	Time         int64 // of the sender's clock, in Unix milliseconds
 	Organisation ID    // whose data changed; zero for the cluster itself
 	Call         Kind
-	Key          ID     // whose call it was; zero for the cluster itself
+	Key          ID     // the caller's API key; zero for the cluster itself
 	KeyName      string // at that time
 	Peer         string
 	Reason       string
 	OnBehalfOf   string
-	// KeyOrganisation is whose key it was, if not that of Organisation.
+	// KeyOrganisation is the organisation of the caller's key, if that differs from Organisation.
 	KeyOrganisation ID
-	Operation       string // what the caller calls all entries that belong together
-	Person          string // the principal of who was signed in, for whom Key and KeyName stand then
-	// Changes are empty if the entry matters only to undo. It is no event then.
+	Operation       string // the caller's name for a group of related entries
+	Person          string // the principal of the signed-in person, whom Key and KeyName then describe
+	// Changes are empty if the entry matters only to undo. Such an entry is not an event.
 	Changes []Change
 	Causes  []Cause // in the order of their changes
 	// Undoes are the revisions of the entries that this one undoes, and UndoesPartly those of them that it does not undo completely.
 	Undoes, UndoesPartly []uint64
 	UndoesIn             ID // the project, from level 24 on
-	// IsExact says that Edits has the grants of deleted roles and permissions that its moves, removals and deleted groups took along.
+	// IsExact is set if Edits includes the grants of deleted roles and permissions that were moved, removed, or deleted with a group.
 	IsExact bool
 
 	hidden              []Change
 	hiddenPlaces, noOps []byte
 }
 
-// Entries are stored in the wire format of protocol buffers: it is short, and a field that is not
-// there takes nothing. These are the numbers of the fields. The format is frozen, so only add to them.
+// A Kind identifies the type of a command, and is its second byte in the log. Kinds are stored, so only append to them.
+type Kind byte
+
+// Entries are stored in the protobuf wire format, which is compact and takes no space for absent fields. These are the field numbers.
+// The format is frozen, so only add to them.
 const (
 	entryOrganisation protowire.Number = iota + 1
 	entryTime
 	entryCall
-	entryKey // id and name
+	entryKey // ID and name
 	entryPeer
 	entryReason
 	entryOnBehalfOf
@@ -65,18 +68,18 @@ const (
 	entryUndoesIn
 )
 
-// The numbers of the fields of a change.
+// These are the field numbers of a change.
 const (
 	changeAction protowire.Number = iota + 1
 	changeType
 	changeEscalation
-	changeProject // id and name
+	changeProject // ID and name
 	changeID
 	changeContent
 	changeBefore
 	changePrincipal
 	changeURI
-	changePermission // granted, revoked or added to a role; id and name, as in the next two
+	changePermission // granted, revoked or added to a role; ID and name, as in the next two
 	changeRole       // granted, revoked or included by a role
 	changeRemoved
 	changeExcluded
@@ -84,15 +87,15 @@ const (
 	changeUndeleted
 )
 
-// stored is the same for a cause.
+// stored returns pointers to the fields of a cause, in the order of their field numbers.
 func (c *Cause) stored() [7]any {
 	return [...]any{&c.Kind, &c.Project, &c.From, &c.To, &c.More, &c.First, &c.Count}
 }
 
-// Actions are stored as their indexes in this list, so only append to it.
+// storedActions has the actions by the index under which they are stored, so only append to it.
 var storedActions = []Action{"", Created, Updated, Deleted, Invalidated, Granted, Revoked, Restored, Closed, Opened, Stopped, Started, Linked, Unlinked}
 
-// A fieldWriter appends fields. It leaves out those with the zero value.
+// A fieldWriter appends fields. It omits those with the zero value.
 type fieldWriter []byte
 
 func (w *fieldWriter) number(n protowire.Number, v int64) {
@@ -179,7 +182,7 @@ func AppendEntry(e *Entry, b []byte, level uint32) []byte {
 	return b
 }
 
-// write appends what a change says, with or without its principal and URI.
+// write appends the fields of a change. Unless whole is set, it omits the principal and the URI.
 func (c *Change) write(w *fieldWriter, whole bool) {
 	w.number(changeAction, int64(slices.Index(storedActions, c.Action)))
 	w.number(changeType, int64(c.Type.index()))
@@ -211,7 +214,7 @@ func (w *fieldWriter) content(n protowire.Number, c *Content) {
 	}
 }
 
-// record appends a nested field with the values that a method stored points to.
+// record appends a nested field with the values that fields point to. Their field numbers count from 1.
 func (w *fieldWriter) record(n protowire.Number, fields []any) {
 	w.nested(n, func() {
 		for i, field := range fields {
@@ -245,7 +248,7 @@ type fieldReader struct {
 	err  error
 }
 
-// next returns the next field: its value is a number or a text. It returns 0 at the end.
+// next returns the next field, whose value is a number or bytes. It returns 0 at the end.
 func (r *fieldReader) next() (n protowire.Number, value int64, text []byte) {
 	if r.err != nil || len(r.rest) == 0 {
 		return 0, 0, nil
@@ -285,12 +288,12 @@ func (r *fieldReader) id(text []byte) (id ID) {
 	return id
 }
 
-// named splits an id and the name behind it.
+// named splits an ID from the name that follows it.
 func (r *fieldReader) named(text []byte) (ID, string) {
 	return r.id(text), string(text[min(len(text), len(ID{})):])
 }
 
-// ParseEntry reads what appendTo wrote.
+// ParseEntry decodes and validates what AppendEntry wrote.
 func ParseEntry(record history.Record) (*Entry, error) {
 	e, err := parseFields(record, true)
 	if err != nil {
@@ -440,7 +443,7 @@ func (r *fieldReader) content(data []byte) (c Content) {
 	return c
 }
 
-// record reads what fieldWriter.record wrote. Errors call it what.
+// record reads what fieldWriter.record wrote. what names the record in errors.
 func (r *fieldReader) record(what string, data []byte, fields []any) {
 	in := fieldReader{rest: data}
 	for n, value, text := in.next(); n != 0; n, value, text = in.next() {
@@ -476,7 +479,7 @@ func (r *fieldReader) record(what string, data []byte, fields []any) {
 	}
 }
 
-// listed returns the value at a place of a list.
+// listed returns the element at an index of a list. Index 0 is invalid.
 func listed[T any](r *fieldReader, all []T, place int64) (v T) {
 	if place <= 0 || place >= int64(len(all)) {
 		r.fail("list index %d is out of range", place)
@@ -484,7 +487,3 @@ func listed[T any](r *fieldReader, all []T, place int64) (v T) {
 	}
 	return all[place]
 }
-
-// A Kind is the second byte and says what the command does. Logs keep kinds, so only append to
-// them.
-type Kind byte

@@ -11,9 +11,9 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// Many changes of one command are alike: an import grants one role to thousands. So they are stored as a table. A row has the number
-// of what it says apart from its principal, URI and expiry, or 0 and that itself if it is new. Then come principal, URI and expiry, as what
-// differs from the row before.
+// The changes of one command are often alike: an import grants one role to thousands. So they are stored as a table. A template is a change
+// without its principal, URI and expiry. A row begins with the number of its template, or with 0 and a new template. The principal, URI
+// and expiry follow, delta-encoded against the previous row.
 
 // writeTable appends changes as a table.
 func (w *fieldWriter) writeTable(changes []Change) {
@@ -41,7 +41,7 @@ func (w *fieldWriter) writeTable(changes []Change) {
 	}
 }
 
-// maxTableBytes is more than the texts of all rows have together: see MaxEntryBytes.
+// maxTableBytes exceeds the total size of the principals and URIs of any table: see base.MaxEntryBytes.
 const maxTableBytes = 4 << 20
 
 // anyTemplates is for a reader that does not count templates.
@@ -70,11 +70,11 @@ func parseTable(data []byte, organisation ID) ([]Change, error) {
 	return changes, nil
 }
 
-// tableRows reads the rows of a table, each into the memory of the one before.
+// tableRows iterates over the rows of a table, and reuses its buffers for each.
 type tableRows struct {
 	texts packed.Texts
 	size  int
-	// A template is what a row says apart from its principal, URI and expiry. It is set if the row is the first with that number.
+	// number identifies the row's template. template is set only if the row is the first to use it.
 	number         int
 	template       []byte
 	templateOffset int
@@ -90,7 +90,7 @@ func newTableRows(data []byte) *tableRows {
 	return &tableRows{texts: packed.Texts{Rest: data, Room: maxTableBytes}, size: len(data)}
 }
 
-// resume says what was in the row before the first.
+// resume sets the values of the previous row, to start in the middle of a table.
 func (t *tableRows) resume(principal, uri []byte, until int64) {
 	t.principal, t.uri, t.until = slices.Clone(principal), slices.Clone(uri), until
 }

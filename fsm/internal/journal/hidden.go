@@ -5,7 +5,7 @@ import (
 	"iter"
 )
 
-// Hidden is what a command did beside its changes.
+// Hidden is what a command did that only undo needs, and events omit.
 type Hidden struct {
 	Changes []Change
 	Places  [][2]int // for each change, how many visible changes came before it, and the index of its cause plus one, or 0
@@ -13,16 +13,16 @@ type Hidden struct {
 	Settled int // how many of the changes belong to earlier causes, or to earlier parts of a transaction
 }
 
-// IsUncaused reports whether there are changes for the next cause.
-func (h *Hidden) IsUncaused() bool { return h.Settled < len(h.Changes) }
-
-// A NoOp is a record that a command has set to the value that it had. The history stores only its hash.
+// A NoOp is a record that a command set to the value that it already had. The history stores only its hash.
 type NoOp struct {
 	Project ID
 	Record
 }
 
-// AddTo puts what is hidden into an entry.
+// IsUncaused reports whether there are changes that no cause has claimed yet.
+func (h *Hidden) IsUncaused() bool { return h.Settled < len(h.Changes) }
+
+// AddTo stores the hidden changes and the no-ops in an entry.
 func (h *Hidden) AddTo(e *Entry) {
 	e.hidden = h.Changes
 	for _, place := range h.Places {
@@ -33,7 +33,14 @@ func (h *Hidden) AddTo(e *Entry) {
 	}
 }
 
-// NoOps yields the hashes of the records that the entry has set to the values that they had. The header has them, too.
+// AddNoOps adds the hashes of records to an entry's no-ops.
+func AddNoOps(e *Entry, hashes ...uint64) {
+	for _, hash := range hashes {
+		e.noOps = binary.BigEndian.AppendUint64(e.noOps, hash)
+	}
+}
+
+// NoOps yields the hashes of the entry's no-ops. StoredEntry.Header includes them.
 func (e *Entry) NoOps() iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for rest := e.noOps; len(rest) >= 8 && yield(binary.BigEndian.Uint64(rest)); {
@@ -42,8 +49,8 @@ func (e *Entry) NoOps() iter.Seq[uint64] {
 	}
 }
 
-// Edits yields all changes to stored records in order, each with its cause or nil. Beside Changes, these are the revocations of what a
-// deleted group had, and the changes to grants of deleted roles and permissions.
+// Edits yields all changes to stored records in order, each with its cause or nil. Beside Changes, these are the revocations of a deleted
+// group's memberships and grants, and the changes to grants of deleted roles and permissions.
 func (e *Entry) Edits() iter.Seq2[*Change, *Cause] {
 	return func(yield func(*Change, *Cause) bool) {
 		places, next := e.hiddenPlaces, 0
@@ -77,12 +84,5 @@ func (e *Entry) Edits() iter.Seq2[*Change, *Cause] {
 				return
 			}
 		}
-	}
-}
-
-// AddNoOps adds the hashes of records to those that an entry has left unchanged.
-func AddNoOps(e *Entry, hashes ...uint64) {
-	for _, hash := range hashes {
-		e.noOps = binary.BigEndian.AppendUint64(e.noOps, hash)
 	}
 }

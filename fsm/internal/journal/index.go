@@ -13,21 +13,21 @@ import (
 
 // The history's index is derived from its entries, and apply never searches it. So everything here may change between releases.
 
-// A keyKind says what a key of the index is the hash of.
+// A keyKind says what an index key is the hash of.
 type keyKind byte
 
 const (
-	// These are of changes.
+	// These keys describe changes.
 	keyPrincipal keyKind = iota + 1 // of a grant, a membership or a stop
 	keyMembers                      // the group of a membership
 	keyGroup                        // the name of a group that changed
-	keyChanged                      // the id of a record that changed
-	keyUses                         // the id of a permission or role in a grant or a role
+	keyChanged                      // the ID of a record that changed
+	keyUses                         // the ID of a permission or role in a grant or a role
 	keyRoleName                     // the name of a role that changed, or is used
 	keyOn                           // the resource or the scope
 	keyBelow                        // each path above that, and on or above the parent of a link
 	keyType                         // the type of a record that is not a grant, and whether its name has a scope
-	// These are of whole entries.
+	// These keys describe whole entries.
 	keyCauseOn
 	keyCauseBelow
 	keyCausePrincipal
@@ -41,7 +41,7 @@ const (
 	// These are keyOn and keyBelow for the grants of a deleted group.
 	keyKeptOn
 	keyKeptBelow
-	// keyUnindexed is all that a part has if its keys would take too much memory. Every search finds it.
+	// keyUnindexed is the only key of a part if its keys would take too much memory. Every search finds it.
 	keyUnindexed
 	// These are the same in all organisations.
 	keyCluster
@@ -49,7 +49,7 @@ const (
 )
 
 const (
-	// partRows is how many rows of a table a search reads to get one of them. A part whose keys take too much memory for that grows
+	// partRows is how many rows of a table form a part, which a search reads as a whole. A part whose keys take too much memory grows
 	// up to maxPartRows.
 	partRows, maxPartRows = 16, 256
 	// maxIndexFactor is how many times its own size the keys of a part may take.
@@ -58,7 +58,7 @@ const (
 	indexedDepth = 8
 )
 
-// A keySalt makes the keys of one organisation, so that its searches cost nothing for what others write.
+// A keySalt separates the keys of organisations, so that one's searches do not pay for another's writes.
 type keySalt uint32
 
 func saltOf(organisation []byte) keySalt {
@@ -88,7 +88,7 @@ func indexedPath(pattern []byte) []byte {
 	return bytes.TrimSuffix(pattern, []byte("/"))
 }
 
-// An EntryIndexer finds the keys of entries without decoding them. It skips what is corrupt, which the loader of a snapshot reports.
+// An EntryIndexer finds the keys of entries without decoding them. It skips corrupt data, which the snapshot loader reports.
 type EntryIndexer struct {
 	Parts history.Parts
 	salt  keySalt
@@ -148,7 +148,7 @@ func (x *EntryIndexer) Index(record history.Record, to *history.Parts) {
 	}
 	x.keys = append(x.keys, x.salt.numberKey(keyRevision, record.Revision))
 	size := len(record.Data)
-	// The first change of a push tells its cause, so such an entry is read as a whole.
+	// The cause of a provisioning command is inferred from its first change, so such an entry is read as a whole.
 	if isWhole := call == callPush && !hasCauses; table != nil && isWhole {
 		x.addRows(table, nil)
 	} else if table != nil {
@@ -186,7 +186,7 @@ func (x *EntryIndexer) endPart(to *history.Parts, mark []byte, size int) {
 	x.number++
 }
 
-// addPath adds a path and those above it. The part has the keys of those already that are shorter than known bytes.
+// addPath adds a path and those above it. It skips ancestors shorter than known bytes, whose keys the part already has.
 func (x *EntryIndexer) addPath(on, below keyKind, pattern []byte, known int) {
 	path := indexedPath(pattern)
 	x.add(on, path)
@@ -214,7 +214,7 @@ func (x *EntryIndexer) addCause(c Cause) {
 	}
 }
 
-// addChange adds the keys of an encoded change, or of what rows of a table have in common.
+// addChange adds the keys of an encoded change, or of the template of some rows.
 func (x *EntryIndexer) addChange(data []byte) {
 	var id, content, name, nameBefore []byte
 	typeIndex := 0
@@ -373,13 +373,13 @@ func (x *EntryIndexer) addRows(table []byte, to *history.Parts) {
 	}
 }
 
-// A tablePart has what it takes to read some rows of a table without those before them.
+// A tablePart has the state needed to decode a range of rows without reading the rows before them.
 type tablePart struct {
 	first          int // the number of its first row
 	offset, size   int
 	principal, uri []byte // as much of the row before as the first row needs
 	until          int64  // of the row before
-	templates      []int  // for each row, the offset of what it has in common with others
+	templates      []int  // for each row, the offset of its template
 }
 
 func (p *tablePart) appendMark(b []byte) []byte {
@@ -394,7 +394,7 @@ func (p *tablePart) appendMark(b []byte) []byte {
 	return b
 }
 
-// markSize returns the rows and the bytes of a part.
+// markSize returns the number of rows and bytes of a part.
 func markSize(mark []byte) (rows, bytes int) {
 	count, n := binary.Uvarint(mark)
 	size, _ := binary.Uvarint(mark[n:])

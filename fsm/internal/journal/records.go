@@ -2,7 +2,7 @@ package journal
 
 import "iter"
 
-// A Record identifies what a project stores one value for, and so what an undo restores: one permission or role of a grant, a
+// A Record identifies one stored value of a project, which is the unit that an undo restores. It is one permission or role of a grant, a
 // membership, a link, a closed resource, a stop, a display name, a group, a role, a permission or a key.
 type Record struct {
 	Type RecordType

@@ -2,22 +2,19 @@ package journal
 
 import (
 	"bytes"
-	"iter"
 	"maps"
 	"slices"
-
-	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/remit-io/remit/fsm/history"
 	"github.com/remit-io/remit/fsm/internal/base"
 )
 
-// maxQueryKeys is the size of a query from which on it costs less to read all entries.
+// maxQueryKeys is the size of a query above which a full scan is cheaper.
 const maxQueryKeys = 4096
 
-// A HistoryQuery says which changes of one organisation a search must find. Each method adds some, and returns the query. A search
-// always finds the changes of the cluster itself, such as restores. It can also find others, so callers must test what they get.
-// A nil query finds everything.
+// A HistoryQuery selects the changes of one organisation that a search must find. Each method widens the query and returns it. A search
+// always finds cluster-wide changes, such as restores. It can also return false positives, so callers must filter the results. A nil query
+// finds everything.
 type HistoryQuery struct {
 	salt  keySalt
 	keys  map[history.Key]bool
@@ -52,7 +49,7 @@ func (q *HistoryQuery) FindsEverything() bool {
 	return q == nil || q.all || q.Len() > maxQueryKeys || slices.ContainsFunc(q.pairs, func(p [2]*HistoryQuery) bool { return p[0].all && p[1].all })
 }
 
-// Len grows when something is added that the query did not have, unless it finds everything.
+// Len returns the number of keys. It grows whenever the query is widened, unless it already finds everything.
 func (q *HistoryQuery) Len() int {
 	n := len(q.keys)
 	for _, pair := range q.pairs {
@@ -67,8 +64,8 @@ func (q *HistoryQuery) Everything() *HistoryQuery {
 	return q
 }
 
-// Both adds the changes that two queries about changes have in common. Neither may use Both itself. A search costs about what it does
-// for the smaller one.
+// Both adds the intersection of two queries about changes. Neither may use Both itself. A search costs about as much as for the smaller
+// one.
 func (q *HistoryQuery) Both(a, b *HistoryQuery) *HistoryQuery {
 	q.pairs = append(q.pairs, [2]*HistoryQuery{a, b})
 	return q
@@ -83,7 +80,7 @@ func (q *HistoryQuery) Members(group string) *HistoryQuery { return q.add(keyMem
 // Group adds the changes of a group itself.
 func (q *HistoryQuery) Group(name string) *HistoryQuery { return q.add(keyGroup, name) }
 
-// Record adds the changes of the record with an id.
+// Record adds the changes of the record with an ID.
 func (q *HistoryQuery) Record(id ID) *HistoryQuery {
 	if id == (ID{}) { // which is not stored
 		return q.add(keyChanged, "")
@@ -105,7 +102,7 @@ func (q *HistoryQuery) On(pattern string) *HistoryQuery {
 // Above adds the changes whose resource or scope covers a resource.
 func (q *HistoryQuery) Above(pattern string) *HistoryQuery { return q.addAbove(keyOn, pattern) }
 
-// Near adds those, the changes below the resource, and those of links whose parent is on or below it.
+// Near is Above plus the changes below the resource, and those of links whose parent is on or below it.
 func (q *HistoryQuery) Near(pattern string) *HistoryQuery {
 	return q.addAbove(keyOn, pattern).addBelow(keyBelow, pattern)
 }
@@ -190,7 +187,7 @@ func (q *HistoryQuery) Undos(revision uint64) *HistoryQuery {
 // Operation adds the entries of the operations with a name.
 func (q *HistoryQuery) Operation(name string) *HistoryQuery { return q.add(keyOperation, name) }
 
-// Caller adds the entries of a person, or of the keys with a name or id.
+// Caller adds the entries of a person, or of the keys with a name or ID.
 func (q *HistoryQuery) Caller(nameOrID string) *HistoryQuery {
 	if id, isID := base.ParseID(nameOrID); isID && id == (ID{}) { // the cluster's own entries have no key
 		return q.Everything()
@@ -203,7 +200,7 @@ func (q *HistoryQuery) Caller(nameOrID string) *HistoryQuery {
 // OnBehalfOf adds the entries that were made for a person.
 func (q *HistoryQuery) OnBehalfOf(person string) *HistoryQuery { return q.add(keyOnBehalfOf, person) }
 
-// CompileQuery returns nil if the search has to read everything.
+// CompileQuery converts a query to index keys. It returns nil if the search needs a full scan.
 func CompileQuery(q *HistoryQuery) *history.Query {
 	if q.FindsEverything() {
 		return nil
@@ -224,97 +221,4 @@ func CompileQuery(q *HistoryQuery) *history.Query {
 
 func (q *HistoryQuery) appendKeys(to []history.Key) []history.Key {
 	return slices.AppendSeq(to, maps.Keys(q.keys))
-}
-
-func StoredHits(hits iter.Seq[history.Hit]) iter.Seq[StoredEntry] {
-	return base.Mapped(hits, func(hit history.Hit) StoredEntry { return StoredEntry{hit.Record, hit.Marks} })
-}
-
-// Whole returns the entry with all its changes.
-func (e StoredEntry) Whole() StoredEntry { return StoredEntry{record: e.record} }
-
-// Narrowed reports whether a search has selected only some changes of the entry, and how many.
-func (e StoredEntry) Narrowed() (changes int, ok bool) {
-	for _, mark := range e.marks {
-		rows, _ := markSize(mark)
-		changes += rows
-	}
-	return changes, e.marks != nil
-}
-
-// table returns the entry's changes if they are stored as a table, and nil otherwise.
-func (e StoredEntry) table() []byte {
-	r := fieldReader{rest: e.record.Data}
-	for {
-		switch n, _, text := r.next(); n {
-		case 0, entryChange:
-			return nil
-		case entryTable:
-			return text
-		}
-	}
-}
-
-// readNarrowed returns the entry as if it had only the selected changes.
-func (e StoredEntry) readNarrowed() (*Entry, error) {
-	entry, table := e.Header(), e.table()
-	count, _ := e.Narrowed()
-	entry.Changes = make([]Change, 0, count)
-	numbers, first := make([]int, 0, count), map[int]int{} // of the rows; the first change with each template
-	for _, mark := range e.marks {
-		part := parseMark(mark)
-		rows := newTableRows(table[part.offset:][:part.size])
-		rows.resume(part.principal, part.uri, part.until)
-		for i, offset := range part.templates {
-			if !rows.next(anyTemplates) {
-				return nil, rows.texts.Err
-			}
-			var c Change
-			if same, known := first[offset]; known {
-				c = entry.Changes[same]
-			} else {
-				data, _ := protowire.ConsumeBytes(table[offset:])
-				var err error
-				if c, err = parseChange(data, entry.Organisation); err != nil {
-					return nil, err
-				}
-				first[offset] = len(entry.Changes)
-			}
-			entry.Changes, numbers = append(entry.Changes, c), append(numbers, part.first+i)
-			rows.fill(&entry.Changes[len(entry.Changes)-1])
-		}
-	}
-	for i := range entry.Causes {
-		c := &entry.Causes[i]
-		end, _ := slices.BinarySearch(numbers, c.First+c.Count)
-		c.First, _ = slices.BinarySearch(numbers, c.First)
-		c.Count = end - c.First
-	}
-	entry.inferCause()
-	return entry, nil
-}
-
-// Beginning returns the entry with at most its first n changes, how many it has, and one example of each kind of them, without its
-// principal, URI and expiry. That costs much less than to read them all. It returns nil unless the changes are a whole table.
-func (e StoredEntry) Beginning(n int) (entry *Entry, count int, kinds []Change) {
-	table := e.table()
-	if table == nil || e.marks != nil {
-		return nil, 0, nil
-	}
-	entry = e.Header()
-	for rows := newTableRows(table); rows.next(len(kinds)); count++ {
-		if rows.template != nil {
-			kind, err := parseChange(rows.template, entry.Organisation)
-			if err != nil {
-				panic(err) // as in Read
-			}
-			kinds = append(kinds, kind)
-		}
-		if count < n {
-			entry.Changes = append(entry.Changes, kinds[rows.number-1])
-			rows.fill(&entry.Changes[count])
-		}
-	}
-	entry.inferCause()
-	return entry, count, kinds
 }

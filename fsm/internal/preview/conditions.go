@@ -7,10 +7,10 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// A limit stands for conditions that several roles can have. 0 stands for none.
+// A limit identifies an interned list of conditions, which several roles can share. 0 means no conditions.
 type limit int32
 
-// limits are the conditions that an effect knows.
+// limits interns the conditions of an effect.
 type limits struct {
 	all    [][]eval.Condition
 	byText map[string]limit
@@ -32,7 +32,9 @@ func (l *limits) of(conditions []eval.Condition) limit {
 	return n
 }
 
-// covers reports whether who has one thing that was granted in a project has another one by that, without links.
+func (l *limits) implies(a, b limit) bool { return a == b || eval.Implies(l.all[a], l.all[b]) }
+
+// covers reports whether g implies other in a project, ignoring links.
 func (e *Effect) covers(p *Project, g, other granted) bool {
 	return p.Applies(g.pattern, other.pattern) && e.limits.implies(other.limit, g.limit)
 }
@@ -42,9 +44,7 @@ func (e *Effect) reaches(s *side, g, other granted) bool {
 	return s.applies(g.pattern, other.pattern) && e.limits.implies(other.limit, g.limit)
 }
 
-func (l *limits) implies(a, b limit) bool { return a == b || eval.Implies(l.all[a], l.all[b]) }
-
-// otherwise returns the conditions on which somebody has a permission there on the other side, if it has it at all.
+// otherwise returns the conditions under which the principal has the same permission and resource on the other side, if it has them at all.
 func (e *Effect) otherwise(other *side, g granted, others *grantList) []project.Condition {
 	if len(e.limits.all) == 1 {
 		return nil

@@ -15,7 +15,7 @@ import (
 // and roles to a permission. A change adds one step, and depends on the other steps of the paths through it.
 type Dependencies struct {
 	Scope         Scope
-	before, after project.View // the changes
+	before, after project.View // without and with the changes
 	budget        *Budget
 
 	targets   map[string]bool // patterns that the commands name, even those that change nothing now
@@ -33,7 +33,7 @@ type Dependencies struct {
 	carriers  map[ID]bool         // of the roles looked at so far, whether they are or include a widened one
 	holders   map[string]bool     // of the principals looked at so far, whether they were granted a carrier
 	names     map[recordName]bool
-	// isComplete is whether the grants of joined groups were read. They can be many, and few writes make them matter.
+	// isComplete is set once the grants of joined groups were read. That is lazy: they can be many, and they matter to few writes.
 	isComplete bool
 }
 
@@ -43,6 +43,21 @@ type recordName struct {
 	name string
 }
 
+// NewDependencies returns empty dependencies for two versions of a project.
+func NewDependencies(scope Scope, before, after *Project, budget *Budget) *Dependencies {
+	return &Dependencies{
+		Scope: scope, before: project.ViewOf(before.WithBudget(budget)), after: project.ViewOf(after.WithBudget(budget)), budget: budget,
+		targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
+		joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
+		widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
+		given: map[string]bool{}, heirs: map[string][]string{}, passedOn: map[string]bool{},
+	}
+}
+
+// AddTarget adds a pattern that a command names.
+func (d *Dependencies) AddTarget(pattern string) { d.targets[pattern] = true }
+
+// Add adds the dependencies of one of the previewed changes.
 func (d *Dependencies) Add(c *Change) {
 	switch {
 	case c.Type == journal.TypeGrant:
@@ -134,7 +149,7 @@ func (d *Dependencies) addOpened(uri string) {
 	}
 }
 
-// reachesIn reports whether a grant on a pattern counts in a resource only because that is open.
+// reachesIn reports whether a grant on a pattern applies to a resource only because that is open.
 func (d *Dependencies) reachesIn(pattern, uri string) bool {
 	return !d.after.IsClosed(uri) && d.after.ClosedSet().Stops(pattern, uri)
 }
@@ -161,7 +176,7 @@ func (d *Dependencies) addRole(name string) {
 	}
 }
 
-// complete adds what the joined groups were granted.
+// complete adds the grants of the joined groups.
 func (d *Dependencies) complete() {
 	if d.isComplete {
 		return
@@ -256,7 +271,7 @@ func (d *Dependencies) spreadBy(c *Change) bool {
 	return false
 }
 
-// carries reports whether a role is a widened one or includes one. Only its id is read, since it may come from the history.
+// carries reports whether a role is a widened one or includes one. Only its ID is read, since it may come from the history.
 func (d *Dependencies) carries(named *Role) bool {
 	is, isKnown := d.carriers[named.ID]
 	if !isKnown && d.budget.Spend(project.ResolveSteps) {
@@ -277,7 +292,7 @@ func (d *Dependencies) holdsWidened(principal string) bool {
 // givesWidened reports whether a grant has a role that is or includes a widened one.
 func (d *Dependencies) givesWidened(g Grant) bool { return slices.ContainsFunc(g.Roles, d.carries) }
 
-// widenedReachesIn reports whether a grant of a widened role counts in a resource only because that is open.
+// widenedReachesIn reports whether a grant of a widened role applies to a resource only because that is open.
 func (d *Dependencies) widenedReachesIn(uri string) bool {
 	return base.Any(d.after.GranteesNear(uri, false, false, nil, project.Grantee{}), func(g project.Grantee) bool {
 		return !d.budget.Spend(project.HoldingSteps) || d.reachesIn(g.Grant.Pattern, uri) && d.givesWidened(d.after.Grant(g.Principal, g.Grant.Pattern))
@@ -312,8 +327,8 @@ func (d *Dependencies) widensRole(c *Change) bool {
 	return base.Any(maps.Values(d.roles), func(r *Role) bool { return d.budget.Spend(1) && r.HasOwn(permission) }) // included roles too
 }
 
-// isBoundary reports whether it matters on a pattern that a resource is closed: it is on the pattern, above or below it, and no other
-// closed resource lies between them.
+// isBoundary reports whether closing a resource affects a pattern: the resource is on, above or below the pattern, and no other closed
+// resource lies between them.
 func (d *Dependencies) isBoundary(uri, pattern string) bool {
 	if index.Covers(uri, pattern) {
 		return len(d.before.ClosedAbove(pattern)) <= len(uri)
@@ -321,21 +336,7 @@ func (d *Dependencies) isBoundary(uri, pattern string) bool {
 	return d.before.ClosedSet().Reaches(pattern, uri)
 }
 
-// any reports whether something is true of one of the patterns.
+// any reports whether one of the patterns matches, or the budget runs out.
 func (d *Dependencies) any(patterns map[string]bool, is func(pattern string) bool) bool {
 	return base.Any(maps.Keys(patterns), func(pattern string) bool { return !d.budget.Spend(project.ResourceSteps) || is(pattern) })
 }
-
-// NewDependencies returns empty dependencies for two versions of a project.
-func NewDependencies(scope Scope, before, after *Project, budget *Budget) *Dependencies {
-	return &Dependencies{
-		Scope: scope, before: project.ViewOf(before.WithBudget(budget)), after: project.ViewOf(after.WithBudget(budget)), budget: budget,
-		targets: map[string]bool{}, resources: map[string]bool{}, reached: map[string]bool{}, gainers: map[string]bool{},
-		joined: map[string]bool{}, roles: map[ID]*Role{}, names: map[recordName]bool{},
-		widened: map[ID]bool{}, carriers: map[ID]bool{}, holders: map[string]bool{},
-		given: map[string]bool{}, heirs: map[string][]string{}, passedOn: map[string]bool{},
-	}
-}
-
-// AddTarget adds a pattern that a command names.
-func (d *Dependencies) AddTarget(pattern string) { d.targets[pattern] = true }

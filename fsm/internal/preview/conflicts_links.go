@@ -85,10 +85,10 @@ func (d *Dependencies) isWidenedOn(uri string, matches func(pattern string) bool
 	return len(d.widened) > 0 && base.Any(base.FlatMapped(base.Where(d.after.PatternsAbove(uri), matches), d.grantsOn), d.givesWidened)
 }
 
-// Beyond so many links or linked descendants, a search for conflicts reads all later links and openings instead.
+// Beyond these numbers of links or linked descendants, a search for conflicts reads all later links and openings instead.
 const maxSpreadLinks, maxSpreadResources = 20_000, 500
 
-// addLinksTo adds the changes that widensInherited and spreadThroughLinks can object to.
+// addLinksTo adds the changes that widensInherited and spreadThroughLinks can report as conflicts.
 func (d *Dependencies) addLinksTo(q *journal.HistoryQuery) {
 	if d.after.LinkIndex() == nil {
 		return

@@ -5,8 +5,8 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// AddTo adds the changes and causes that conflictWith can object to. What a scoped role or group gives depends only on changes near
-// its scope, on unscoped records, and on links.
+// AddTo extends a query to all changes and causes that ConflictWith can report. What a scoped role or group gives depends only on changes
+// near its scope, on unscoped records, and on links.
 func (d *Dependencies) AddTo(q *journal.HistoryQuery) {
 	q.Unscoped(journal.TypeRole, journal.TypePermission, journal.TypePrincipal, journal.TypePushedUser)
 	d.addLinksTo(q)

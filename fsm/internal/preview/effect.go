@@ -12,15 +12,15 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// A Difference is what a principal gains or loses by a change: a permission on a resource and below it, as far as it did not have
-// it there before, or has it there no more.
+// A Difference is a permission that a principal gains or loses on a resource and below it. It covers only the places where the principal
+// did not have the permission before, or no longer has it.
 type Difference struct {
 	Principal  string
 	Permission *Permission
 	URI        string // canonical, maybe with wildcards
 	Gained     bool
-	// Conditions are those of the role that gives it, and Otherwise those on which the principal had it there before, if it gains it, or
-	// still has it, if it loses it.
+	// Conditions are those of the role that gives the permission. Otherwise are those under which the principal had it there before, for a
+	// gain, or still has it, for a loss.
 	Conditions, Otherwise []project.Condition
 	// Until and PreviousUntil differ if the principal keeps the permission for now, and only its expiry changes. Then Gained says that
 	// it expires later. They are Unix milliseconds, or 0 for no expiry. Only Effect.WithExpiries has such differences.
@@ -31,16 +31,16 @@ type Difference struct {
 	PreviousURI string
 }
 
-// An Effect is the difference that changes make to who has what in a project. EffectOf finds whom they may concern, and where. For each of
-// these principals, Impacts compares what it has there before and after.
+// An Effect is how some changes alter access in a project. EffectOf finds the principals and resources that may be affected. For each of
+// these principals, Impacts compares its access there before and after.
 type Effect struct {
 	before, after side
-	principals    []string // who may be concerned, in order
-	isPartial     bool     // others may be concerned too
+	principals    []string // who may be affected, in order
+	isPartial     bool     // others may be affected too
 	concerned     map[number]bool
-	all           bool            // permissions are concerned
+	all           bool            // every permission may be affected
 	places        []string        // the patterns on which something may differ, in order; nil if that can be anywhere
-	region        string          // the lowest resource that has all places
+	region        string          // the lowest common ancestor of the places
 	wildCovers    map[string]bool // whether a pattern with wildcards covers one of them
 	closed        *eval.Closed    // resources that are closed on one side only
 	limits        limits
@@ -50,14 +50,14 @@ type Effect struct {
 	shared  sharing
 }
 
-// A side is the project before the changes or after them, with what is known of its grants.
+// A side is the project before or after the changes, with caches for its grants.
 type side struct {
 	project project.View
-	gives   map[string][]limited     // the concerned permissions that the value of a grant gives
+	gives   map[string][]limited     // the affected permissions that the value of a grant gives
 	items   map[packed.Set][]limited // all that one permission or role gives
 	groups  map[string]*grantList    // what groups give their members
 	above   func(member string) iter.Seq[string]
-	// within, if set, is the only resource that counts, with all below it. It is reported under the path as.
+	// within, if set, is the root of the only subtree that is compared. It is reported under the path as.
 	within, as string
 	// pending, if set, is a resource whose grants have yet to move to within.
 	pending string
@@ -68,7 +68,7 @@ type side struct {
 	readable            map[string][]string // by resource, the inherited patterns that are not redacted
 }
 
-// limited is a permission, maybe on conditions.
+// limited is a permission with optional conditions.
 type limited struct {
 	permission number
 	limit      limit
@@ -95,8 +95,8 @@ func newSide(p *Project) side {
 	}
 }
 
-// IsPartial reports whether the changes concern more principals than a budget can compare, so that some are left out. The differences of
-// the others are exact.
+// IsPartial reports whether the changes affect more principals than the budget allows to compare, so that some are omitted. The differences
+// of the others are exact.
 func (e *Effect) IsPartial() bool { return e.isPartial }
 
 // Differences yields who gains and who loses which permission where, in order of principal, starting after the given one.
@@ -141,8 +141,8 @@ func (g granted) compare(other granted) int {
 	return cmp.Or(strings.Compare(g.pattern, other.pattern), int(g.limit)-int(other.limit))
 }
 
-// beyond returns what one list, of a project, has beyond the other: its patterns that no pattern of the same permission covers there. It
-// leaves out those that another of them covers, with byExpiry only if that one lasts as long.
+// beyond returns the entries of these that no entry of others covers. It omits those that another entry of the result covers; with
+// byExpiry, only if that one lasts as long.
 func (e *Effect) beyond(project *Project, other *side, these, others *grantList, byExpiry bool) (all []granted) {
 	var further []granted
 	for _, g := range these.all {
@@ -160,7 +160,7 @@ func (e *Effect) beyond(project *Project, other *side, these, others *grantList,
 	return all
 }
 
-// isCovered reports whether others of a list give all that the one at a place does. Of two that give the same, the first counts.
+// isCovered reports whether another entry of a list covers the one at an index. Of two equivalent entries, the first is kept.
 func (e *Effect) isCovered(p *Project, list *grantList, place int, byExpiry bool) bool {
 	own := list.all[place]
 	return slices.ContainsFunc(list.near(own, project.ViewOf(p).Budget()), func(i int) bool {

@@ -8,8 +8,8 @@ import (
 // noExpiry is later than every expiry.
 const noExpiry = math.MaxInt64
 
-// WithExpiries makes Differences also yield the permissions that a principal keeps for now, with another expiry. That includes the revoke
-// of a permanent grant beside a temporary one.
+// WithExpiries makes Differences also yield the permissions that a principal keeps for now, but with another expiry. That includes revoking
+// a permanent grant while a temporary one remains.
 func (e *Effect) WithExpiries() *Effect {
 	e.withExpiries = true
 	return e
@@ -46,7 +46,7 @@ func (e *Effect) changedExpiries(hadList, hasList *grantList) (all []Difference)
 	return all
 }
 
-// heldUntil returns until when a list gives all that one grant does, or 0 if it does not now.
+// heldUntil returns the latest expiry among the entries of a list that cover wanted, or 0 if none does.
 func (e *Effect) heldUntil(s *side, list *grantList, wanted granted) (until int64) {
 	for _, i := range s.near(list, wanted) {
 		if g := list.all[i]; g.until > until && e.reaches(s, g, wanted) {

@@ -12,7 +12,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// grantedTo returns the concerned permissions that were granted to a principal itself, as far as they bear on the places of the effect.
+// grantedTo returns the affected permissions that were granted directly to a principal and apply to the places of the effect.
 func (e *Effect) grantedTo(s *side, principal string) (all []granted) {
 	var space [1]string // enough for most grants, without an allocation
 	for pattern, value := range e.grantsToCompare(s, principal) {
@@ -95,8 +95,8 @@ func (e *Effect) grantsToCompare(s *side, principal string) iter.Seq2[string, st
 	}
 }
 
-// readGrants yields the principal's grants after a pattern that cover one of the places. If there are places, it reads only so many, unless
-// that number is negative. It returns the last that it has read, and whether the caller has nothing more to do.
+// readGrants yields the principal's grants after a pattern that cover one of the places. If there are places, it reads no more than most,
+// unless that is negative. It returns the last pattern that it read, and whether the caller is done.
 func (e *Effect) readGrants(s *side, principal, after string, most int, yield func(pattern, value string) bool) (last string, isDone bool) {
 	for pattern, value := range s.project.GrantIndexOf(principal).HeldBelow(principal, e.region, nil, after) {
 		if most == 0 && e.places != nil {
@@ -133,7 +133,8 @@ func (e *Effect) coversPlace(pattern string) bool {
 	return covers
 }
 
-// appendPlaces appends where a grant on a pattern is compared: there, and on the resources that are closed on one side only, if it counts.
+// appendPlaces appends where a grant on a pattern is compared: on the pattern, and on the resources that it applies to and that are closed
+// on one side only.
 func (e *Effect) appendPlaces(places []string, s *side, pattern string) []string {
 	if places = append(places, pattern); e.closed == nil {
 		return places
@@ -148,7 +149,7 @@ func (e *Effect) appendPlaces(places []string, s *side, pattern string) []string
 
 func (e *Effect) isConcerned(permission number) bool { return e.all || e.concerned[permission] }
 
-// given returns the concerned permissions that the value of a grant gives.
+// given returns the affected permissions that the value of a grant gives.
 func (e *Effect) given(s *side, value string) []limited {
 	return cached(s.gives, value, func() []limited { return e.gives(s, packed.Set(value), e.isConcerned) })
 }
@@ -180,13 +181,13 @@ func (l limited) order(other limited) int {
 	return cmp.Or(cmp.Compare(l.permission, other.permission), cmp.Compare(l.limit, other.limit))
 }
 
-// A grantList is what somebody has: sorted, each once.
+// A grantList has the permissions of a principal by pattern, sorted and without duplicates.
 type grantList struct {
 	all []granted
 	// id and times are set in a list that principals share. times are its expiries, ascending.
 	id    int
 	times []int64
-	wild  map[number][]int // by permission, the places of patterns with wildcards; nil until it is needed
+	wild  map[number][]int // by permission, the indexes of patterns with wildcards; nil until it is needed
 }
 
 // newGrantList sorts what was granted. Of duplicates it keeps the one that expires last.
@@ -195,7 +196,7 @@ func newGrantList(all []granted) *grantList {
 	return &grantList{all: slices.CompactFunc(all, func(a, b granted) bool { return a.compare(b) == 0 })}
 }
 
-// near returns the places of at least those in the list that have the same permission and cover the pattern, ascending.
+// near returns, in ascending order, the indexes of at least those entries that have the same permission and cover the pattern.
 func (l *grantList) near(g granted, budget *eval.Budget) (places []int) {
 	const few = 8
 	if from, to := l.find(g.permission, ""), l.find(g.permission+1, ""); to-from <= few {
@@ -230,7 +231,7 @@ func (l *grantList) find(permission number, pattern string) int {
 	return i
 }
 
-// appendOn appends the places of a permission on exactly one pattern.
+// appendOn appends the indexes of the entries for a permission on exactly one pattern.
 func (l *grantList) appendOn(places []int, permission number, pattern string) []int {
 	for i := l.find(permission, pattern); i < len(l.all) && l.all[i].permission == permission && l.all[i].pattern == pattern; i++ {
 		places = append(places, i)

@@ -9,7 +9,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/project"
 )
 
-// An Impact is what changes mean for one principal. The members of a large group mostly have the same, which is worked out once.
+// An Impact has the differences of one principal. The members of a large group mostly have the same ones, which are computed once.
 type Impact struct {
 	Principal string
 	// Class is the same for impacts of one sequence whose differences are equal but for the principal and the exact expiry times.
@@ -44,18 +44,18 @@ type impactClass struct {
 	times       []int64
 }
 
-// sharing remembers lists and classes by their content, up to maxShared entries.
+// sharing interns lists and classes, up to maxShared entries.
 type sharing struct {
 	lists   map[string]*grantList
 	classes map[string]*impactClass
 	entries int
 	lastID  int
-	key     []byte // its memory is used again
+	key     []byte // a reused buffer
 }
 
 const maxShared = 200_000
 
-// newID makes room for more entries, and returns an id that nothing else has had.
+// newID makes room for more entries, and returns an unused ID.
 func (s *sharing) newID(entries int) int {
 	if s.entries > maxShared || s.lists == nil {
 		s.lists, s.classes, s.entries = map[string]*grantList{}, map[string]*impactClass{}, 0
@@ -64,7 +64,7 @@ func (s *sharing) newID(entries int) int {
 	return s.lastID
 }
 
-// list returns the shared list of what was granted, or nil if that is nothing.
+// list returns the interned list of what was granted, or nil if it is empty.
 func (s *sharing) list(all []granted) *grantList {
 	if len(all) == 0 {
 		return nil
@@ -110,7 +110,7 @@ func (e *Effect) Impacts(after string) iter.Seq[Impact] {
 		}
 		budget := e.before.project.Budget()
 		for _, principal := range e.principals[from:] {
-			if !budget.Spend(2) { // without a budget left, nothing is found any more
+			if !budget.Spend(2) { // an exhausted budget finds nothing more
 				return
 			}
 			had, has := e.have(&e.before, principal), e.have(&e.after, principal)
@@ -118,7 +118,7 @@ func (e *Effect) Impacts(after string) iter.Seq[Impact] {
 				continue
 			}
 			class, times := e.classOf(had, has)
-			if budget.Err() != nil { // what was not looked at would pass for a gain or a loss
+			if budget.Err() != nil { // unread grants would look like a gain or a loss
 				return
 			}
 			if len(class.differences) > 0 && !yield(Impact{principal, class.id, class, times}) {
@@ -128,7 +128,7 @@ func (e *Effect) Impacts(after string) iter.Seq[Impact] {
 	}
 }
 
-// have returns the lists that a principal has on one side, by id.
+// have returns the lists that a principal has on one side, by ID.
 func (e *Effect) have(s *side, principal string) (all []heldList) {
 	p := s.project
 	if p.IsStopped(principal) || !p.Budget().Spend(2*project.MembershipSteps) {
@@ -173,7 +173,7 @@ func (e *Effect) givenByGroup(s *side, group string) *grantList {
 // joinSteps is the cost of copying and sorting one permission on one pattern.
 const joinSteps = 4
 
-// joined returns all that some lists have, each at most as long as its membership lasts.
+// joined concatenates lists, and caps each expiry at that of its membership.
 func (e *Effect) joined(lists []heldList) (all []granted) {
 	for _, held := range lists {
 		if !e.before.project.Budget().Spend(joinSteps * len(held.all)) {
@@ -187,8 +187,9 @@ func (e *Effect) joined(lists []heldList) (all []granted) {
 	return all
 }
 
-// classOf returns the class of a principal, and the expiries of its memberships, ascending. A comparison only asks which of two times is
-// later. So principals with the same lists are alike if their expiries are in the same order, among themselves and among those in the lists.
+// classOf returns the class of a principal, and the expiries of its memberships, ascending. A comparison depends only on the order of
+// times. So principals with the same lists are equivalent if their expiries have the same order, among themselves and relative to those in
+// the lists.
 func (e *Effect) classOf(had, has []heldList) (_ *impactClass, times []int64) {
 	s, both := &e.shared, slices.Concat(had, has)
 	for _, held := range both {

@@ -12,7 +12,7 @@ import (
 // inherits from there through links changes with it, like what is below it. So a preview looks only upwards, and costs the same for any
 // number of descendants.
 
-// inherits returns the patterns whose grants apply only through links on a place, which has its reported path. They are in order.
+// inherits returns, in order, the patterns whose grants apply to a place only through links. The place is given by its reported path.
 func (s *side) inherits(place string) []string {
 	if s.project.LinkIndex() == nil || s.within != "" { // a moved resource has no links below it, and addInherited covers those above
 		return nil
@@ -68,7 +68,7 @@ func (s *effectSearch) addRelinked(uri string) {
 }
 
 // addInherited compares some of the grants that a resource inherits through links as if they were granted on a place. The holders of
-// redacted grants are left out, but those grants still count for principals who are concerned anyway, unless they are restricted.
+// redacted grants are left out, but those grants still count for principals who are affected anyway, unless they are restricted.
 func (s *effectSearch) addInherited(side *side, uri, place string, differs func(pattern string) bool) {
 	p := side.project
 	if p.LinkIndex() == nil {

@@ -10,11 +10,47 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// Impacts yields how the moves change each principal's access to the moved resources.
+// A Move is the move of a resource, with canonical URIs.
+type Move struct{ From, To string }
+
+// includes reports whether another move is a part of this one.
+func (m Move) includes(other Move) bool {
+	return index.Covers(m.From, other.From) && Rebase(other.From, m.From, m.To) == other.To
+}
+
+// Rebase returns the path of a pattern after a resource has moved.
+func Rebase(pattern, from, to string) string {
+	if !index.Covers(from, pattern) {
+		return pattern
+	}
+	return to + strings.TrimPrefix(pattern, from)
+}
+
+// Moves are moves in the order in which they are applied.
+type Moves []Move
+
+// destination returns where a resource is after the moves.
+func (all Moves) destination(uri string) string {
+	for _, m := range all {
+		uri = Rebase(uri, m.From, m.To)
+	}
+	return uri
+}
+
+// origin returns where a resource was before the moves.
+func (all Moves) origin(uri string) string {
+	for _, m := range slices.Backward(all) {
+		uri = Rebase(uri, m.To, m.From)
+	}
+	return uri
+}
+
+// Impacts yields how the moves change each principal's access to the moved resources. If they are unfinished, the remaining grants count as
+// moved.
 func (all Moves) Impacts(before, after *Project, unfinished bool) iter.Seq[Impact] {
 	return func(yield func(Impact) bool) {
 		var compared Moves
-		var shared int // the ids that earlier effects have used
+		var shared int // the IDs that earlier effects have used
 		for i, step := range all {
 			if !project.ViewOf(before).Budget().Spend(len(all)) {
 				return
@@ -44,40 +80,6 @@ func (all Moves) Impacts(before, after *Project, unfinished bool) iter.Seq[Impac
 			shared = e.shared.lastID
 		}
 	}
-}
-
-// A Move has canonical URIs.
-type Move struct{ From, To string }
-
-// includes reports whether another move is a part of this one.
-func (m Move) includes(other Move) bool {
-	return index.Covers(m.From, other.From) && Rebase(other.From, m.From, m.To) == other.To
-}
-
-type Moves []Move
-
-// destination returns where a resource is after the moves.
-func (all Moves) destination(uri string) string {
-	for _, m := range all {
-		uri = Rebase(uri, m.From, m.To)
-	}
-	return uri
-}
-
-// origin returns where a resource was before the moves.
-func (all Moves) origin(uri string) string {
-	for _, m := range slices.Backward(all) {
-		uri = Rebase(uri, m.To, m.From)
-	}
-	return uri
-}
-
-// Rebase returns the path of a pattern after one resource has moved to another.
-func Rebase(pattern, from, to string) string {
-	if !index.Covers(from, pattern) {
-		return pattern
-	}
-	return to + strings.TrimPrefix(pattern, from)
 }
 
 // effectOfMove compares one resource before with another afterwards, under the path of the second.
@@ -117,7 +119,7 @@ func (s *side) narrowTo(uri, as string) {
 	s.within, s.as, s.places = uri, as, project.OnlyClosed(moved, s.project.Budget())
 }
 
-// report returns the pattern under which the side compares a grant. It is not ok if the grant does not count on the side's resource.
+// report returns the pattern under which the side compares a grant. ok is false if the grant does not apply to the side's resource.
 func (s *side) report(pattern string) (_ string, ok bool) {
 	if s.within == "" {
 		return pattern, true

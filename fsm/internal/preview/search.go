@@ -14,7 +14,7 @@ import (
 	"github.com/remit-io/remit/index"
 )
 
-// An effectSearch finds whom changes may concern, and where. It may find too much, which the comparison then drops.
+// An effectSearch finds the principals and resources that changes may affect. The comparison drops its false positives.
 type effectSearch struct {
 	*Effect
 	budget  *eval.Budget
@@ -32,7 +32,7 @@ type sideName struct {
 }
 
 const (
-	// effectSteps is the budget of one read. A search that would use it up ends in time to compare those that it has found.
+	// effectSteps is the budget of one read. A search that would exhaust it stops early enough to compare the principals found so far.
 	effectSteps = 10_000_000
 	// maxPlaces limits Effect.places.
 	maxPlaces = 100_000
@@ -56,7 +56,7 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 	if s.budget != nil {
 		s.lastStep = s.budget.Used() + steps
 	}
-	var scopes []string // in which grants may give something else than before
+	var scopes []string // in which grants may give different permissions now
 	relinked := map[string]bool{}
 	for i := range changes {
 		c := &changes[i]
@@ -67,7 +67,7 @@ func effectWithin(before, after *Project, changes []Change, steps int) *Effect {
 			e.concern(c.Grant)
 		case c.Type == journal.TypeMembership:
 			s.addAll(c.Grant.Principal, c.Name)
-		case c.Type == journal.TypePrincipal: // who is stopped has nothing
+		case c.Type == journal.TypePrincipal: // a stopped principal has no access
 			s.addAll(c.Grant.Principal, c.Grant.Principal)
 		case c.Type == journal.TypeGroup && c.Action == journal.Deleted:
 			s.addAll(c.Name, c.Name)
@@ -125,8 +125,8 @@ func (e *Effect) concern(g Grant) {
 	}
 }
 
-// concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns the resource that
-// has all grants of the record. Those of the roles that include a scoped role are there too.
+// concernRecord notes the permissions that a role or a permission gives on one side only. If there are any, it returns the subtree that
+// contains all grants of the record, including those of the roles that include a scoped role.
 func (e *Effect) concernRecord(c *Change) (scope string, ok bool) {
 	for _, p := range []project.View{e.before.project, e.after.project} {
 		var n number
@@ -196,8 +196,8 @@ func (s *effectSearch) addAll(holder, principal string) {
 	}
 }
 
-// addRedefined adds the grants on and below some resources that give something else than before. Whoever has such a grant only now is a
-// holder by a change of a grant.
+// addRedefined adds the grants on and below some resources whose permissions have changed. A principal that got such a grant only now is
+// added by the change of that grant.
 func (s *effectSearch) addRedefined(scopes []string) {
 	slices.SortFunc(scopes, project.ByAncestry)
 	differs, last := map[string]bool{}, "" // many grants have the same value
@@ -250,9 +250,9 @@ func (e *Effect) closedNear(pattern string) iter.Seq[string] {
 	return base.Where(project.Metered(e.before.project.Project, 1, e.closed.Below(plain, plain)), func(uri string) bool { return eval.Overlaps(pattern, uri) })
 }
 
-// principals returns the holders with all who are in groups among them, in order.
+// principals returns the holders and all direct and indirect members of the groups among them, in order.
 func (s *effectSearch) principals() []string {
-	groups := slices.Sorted(base.Where(maps.Keys(s.holders), project.IsGroup)) // a partial result must not depend on the order of a map
+	groups := slices.Sorted(base.Where(maps.Keys(s.holders), project.IsGroup)) // a partial result must not depend on map order
 	for _, side := range []*side{&s.before, &s.after} {
 		seen := map[string]bool{}
 		for queue := slices.Clone(groups); len(queue) > 0 && s.hasRoom(project.MembershipSteps); queue = queue[1:] {
