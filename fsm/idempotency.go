@@ -82,7 +82,7 @@ func (g *generation) find(key string) (Outcome, bool) {
 func (g *generation) put(e *index.Edit, r request, err *Error) {
 	g.requests.Put(e, r.key(), string(r[requestKeyBytes:]))
 	if err != nil {
-		g.errors.Tree.Set(r.key(), err)
+		_, _ = g.errors.Tree.Set(r.key(), err)
 	}
 }
 
@@ -242,7 +242,7 @@ func (b *snapshotLoader) addRequests(r *requestsRecord) error {
 			if err != nil {
 				return fmt.Errorf("request %x has an invalid error: %w", q.key(), err)
 			}
-			g.errors.Tree.Set(q.key(), failure)
+			_, _ = g.errors.Tree.Set(q.key(), failure)
 			failures = failures[1:]
 		}
 	}
