@@ -5,7 +5,7 @@ import { RemitError } from './errors.js';
 import { type Node, Nodes, urlOf } from './nodes.js';
 import { Queue } from './queue.js';
 import type { Settings } from './settings.js';
-import { sleep, TimedOut, type Waiter, within } from './time.js';
+import { finishesWithin, sleep, TimedOut, type Waiter, within } from './time.js';
 import { type HttpMethod, type HttpResponse, NotSent, type Transport } from './transport.js';
 
 const attemptMs = 800;
@@ -156,14 +156,7 @@ export class Attempts {
   /** Says whether a lookup has ended, so that there may be more nodes. */
   async #awaitLookup(ms: number, limits: Limits): Promise<boolean> {
     const lookup = this.#nodes.firstLookup();
-    if (!lookup) return false;
-    try {
-      await within(ms, limits, () => lookup);
-      return true;
-    } catch (error) {
-      if (error instanceof TimedOut) return false;
-      throw error;
-    }
+    return lookup !== undefined && finishesWithin(ms, limits, lookup);
   }
 
   /** Throws the errors that another attempt would not mend. */

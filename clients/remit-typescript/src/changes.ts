@@ -22,6 +22,12 @@ export interface Grant extends Revocation {
   until?: Date | undefined;
 }
 
+/** What a new role consists of. */
+interface RoleContent {
+  permissions?: Names | undefined;
+  roles?: Names | undefined;
+}
+
 /** A role or group that can be used only on or below a resource. Other changes take its full name: see `scopedName`. */
 interface Scoped {
   /** The name within the scope, such as `reviewer` or `group:eng`. */
@@ -47,14 +53,8 @@ export type Change =
   | ({ kind: 'update_permission' } & Update)
   | ({ kind: 'update_role'; permissions: Names; roles: Names } & Update)
   | { kind: 'delete_permission' | 'delete_role' | 'delete_group'; name: string }
-  | {
-      kind: 'create_role';
-      name: string;
-      description?: string | undefined;
-      permissions?: Names | undefined;
-      roles?: Names | undefined;
-    }
-  | ({ kind: 'create_scoped_role'; permissions?: Names | undefined; roles?: Names | undefined } & Scoped)
+  | ({ kind: 'create_role'; name: string; description?: string | undefined } & RoleContent)
+  | ({ kind: 'create_scoped_role' } & RoleContent & Scoped)
   | { kind: 'set_role_conditions'; name: string; conditions: Names }
   | ({ kind: 'grant' } & Grant)
   | ({ kind: 'revoke' } & Revocation)
@@ -86,6 +86,16 @@ export interface GrantFields {
   roles: Names;
 }
 
+interface NamedFields {
+  name: string;
+  description?: string | undefined;
+}
+
+interface ContentFields {
+  permissions: Names;
+  included_roles: { roles: Names };
+}
+
 interface ScopedFields {
   name: string;
   scope: string;
@@ -94,29 +104,18 @@ interface ScopedFields {
 
 /** A change as the API has it: one of these fields, and maybe an end. */
 export interface ChangeFields {
-  create_permission?: { name: string; description?: string | undefined };
-  update_permission?: { name: string; new_name: string | undefined; description?: string | undefined };
+  create_permission?: NamedFields;
+  update_permission?: NamedFields & { new_name: string | undefined };
   delete_permission?: { name: string };
-  update_role?: {
-    id: string;
-    name: string | undefined;
-    description?: string | undefined;
-    permissions: Names;
-    included_roles: { roles: Names };
-  };
+  update_role?: { id: string; name: string | undefined; description?: string | undefined } & ContentFields;
   delete_role?: { id: string };
   delete_group?: { name: string };
-  create_role?: {
-    name: string;
-    description?: string | undefined;
-    permissions: Names;
-    included_roles: { roles: Names };
-  };
-  create_scoped_role?: ScopedFields & { permissions: Names; included_roles: { roles: Names } };
+  create_role?: NamedFields & ContentFields;
+  create_scoped_role?: ScopedFields & ContentFields;
   set_role_conditions?: { role: string; conditions: Names; always: boolean };
   grant?: GrantFields;
   revoke?: GrantFields;
-  create_group?: { name: string; description?: string | undefined };
+  create_group?: NamedFields;
   create_scoped_group?: ScopedFields;
   add_members?: { name: string; members: Names };
   remove_members?: { name: string; members: Names };
@@ -136,9 +135,14 @@ export interface ChangeFields {
 }
 
 export function changeFields(changes: readonly Change[]): ChangeFields[] {
+  return mapChanges(changes, (change) => ({ ...request(change), ...end(change) }));
+}
+
+/** Maps the changes of a transaction. If there are several, an error says which one it is about. */
+export function mapChanges<C, R>(changes: readonly C[], convert: (change: C) => R): R[] {
   return changes.map((change, i) => {
     try {
-      return { ...request(change), ...end(change) };
+      return convert(change);
     } catch (error) {
       throw changes.length > 1 ? numbered(error, 'change', i + 1) : error;
     }
@@ -156,15 +160,9 @@ function request(change: Change): ChangeFields {
   switch (change.kind) {
     case 'create_permission':
     case 'create_group':
-      return { [change.kind]: { name: name(change.name, 'name'), description: change.description } };
+      return { [change.kind]: namedFields(change) };
     case 'update_permission':
-      return {
-        update_permission: {
-          name: name(change.name, 'name'),
-          new_name: change.newName,
-          description: change.description,
-        },
-      };
+      return { update_permission: { ...namedFields(change), new_name: change.newName } };
     case 'update_role': {
       const { newName, description, permissions, roles } = change;
       // A rename that omits them would empty the role.
@@ -174,29 +172,17 @@ function request(change: Change): ChangeFields {
           'update_role replaces the role: pass permissions and roles, which may be empty',
         );
       }
-      return {
-        update_role: {
-          id: name(change.name, 'name'),
-          name: newName,
-          description,
-          permissions,
-          included_roles: { roles },
-        },
-      };
+      return { update_role: { id: name(change.name, 'name'), name: newName, description, ...contentFields(change) } };
     }
     case 'delete_role':
       return { delete_role: { id: name(change.name, 'name') } };
     case 'delete_permission':
     case 'delete_group':
       return { [change.kind]: { name: name(change.name, 'name') } };
-    case 'create_role': {
-      const { description, permissions = [], roles = [] } = change;
-      return { create_role: { name: name(change.name, 'name'), description, permissions, included_roles: { roles } } };
-    }
-    case 'create_scoped_role': {
-      const { permissions = [], roles = [] } = change;
-      return { create_scoped_role: { ...scopedFields(change), permissions, included_roles: { roles } } };
-    }
+    case 'create_role':
+      return { create_role: { ...namedFields(change), ...contentFields(change) } };
+    case 'create_scoped_role':
+      return { create_scoped_role: { ...scopedFields(change), ...contentFields(change) } };
     case 'create_scoped_group':
       return { create_scoped_group: scopedFields(change) };
     case 'set_role_conditions': {
@@ -266,6 +252,14 @@ function requiredToken(token: unknown): string {
 
 function linkFields(link: Link): Required<LinkFields> {
   return { resource_uri: link.resource ?? '', parent_uri: link.parent ?? '' };
+}
+
+function namedFields(change: NamedFields): NamedFields {
+  return { name: name(change.name, 'name'), description: change.description };
+}
+
+function contentFields({ permissions = [], roles = [] }: RoleContent): ContentFields {
+  return { permissions, included_roles: { roles } };
 }
 
 function scopedFields(change: Scoped): ScopedFields {

@@ -20,12 +20,7 @@ export type Guard = (permission: string, resource: ResourceOf<[Request]>, option
  */
 export function guard(remit: Remit, guardOptions: GuardOptions<Request>): Guard {
   return (permission, resource, options) => {
-    const decide = judge<[Request]>(remit, guardOptions, {
-      permission,
-      resource,
-      options,
-      paramsOf: (request) => request.params,
-    });
+    const decide = judge<[Request]>(remit, guardOptions, { permission, resource, options });
     return (request: Request, response, next) => {
       // Express 4 does not look at promises.
       decide(request)

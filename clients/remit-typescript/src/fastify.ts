@@ -28,12 +28,7 @@ export type Guard = <Route extends RouteGenericInterface = RouteGenericInterface
  */
 export function guard(remit: Remit, guardOptions: GuardOptions<FastifyRequest>): Guard {
   return (permission, resource, options) => {
-    const decide = judge(remit, guardOptions, {
-      permission,
-      resource,
-      options,
-      paramsOf: (request) => request.params,
-    });
+    const decide = judge(remit, guardOptions, { permission, resource, options });
     // After an async hook, Fastify goes on unless the reply is sent by then. Without done(), it never does.
     return (request, reply, done) => {
       decide(request)

@@ -35,19 +35,19 @@ interface Route<Args extends unknown[]> {
   readonly permission: string;
   readonly resource: ResourceOf<Args>;
   readonly options: OptionsOf<Args> | undefined;
-  readonly paramsOf: (...args: Args) => unknown;
 }
 
 /**
  * Makes the function that authorizes the requests of one route. That rethrows the application's own 4xx errors, and
- * whatever `onError` throws.
+ * whatever `onError` throws. A template is filled from the `params` of the last argument, which is the request in
+ * Express and Fastify, and the context in Next.js.
  */
 export function judge<Args extends [unknown, ...unknown[]]>(
   remit: Remit,
   { subject, onError = logError }: GuardOptions<Args[0]>,
-  { permission, resource, options, paramsOf }: Route<Args>,
+  { permission, resource, options }: Route<Args>,
 ): (...args: Args) => Promise<Refusal | 'allowed'> {
-  const resourceOf = typeof resource === 'string' ? fromTemplate(resource, paramsOf) : resource;
+  const resourceOf = typeof resource === 'string' ? fromTemplate(resource) : resource;
   return async (...args) => {
     try {
       const who = await subject(args[0]);
@@ -82,7 +82,8 @@ export function asError(thrown: unknown): Error {
   return status ? Object.assign(error, thrown, { status }) : error;
 }
 
-function fromTemplate<Args extends unknown[]>(template: string, paramsOf: (...args: Args) => unknown) {
+function fromTemplate(template: string): (...args: unknown[]) => Promise<string> {
   const fill = parseTemplate(template);
-  return async (...args: Args) => fill(await paramsOf(...args));
+  // oxlint-disable-next-line typescript/no-unsafe-type-assertion
+  return async (...args) => fill(await (args.at(-1) as { params: unknown }).params);
 }

@@ -76,12 +76,7 @@ export function guard(remit: Remit, { subject, onError = logError, onRefusal }: 
     handler: (request: Req, context: Context) => Response | Promise<Response>,
     options?: OptionsOf<[Req, Context]>,
   ) {
-    const decide = judge<[Req, Context]>(remit, guardOptions, {
-      permission,
-      resource,
-      options,
-      paramsOf: (_, context) => context.params,
-    });
+    const decide = judge<[Req, Context]>(remit, guardOptions, { permission, resource, options });
     return async (request: Req, context: Context) => {
       const verdict = await decide(request, context).catch((thrown: unknown) => {
         const status = ownStatus(thrown); // Next.js would ignore it, and respond with 500
@@ -96,12 +91,7 @@ export function guard(remit: Remit, { subject, onError = logError, onRefusal }: 
   }
 
   async function assert(permission: string, resource: string, options?: QuestionOptions) {
-    const decide = judge<[undefined]>(remit, guardOptions, {
-      permission,
-      resource: () => resource,
-      options,
-      paramsOf: () => ({}),
-    });
+    const decide = judge<[undefined]>(remit, guardOptions, { permission, resource: () => resource, options });
     const verdict = await decide(undefined);
     if (verdict === 'allowed') return;
     onRefusal?.(verdict);

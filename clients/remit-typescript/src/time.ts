@@ -49,11 +49,17 @@ export async function within<T>(
   }
 }
 
-export async function sleep(ms: number, waiter: Waiter): Promise<void> {
-  if (ms <= 0) return;
+/** Like `within`, but returns whether the work finished in time. */
+export async function finishesWithin(ms: number, waiter: Waiter, work: Promise<void>): Promise<boolean> {
   try {
-    await within(ms, waiter, () => new Promise(() => {}));
+    await within(ms, waiter, () => work);
+    return true;
   } catch (error) {
-    if (!(error instanceof TimedOut)) throw error;
+    if (error instanceof TimedOut) return false;
+    throw error;
   }
+}
+
+export async function sleep(ms: number, waiter: Waiter): Promise<void> {
+  if (ms > 0) await finishesWithin(ms, waiter, new Promise(() => {}));
 }

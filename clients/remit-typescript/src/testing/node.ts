@@ -1,5 +1,5 @@
-import { type ChangeFields, maxChanges } from '../changes.js';
-import { codes, invalid, numbered, RemitError } from '../errors.js';
+import { type ChangeFields, mapChanges, maxChanges } from '../changes.js';
+import { codes, invalid, RemitError } from '../errors.js';
 import type { Fetch } from '../fetch-transport.js';
 import type { QuestionFields } from '../questions.js';
 import { quote } from '../text.js';
@@ -49,13 +49,9 @@ export class FakeNode {
   /** Makes all changes or none, and returns their results. */
   apply(changes: readonly ChangeFields[]): object[] {
     const draft = new Project(this.#project);
-    const results = changes.map((one, i) => {
-      try {
-        requireSupported(one);
-        return change(draft, one);
-      } catch (error) {
-        throw changes.length > 1 ? numbered(error, 'change', i + 1) : error;
-      }
+    const results = mapChanges(changes, (one) => {
+      requireSupported(one);
+      return change(draft, one);
     });
     this.#project = draft;
     this.#revision++;
