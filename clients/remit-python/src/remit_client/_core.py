@@ -237,8 +237,9 @@ class Core:
         if not fields["changes"]:
             return self.token
         message = yield from self._write(fields, options, request_id, deadline)
-        _warn_of_conditions(message)
-        _require_finished(message)
+        if isinstance(results := message.get("results"), list):
+            _warn_of_conditions(results)
+            _require_finished(results)
         return field(message, "token", str)
 
     def remove_principal(self, principal: str, options: WriteOptions) -> Steps[str]:
@@ -361,9 +362,8 @@ class Core:
             request_id = str(uuid.uuid5(uuid.UUID(request_id), "next"))
 
 
-def _warn_of_conditions(message: Json) -> None:
-    results = message.get("results")
-    for result in results if isinstance(results, list) else ():
+def _warn_of_conditions(results: list[object]) -> None:
+    for result in results:
         match result:
             case {"set_role_conditions": {"warnings": list(found)}}:
                 for text in found:
@@ -378,10 +378,9 @@ def _level_of_application() -> int:
     return level
 
 
-def _require_finished(message: Json) -> None:
+def _require_finished(results: list[object]) -> None:
     """Fail if a removal in a transaction is unfinished. Continuing it would also remove what later changes grant."""
-    results = message.get("results")
-    for number, result in enumerate(results if isinstance(results, list) else (), 1):
+    for number, result in enumerate(results, 1):
         for kind, fields in result.items() if isinstance(result, dict) else ():
             if isinstance(fields, dict) and fields.get("more"):
                 text = f"the transaction was applied, but change {number} was too large to finish"

@@ -9,6 +9,7 @@ from operator import ge, gt, le, lt
 from .._errors import InvalidArgumentError
 from .._questions import MAX_VALUE_BYTES
 from .._resources import CONTROL_CHARACTER
+from ._names import validate_count
 
 MAX_CONDITION_BYTES = 4096
 MAX_OPERANDS = 100
@@ -70,10 +71,7 @@ def parse_condition(text: str) -> Condition:
 
 
 def validate_values(values: Mapping[str, str]) -> None:
-    if len(values) > MAX_VALUES:
-        raise InvalidArgumentError(
-            "TOO_MANY_VALUES", f"the request has {len(values)} values, which exceeds the limit of {MAX_VALUES}"
-        )
+    validate_count("TOO_MANY_VALUES", "values", values, MAX_VALUES)
     for name, value in values.items():
         if not re.fullmatch(_NAME, name):
             message = f"invalid value name {name!r}: expected a letter or '_', then letters, digits, '_', '.' or '-'"

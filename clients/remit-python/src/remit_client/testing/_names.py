@@ -1,7 +1,7 @@
 """Which names a node takes."""
 
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Sized
 
 from .._errors import InvalidArgumentError
 
@@ -31,6 +31,11 @@ def invalid_name(field: str, name: str, why: str) -> InvalidArgumentError:
 
 def is_group(principal: str) -> bool:
     return principal.startswith(GROUP_PREFIX)
+
+
+def validate_count(reason: str, what: str, given: Sized, most: int) -> None:
+    if len(given) > most:
+        raise InvalidArgumentError(reason, f"the request has {len(given)} {what}, which exceeds the limit of {most}")
 
 
 def validate_length(field: str, name: str) -> None:

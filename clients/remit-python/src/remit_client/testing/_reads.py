@@ -9,7 +9,7 @@ from .._resources import WILDCARD, covers, nearest_closed, parse, segments
 from .._where import Where
 from ._conditions import validate_values
 from ._links import links_for, with_linked
-from ._names import is_group, refuse_joined, validate_group, validate_length, validate_text
+from ._names import is_group, refuse_joined, validate_count, validate_group, validate_length, validate_text
 from ._project import EVERYONE, Project, reach
 
 MAX_GROUPS = 1000
@@ -56,10 +56,7 @@ def _patterns_of_each(project: Project, question: Json, permission: str, resourc
             message = f"group {actor!r} cannot be an actor: specify an agent or a person, such as agent:invoices"
             raise InvalidArgumentError("GROUP_NOT_ACTING", message, {"group": actor})
     validate_values(values)
-    if len(groups) > MAX_GROUPS:
-        raise InvalidArgumentError(
-            "INCOMPLETE_REQUEST", f"the request has {len(groups)} groups, which exceeds the limit of {MAX_GROUPS}"
-        )
+    validate_count("INCOMPLETE_REQUEST", "groups", groups, MAX_GROUPS)
     for group in groups:
         validate_group(group)
 

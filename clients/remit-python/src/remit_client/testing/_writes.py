@@ -1,7 +1,7 @@
 """How the double makes changes. Each function judges in the order of a node, so that it fails for the same reason."""
 
 import math
-from collections.abc import Callable, Iterable, Sized
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from datetime import datetime
 
@@ -110,17 +110,10 @@ def _end_of(until: str | None, now: float) -> float:
     return end
 
 
-def _limit(what: str, given: Sized, most: int) -> None:
-    if len(given) > most:
-        raise InvalidArgumentError(
-            "REQUEST_TOO_LARGE", f"the request has {len(given)} {what}, which exceeds the limit of {most}"
-        )
-
-
 def _require_rights(project: Project, permissions: list[str], roles: list[str]) -> None:
-    _limit("permissions", permissions, MAX_NAMES)
+    names.validate_count("REQUEST_TOO_LARGE", "permissions", permissions, MAX_NAMES)
     project.require("permission", permissions)
-    _limit("roles", roles, MAX_NAMES)
+    names.validate_count("REQUEST_TOO_LARGE", "roles", roles, MAX_NAMES)
     project.require("role", roles)
 
 
@@ -137,7 +130,7 @@ def _create_role(project: Project, name: str, fields: Json) -> None:
     scopes.validate_name(project, name)
     for included in includes:
         scopes.require_within(project, included, scopes.scope_of(project, name))
-    _limit("included roles", set(includes), MAX_INCLUDED_ROLES)
+    names.validate_count("REQUEST_TOO_LARGE", "included roles", set(includes), MAX_INCLUDED_ROLES)
     if name in project.roles_within(includes):
         message = f"role {name!r} cannot include itself, directly or through another role"
         raise FailedPreconditionError("ROLE_IN_ITSELF", message, {"role_name": name})
