@@ -39,10 +39,10 @@ func explainOlderNode(err *Error, changes []*changesv1.Change) *Error {
 	return err
 }
 
-// explainUnknownMethod replaces the error of a node that does not know a call.
-func explainUnknownMethod(err *Error, explained func() *Error) *Error {
-	if err.Code == codes.Unimplemented {
+// explainUnknownMethod replaces the error of a node that does not know a call. It returns nil for nil.
+func explainUnknownMethod(err *Error, explained func() *Error) error {
+	if err != nil && err.Code == codes.Unimplemented {
 		return explained()
 	}
-	return err
+	return asError(err)
 }

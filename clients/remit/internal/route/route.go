@@ -2,10 +2,12 @@
 package route
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"google.golang.org/grpc/codes"
@@ -47,12 +49,7 @@ func Parse(template string) (t Template) {
 
 // HasParameters reports whether the resource depends on the request.
 func (t Template) HasParameters() bool {
-	for _, s := range t {
-		if s.isParameter {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(t, func(s segment) bool { return s.isParameter })
 }
 
 // Fill returns the resource for the values of a request.
@@ -77,10 +74,7 @@ func (t Template) Fill(value func(parameter string) (string, error)) (string, er
 		}
 		resource += remit.Resource(strings.Split(text, "/")...)
 	}
-	if resource == "" {
-		return "/", nil
-	}
-	return resource, nil
+	return cmp.Or(resource, "/"), nil
 }
 
 // Judge says what becomes of a request: OK, Unauthenticated, InvalidArgument, PermissionDenied or Unavailable. Without a resource, it only
