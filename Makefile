@@ -24,12 +24,15 @@ TEST = $(GO) test -vet=off -toolexec 'nice env GOGC=400' -p 3 -parallel 8 -timeo
 # others take five seconds or more each to compile and link, and the tests of server run much of their code.
 LONG = scripts/.*|cmd/remit/(e2e|internal/model)|server/(authzen|events|kept|metrics|scim|internal/api/.*)
 
+# make test test-long runs the _Long tests together with the others of their package, which is then linked only once.
+BOTH = $(and $(filter test,$(MAKECMDGOALS)),$(filter test-long,$(MAKECMDGOALS)))
+
 test: ## run the fast tests
-	$(TEST) -skip '_Long$$' $$($(GO) list ./... | grep -vE '/($(LONG))$$')
+	$(TEST) $(if $(BOTH),,-skip '_Long$$') $$($(GO) list ./... | grep -vE '/($(LONG))$$')
 
 test-long: ## run the other tests: real processes, long model runs, the simulation and the tools in scripts
 	$(TEST) $$($(GO) list ./... | grep -E '/($(LONG))$$')
-	$(TEST) -run '_Long$$' $$(grep -rlE --include='*_test.go' '^func Test.*_Long\(' . | xargs -n 1 dirname | sort -u | grep -vE '/($(LONG))$$')
+	$(if $(BOTH),,$(TEST) -run '_Long$$' $$(grep -rlE --include='*_test.go' '^func Test.*_Long\(' . | xargs -n 1 dirname | sort -u | grep -vE '/($(LONG))$$'))
 
 # The nodes in the tests of server/node run all of server, cluster and fsm beside each other. make nightly tries the rest. Fuzz targets use
 # one goroutine.

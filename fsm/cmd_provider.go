@@ -35,8 +35,13 @@ func (s *State) ProviderOf(issuer, audience string) (*Provider, bool) {
 
 // ProvidersNamed yields the providers of all organisations that have a name, or all if it is empty.
 func (s *State) ProvidersNamed(name string) iter.Seq[*Provider] {
-	named := base.While(s.providers.From("name\n"+name), func(found providerName) bool { return name == "" || found.name == name }) // the last keys
-	return base.Mapped(named, func(found providerName) *Provider { return base.Must(s.FindProvider(found.organisation, found.name)) })
+	return func(yield func(*Provider) bool) { // authentication calls this, and the generic iterators would allocate
+		for found := range s.providers.From("name\n" + name) { // which are the last keys
+			if name != "" && found.name != name || !yield(base.Must(s.FindProvider(found.organisation, found.name))) {
+				return
+			}
+		}
+	}
 }
 
 // reindex replaces how a provider is found. Either may be nil.

@@ -23,9 +23,9 @@ func TestPowerCutTearsWhatWasNotFlushed(t *testing.T) {
 	seen := map[byte]bool{}
 	for range 50 {
 		d := &device{image: image, off: make(chan struct{})}
-		d.Write(t.Context(), nil, flushed, 0)
-		d.Fsync(t.Context(), nil, 0)
-		d.Write(t.Context(), nil, unflushed, 0)
+		_, _ = d.Write(t.Context(), nil, flushed, 0)
+		_ = d.Fsync(t.Context(), nil, 0)
+		_, _ = d.Write(t.Context(), nil, unflushed, 0)
 		d.mood.PowerCut = true
 		if d.Fsync(t.Context(), nil, 0) == 0 {
 			t.Fatal("the flush at which the power is cut has worked")
