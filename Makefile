@@ -32,7 +32,9 @@ test: ## run the fast tests
 
 test-long: ## run the other tests: real processes, long model runs, the simulation and the tools in scripts
 	$(TEST) $$($(GO) list ./... | grep -E '/($(LONG))$$')
-	$(if $(BOTH),,$(TEST) -run '_Long$$' $$(grep -rlE --include='*_test.go' '^func Test.*_Long\(' . | xargs -n 1 dirname | sort -u | grep -vE '/($(LONG))$$'))
+ifeq ($(BOTH),)
+	$(TEST) -run '_Long$$' $$(grep -rlE --include='*_test.go' '^func Test.*_Long\(' . | xargs -n 1 dirname | sort -u | grep -vE '/($(LONG))$$')
+endif
 
 # The nodes in the tests of server/node run all of server, cluster and fsm beside each other. make nightly tries the rest. Fuzz targets use
 # one goroutine.
