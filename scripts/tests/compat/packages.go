@@ -57,7 +57,9 @@ func (c *comparison) packages(ctx context.Context) error {
 		return err
 	}
 	for _, line := range incompatible(before, now) {
-		c.breaks("Go packages", "%s", line)
+		if pkg, _, _ := strings.Cut(line, "."); c.promised(pkg) { // a promised package can refer to types of others
+			c.breaks("Go packages", "%s", line)
+		}
 	}
 	return nil
 }
