@@ -7,6 +7,7 @@ import (
 	"go/token"
 	"go/types"
 	"io"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -34,7 +35,10 @@ func readGoAPI(ctx context.Context, dir string, packages []string) (map[string]s
 	}
 	loader := importer.ForCompiler(token.NewFileSet(), "gc", func(path string) (io.ReadCloser, error) { return os.Open(files[path]) })
 	a, objects := goAPI{map[string]string{}, map[*types.TypeName]string{}}, []types.Object(nil)
-	for _, path := range packages {
+	for _, path := range slices.Sorted(maps.Keys(files)) { // their dependencies can have the aliases
+		if !strings.HasPrefix(path, module) || strings.Contains(path, "/internal/") {
+			continue
+		}
 		pkg, err := loader.Import(path)
 		if err != nil {
 			return nil, err
@@ -45,7 +49,9 @@ func readGoAPI(ctx context.Context, dir string, packages []string) (map[string]s
 			if named, ok := types.Unalias(o.Type()).(*types.Named); ok && isType && named.Obj().Name() == name && isInternal(named.Obj()) {
 				a.aliases[named.Obj()] = qualified(o)
 			}
-			objects = append(objects, o)
+			if slices.Contains(packages, path) {
+				objects = append(objects, o)
+			}
 		}
 	}
 	for _, o := range objects {
