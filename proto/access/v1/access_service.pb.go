@@ -6534,7 +6534,13 @@ type GetListFilterRequest struct {
 	// The consistency level of the read.
 	Consistency v1.Consistency `protobuf:"varint,12,opt,name=consistency,proto3,enum=permissions.v1.Consistency" json:"consistency,omitempty"`
 	// A revision token from an earlier response. The data read is at least as fresh.
-	Token         string `protobuf:"bytes,13,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,13,opt,name=token,proto3" json:"token,omitempty"`
+	// Select only rows in which these columns have these values, such as folder_id = 3. Each column
+	// appears in a template. Values are written as in the filter: 3, true, or a UUID in lowercase.
+	FixedColumns map[string]string `protobuf:"bytes,14,rep,name=fixed_columns,json=fixedColumns,proto3" json:"fixed_columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// If positive, the response has too_large in place of a filter with more values than this. The node
+	// stops as soon as it has found more, even if requirements or stops would exclude them afterwards.
+	MaxValues     int32 `protobuf:"varint,15,opt,name=max_values,json=maxValues,proto3" json:"max_values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6660,13 +6666,35 @@ func (x *GetListFilterRequest) GetToken() string {
 	return ""
 }
 
+func (x *GetListFilterRequest) GetFixedColumns() map[string]string {
+	if x != nil {
+		return x.FixedColumns
+	}
+	return nil
+}
+
+func (x *GetListFilterRequest) GetMaxValues() int32 {
+	if x != nil {
+		return x.MaxValues
+	}
+	return 0
+}
+
 // GetListFilterResponse contains the filter.
 type GetListFilterResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The filter. It has at most 250,000 values, of 16 MiB in total, and 900 nodes.
+	// The filter. It has at most 250,000 values, of 16 MiB in total, and 900 nodes. It is absent if
+	// too_large is set.
 	Filter *Expression `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// The revision token of the data that was read.
-	Token         string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// The filter would exceed the request's max_values, or its own limits. Read the candidates, and check
+	// each row. It is set only if the request has max_values.
+	TooLarge bool `protobuf:"varint,3,opt,name=too_large,json=tooLarge,proto3" json:"too_large,omitempty"`
+	// The rows that below and fixed_columns select, whether or not they are allowed. Never show them
+	// without a check. It is set if the request has fixed_columns or max_values, except by older nodes,
+	// which ignore both.
+	Candidates    *Expression `protobuf:"bytes,4,opt,name=candidates,proto3" json:"candidates,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6713,6 +6741,20 @@ func (x *GetListFilterResponse) GetToken() string {
 		return x.Token
 	}
 	return ""
+}
+
+func (x *GetListFilterResponse) GetTooLarge() bool {
+	if x != nil {
+		return x.TooLarge
+	}
+	return false
+}
+
+func (x *GetListFilterResponse) GetCandidates() *Expression {
+	if x != nil {
+		return x.Candidates
+	}
+	return nil
 }
 
 // Expression is a node of a list filter. There is no negation, and every comparison is false if one
@@ -9501,7 +9543,7 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	"pagination\x18\x02 \x01(\v2!.pagination.v1.PaginationResponseH\x00R\n" +
 	"pagination\x88\x01\x01\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\tR\x05tokenB\r\n" +
-	"\v_pagination\"\xea\x05\n" +
+	"\v_pagination\"\xa2\a\n" +
 	"\x14GetListFilterRequest\x12!\n" +
 	"\fproject_name\x18\x01 \x01(\tR\vprojectName\x12!\n" +
 	"\fprincipal_id\x18\x02 \x01(\tR\vprincipalId\x12\x1e\n" +
@@ -9518,17 +9560,27 @@ const file_proto_access_v1_access_service_proto_rawDesc = "" +
 	" \x01(\bR\beveryone\x123\n" +
 	"\x06acting\x18\v \x01(\v2\x16.permissions.v1.ActingH\x00R\x06acting\x88\x01\x01\x12=\n" +
 	"\vconsistency\x18\f \x01(\x0e2\x1b.permissions.v1.ConsistencyR\vconsistency\x12\x14\n" +
-	"\x05token\x18\r \x01(\tR\x05token\x1aA\n" +
+	"\x05token\x18\r \x01(\tR\x05token\x12V\n" +
+	"\rfixed_columns\x18\x0e \x03(\v21.access.v1.GetListFilterRequest.FixedColumnsEntryR\ffixedColumns\x12\x1d\n" +
+	"\n" +
+	"max_values\x18\x0f \x01(\x05R\tmaxValues\x1aA\n" +
 	"\x13ValueTemplatesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a9\n" +
 	"\vValuesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a?\n" +
+	"\x11FixedColumnsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\t\n" +
-	"\a_acting\"\\\n" +
+	"\a_acting\"\xb0\x01\n" +
 	"\x15GetListFilterResponse\x12-\n" +
 	"\x06filter\x18\x01 \x01(\v2\x15.access.v1.ExpressionR\x06filter\x12\x14\n" +
-	"\x05token\x18\x02 \x01(\tR\x05token\"\xb5\x01\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12\x1b\n" +
+	"\ttoo_large\x18\x03 \x01(\bR\btooLarge\x125\n" +
+	"\n" +
+	"candidates\x18\x04 \x01(\v2\x15.access.v1.ExpressionR\n" +
+	"candidates\"\xb5\x01\n" +
 	"\n" +
 	"Expression\x12/\n" +
 	"\boperator\x18\x01 \x01(\x0e2\x13.access.v1.OperatorR\boperator\x121\n" +
@@ -9830,7 +9882,7 @@ func file_proto_access_v1_access_service_proto_rawDescGZIP() []byte {
 }
 
 var file_proto_access_v1_access_service_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 112)
+var file_proto_access_v1_access_service_proto_msgTypes = make([]protoimpl.MessageInfo, 113)
 var file_proto_access_v1_access_service_proto_goTypes = []any{
 	(DenialReason)(0),                     // 0: access.v1.DenialReason
 	(Operator)(0),                         // 1: access.v1.Operator
@@ -9946,55 +9998,56 @@ var file_proto_access_v1_access_service_proto_goTypes = []any{
 	nil,                                   // 111: access.v1.ListHeldPermissionsRequest.ValuesEntry
 	nil,                                   // 112: access.v1.GetListFilterRequest.ValueTemplatesEntry
 	nil,                                   // 113: access.v1.GetListFilterRequest.ValuesEntry
-	nil,                                   // 114: access.v1.ResourceTypes.RequestValuesEntry
-	nil,                                   // 115: access.v1.ResourceType.ValuesEntry
-	(v1.Consistency)(0),                   // 116: permissions.v1.Consistency
-	(*v1.Acting)(nil),                     // 117: permissions.v1.Acting
-	(*v1.Link)(nil),                       // 118: permissions.v1.Link
-	(*v1.Omitted)(nil),                    // 119: permissions.v1.Omitted
-	(*v11.NamedRecord)(nil),               // 120: history.v1.NamedRecord
-	(*v11.Event)(nil),                     // 121: history.v1.Event
-	(*timestamppb.Timestamp)(nil),         // 122: google.protobuf.Timestamp
-	(*v12.PaginationRequest)(nil),         // 123: pagination.v1.PaginationRequest
-	(*v12.PaginationResponse)(nil),        // 124: pagination.v1.PaginationResponse
-	(*v1.Role)(nil),                       // 125: permissions.v1.Role
-	(*v1.IncludedRoles)(nil),              // 126: permissions.v1.IncludedRoles
-	(*v1.Requirement)(nil),                // 127: permissions.v1.Requirement
-	(*v1.Permission)(nil),                 // 128: permissions.v1.Permission
-	(v11.RecordType)(0),                   // 129: history.v1.RecordType
+	nil,                                   // 114: access.v1.GetListFilterRequest.FixedColumnsEntry
+	nil,                                   // 115: access.v1.ResourceTypes.RequestValuesEntry
+	nil,                                   // 116: access.v1.ResourceType.ValuesEntry
+	(v1.Consistency)(0),                   // 117: permissions.v1.Consistency
+	(*v1.Acting)(nil),                     // 118: permissions.v1.Acting
+	(*v1.Link)(nil),                       // 119: permissions.v1.Link
+	(*v1.Omitted)(nil),                    // 120: permissions.v1.Omitted
+	(*v11.NamedRecord)(nil),               // 121: history.v1.NamedRecord
+	(*v11.Event)(nil),                     // 122: history.v1.Event
+	(*timestamppb.Timestamp)(nil),         // 123: google.protobuf.Timestamp
+	(*v12.PaginationRequest)(nil),         // 124: pagination.v1.PaginationRequest
+	(*v12.PaginationResponse)(nil),        // 125: pagination.v1.PaginationResponse
+	(*v1.Role)(nil),                       // 126: permissions.v1.Role
+	(*v1.IncludedRoles)(nil),              // 127: permissions.v1.IncludedRoles
+	(*v1.Requirement)(nil),                // 128: permissions.v1.Requirement
+	(*v1.Permission)(nil),                 // 129: permissions.v1.Permission
+	(v11.RecordType)(0),                   // 130: history.v1.RecordType
 }
 var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	5,   // 0: access.v1.BatchCheckRequest.checks:type_name -> access.v1.Question
-	116, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
+	117, // 1: access.v1.BatchCheckRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 2: access.v1.Question.acting:type_name -> permissions.v1.Acting
 	105, // 3: access.v1.Question.values:type_name -> access.v1.Question.ValuesEntry
-	118, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
+	119, // 4: access.v1.Question.parents:type_name -> permissions.v1.Link
 	7,   // 5: access.v1.BatchCheckResponse.results:type_name -> access.v1.Answer
 	8,   // 6: access.v1.Answer.error:type_name -> access.v1.Problem
 	106, // 7: access.v1.Problem.metadata:type_name -> access.v1.Problem.MetadataEntry
-	116, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
+	117, // 8: access.v1.FilterRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 9: access.v1.FilterRequest.acting:type_name -> permissions.v1.Acting
 	107, // 10: access.v1.FilterRequest.values:type_name -> access.v1.FilterRequest.ValuesEntry
-	118, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
-	116, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
+	119, // 11: access.v1.FilterRequest.parents:type_name -> permissions.v1.Link
+	117, // 12: access.v1.ExplainRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 13: access.v1.ExplainRequest.acting:type_name -> permissions.v1.Acting
 	108, // 14: access.v1.ExplainRequest.values:type_name -> access.v1.ExplainRequest.ValuesEntry
-	118, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
+	119, // 15: access.v1.ExplainRequest.parents:type_name -> permissions.v1.Link
 	13,  // 16: access.v1.ExplainResponse.sources:type_name -> access.v1.Source
 	14,  // 17: access.v1.ExplainResponse.denial:type_name -> access.v1.Denial
 	12,  // 18: access.v1.ExplainResponse.actor:type_name -> access.v1.ExplainResponse
 	81,  // 19: access.v1.ExplainResponse.requirements:type_name -> access.v1.RequirementResult
-	119, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
+	120, // 20: access.v1.ExplainResponse.omitted:type_name -> permissions.v1.Omitted
 	93,  // 21: access.v1.ExplainResponse.type_error:type_name -> access.v1.TypeError
-	120, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
-	120, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
-	121, // 24: access.v1.Source.granted:type_name -> history.v1.Event
-	120, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
-	122, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
-	118, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
+	121, // 22: access.v1.Source.permissions:type_name -> history.v1.NamedRecord
+	121, // 23: access.v1.Source.roles:type_name -> history.v1.NamedRecord
+	122, // 24: access.v1.Source.granted:type_name -> history.v1.Event
+	121, // 25: access.v1.Source.included_roles:type_name -> history.v1.NamedRecord
+	123, // 26: access.v1.Source.until:type_name -> google.protobuf.Timestamp
+	119, // 27: access.v1.Source.links:type_name -> permissions.v1.Link
 	0,   // 28: access.v1.Denial.reason:type_name -> access.v1.DenialReason
-	120, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
-	121, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
+	121, // 29: access.v1.Denial.roles:type_name -> history.v1.NamedRecord
+	122, // 30: access.v1.Denial.revoked:type_name -> history.v1.Event
 	13,  // 31: access.v1.Denial.closed_off:type_name -> access.v1.Source
 	16,  // 32: access.v1.Denial.unmet_conditions:type_name -> access.v1.UnmetCondition
 	15,  // 33: access.v1.Denial.closed_parent:type_name -> access.v1.ClosedParent
@@ -10002,205 +10055,207 @@ var file_proto_access_v1_access_service_proto_depIdxs = []int32{
 	13,  // 35: access.v1.Denial.blocked:type_name -> access.v1.Source
 	94,  // 36: access.v1.Denial.chain_ends:type_name -> access.v1.ChainEnd
 	13,  // 37: access.v1.ClosedParent.source:type_name -> access.v1.Source
-	120, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
-	123, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
+	121, // 38: access.v1.UnmetCondition.role:type_name -> history.v1.NamedRecord
+	124, // 39: access.v1.ListHoldersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 40: access.v1.ListHoldersRequest.consistency:type_name -> permissions.v1.Consistency
 	109, // 41: access.v1.ListHoldersRequest.values:type_name -> access.v1.ListHoldersRequest.ValuesEntry
-	118, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
+	119, // 42: access.v1.ListHoldersRequest.parents:type_name -> permissions.v1.Link
 	19,  // 43: access.v1.ListHoldersResponse.holders:type_name -> access.v1.Holder
-	124, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	119, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
+	125, // 44: access.v1.ListHoldersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	120, // 45: access.v1.ListHoldersResponse.omitted:type_name -> permissions.v1.Omitted
 	93,  // 46: access.v1.ListHoldersResponse.type_error:type_name -> access.v1.TypeError
 	13,  // 47: access.v1.Holder.sources:type_name -> access.v1.Source
 	83,  // 48: access.v1.Holder.exceptions:type_name -> access.v1.HolderException
-	123, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
+	124, // 49: access.v1.ListResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 50: access.v1.ListResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 51: access.v1.ListResourcesRequest.acting:type_name -> permissions.v1.Acting
 	110, // 52: access.v1.ListResourcesRequest.values:type_name -> access.v1.ListResourcesRequest.ValuesEntry
-	118, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
-	124, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	119, // 53: access.v1.ListResourcesRequest.parents:type_name -> permissions.v1.Link
+	125, // 54: access.v1.ListResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	19,  // 55: access.v1.ListResourcesResponse.holders:type_name -> access.v1.Holder
-	123, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
-	117, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
+	124, // 56: access.v1.ListHeldPermissionsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 57: access.v1.ListHeldPermissionsRequest.consistency:type_name -> permissions.v1.Consistency
+	118, // 58: access.v1.ListHeldPermissionsRequest.acting:type_name -> permissions.v1.Acting
 	111, // 59: access.v1.ListHeldPermissionsRequest.values:type_name -> access.v1.ListHeldPermissionsRequest.ValuesEntry
-	118, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
-	124, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	119, // 60: access.v1.ListHeldPermissionsRequest.parents:type_name -> permissions.v1.Link
+	125, // 61: access.v1.ListHeldPermissionsResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	25,  // 62: access.v1.DescribeGrantsRequest.grants:type_name -> access.v1.GrantName
-	116, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
+	117, // 63: access.v1.DescribeGrantsRequest.consistency:type_name -> permissions.v1.Consistency
 	27,  // 64: access.v1.DescribeGrantsResponse.grants:type_name -> access.v1.GrantDescription
-	122, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
-	121, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
-	122, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
-	116, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
+	123, // 65: access.v1.DescribeGrantsResponse.searched_since:type_name -> google.protobuf.Timestamp
+	122, // 66: access.v1.GrantDescription.granted:type_name -> history.v1.Event
+	123, // 67: access.v1.GrantDescription.until:type_name -> google.protobuf.Timestamp
+	117, // 68: access.v1.SearchRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 69: access.v1.SearchResponse.named_resources:type_name -> access.v1.Resource
 	104, // 70: access.v1.SearchResponse.named_principals:type_name -> access.v1.NamedPrincipal
-	123, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
-	124, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	123, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
+	124, // 71: access.v1.ListChildResourcesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 72: access.v1.ListChildResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	125, // 73: access.v1.ListChildResourcesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	124, // 74: access.v1.ListEndingsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 75: access.v1.ListEndingsRequest.consistency:type_name -> permissions.v1.Consistency
 	34,  // 76: access.v1.ListEndingsResponse.endings:type_name -> access.v1.Ending
-	124, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	122, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
-	120, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
-	120, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
-	122, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
+	125, // 77: access.v1.ListEndingsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	123, // 78: access.v1.Ending.until:type_name -> google.protobuf.Timestamp
+	121, // 79: access.v1.Ending.permission:type_name -> history.v1.NamedRecord
+	121, // 80: access.v1.Ending.role:type_name -> history.v1.NamedRecord
+	123, // 81: access.v1.Group.until:type_name -> google.protobuf.Timestamp
 	37,  // 82: access.v1.CreateGroupResponse.group:type_name -> access.v1.Group
-	116, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
+	117, // 83: access.v1.GetGroupRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 84: access.v1.GetGroupResponse.group:type_name -> access.v1.Group
-	123, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	124, // 85: access.v1.ListGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 86: access.v1.ListGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 87: access.v1.ListGroupsResponse.groups:type_name -> access.v1.Group
-	124, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	122, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	122, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
-	123, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
+	125, // 88: access.v1.ListGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	123, // 89: access.v1.AddGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	123, // 90: access.v1.RemoveGroupMembersResponse.until:type_name -> google.protobuf.Timestamp
+	124, // 91: access.v1.ListGroupMembersRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 92: access.v1.ListGroupMembersRequest.consistency:type_name -> permissions.v1.Consistency
 	52,  // 93: access.v1.ListGroupMembersResponse.members:type_name -> access.v1.Membership
-	124, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	122, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
-	125, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
+	125, // 94: access.v1.ListGroupMembersResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	123, // 95: access.v1.Membership.until:type_name -> google.protobuf.Timestamp
+	126, // 96: access.v1.SetRoleConditionsResponse.role:type_name -> permissions.v1.Role
 	57,  // 97: access.v1.StopPrincipalResponse.nodes:type_name -> access.v1.StopReceipt
-	122, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
-	123, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	124, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	126, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
-	125, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
-	123, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
-	125, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
-	124, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	123, // 98: access.v1.StopReceipt.applied_at:type_name -> google.protobuf.Timestamp
+	124, // 99: access.v1.ListStoppedPrincipalsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 100: access.v1.ListStoppedPrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	125, // 101: access.v1.ListStoppedPrincipalsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	127, // 102: access.v1.CreateScopedRoleRequest.included_roles:type_name -> permissions.v1.IncludedRoles
+	126, // 103: access.v1.CreateScopedRoleResponse.role:type_name -> permissions.v1.Role
+	124, // 104: access.v1.ListScopedRolesRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 105: access.v1.ListScopedRolesRequest.consistency:type_name -> permissions.v1.Consistency
+	126, // 106: access.v1.ListScopedRolesResponse.roles:type_name -> permissions.v1.Role
+	125, // 107: access.v1.ListScopedRolesResponse.pagination:type_name -> pagination.v1.PaginationResponse
 	37,  // 108: access.v1.CreateScopedGroupResponse.group:type_name -> access.v1.Group
-	123, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
+	124, // 109: access.v1.ListScopedGroupsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 110: access.v1.ListScopedGroupsRequest.consistency:type_name -> permissions.v1.Consistency
 	37,  // 111: access.v1.ListScopedGroupsResponse.groups:type_name -> access.v1.Group
-	124, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	116, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
+	125, // 112: access.v1.ListScopedGroupsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	117, // 113: access.v1.DescribeResourcesRequest.consistency:type_name -> permissions.v1.Consistency
 	72,  // 114: access.v1.DescribeResourcesResponse.resources:type_name -> access.v1.Resource
-	123, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
-	118, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
-	124, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	118, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
+	124, // 115: access.v1.ListLinksRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 116: access.v1.ListLinksRequest.consistency:type_name -> permissions.v1.Consistency
+	119, // 117: access.v1.ListLinksResponse.links:type_name -> permissions.v1.Link
+	125, // 118: access.v1.ListLinksResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	119, // 119: access.v1.GetListFilterRequest.parent_templates:type_name -> permissions.v1.Link
 	112, // 120: access.v1.GetListFilterRequest.value_templates:type_name -> access.v1.GetListFilterRequest.ValueTemplatesEntry
 	113, // 121: access.v1.GetListFilterRequest.values:type_name -> access.v1.GetListFilterRequest.ValuesEntry
-	117, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
-	116, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
-	77,  // 124: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
-	1,   // 125: access.v1.Expression.operator:type_name -> access.v1.Operator
-	77,  // 126: access.v1.Expression.operands:type_name -> access.v1.Expression
-	78,  // 127: access.v1.Expression.columns:type_name -> access.v1.Column
-	2,   // 128: access.v1.Column.type:type_name -> access.v1.ColumnType
-	127, // 129: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
-	127, // 130: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
-	128, // 131: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
-	13,  // 132: access.v1.RequirementResult.sources:type_name -> access.v1.Source
-	14,  // 133: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
-	57,  // 134: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
-	86,  // 135: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
-	123, // 136: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 137: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
-	82,  // 138: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
-	124, // 139: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	92,  // 140: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
-	114, // 141: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
-	118, // 142: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
-	115, // 143: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
-	3,   // 144: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
-	118, // 145: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
-	116, // 146: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
-	91,  // 147: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
-	91,  // 148: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
-	91,  // 149: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
-	123, // 150: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
-	116, // 151: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
-	101, // 152: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
-	124, // 153: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
-	93,  // 154: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
-	129, // 155: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
-	116, // 156: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
-	104, // 157: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
-	4,   // 158: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
-	9,   // 159: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
-	11,  // 160: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
-	17,  // 161: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
-	20,  // 162: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
-	22,  // 163: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
-	24,  // 164: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
-	28,  // 165: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
-	30,  // 166: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
-	32,  // 167: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
-	35,  // 168: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
-	38,  // 169: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
-	40,  // 170: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
-	42,  // 171: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
-	44,  // 172: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
-	46,  // 173: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
-	48,  // 174: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
-	50,  // 175: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
-	53,  // 176: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
-	55,  // 177: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
-	58,  // 178: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
-	60,  // 179: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
-	62,  // 180: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
-	64,  // 181: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
-	66,  // 182: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
-	68,  // 183: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
-	70,  // 184: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
-	73,  // 185: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
-	75,  // 186: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
-	79,  // 187: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
-	84,  // 188: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
-	87,  // 189: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
-	89,  // 190: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
-	95,  // 191: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
-	97,  // 192: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
-	99,  // 193: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
-	102, // 194: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
-	6,   // 195: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
-	10,  // 196: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
-	12,  // 197: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
-	18,  // 198: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
-	21,  // 199: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
-	23,  // 200: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
-	26,  // 201: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
-	29,  // 202: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
-	31,  // 203: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
-	33,  // 204: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
-	36,  // 205: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
-	39,  // 206: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
-	41,  // 207: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
-	43,  // 208: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
-	45,  // 209: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
-	47,  // 210: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
-	49,  // 211: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
-	51,  // 212: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
-	54,  // 213: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
-	56,  // 214: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
-	59,  // 215: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
-	61,  // 216: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
-	63,  // 217: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
-	65,  // 218: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
-	67,  // 219: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
-	69,  // 220: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
-	71,  // 221: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
-	74,  // 222: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
-	76,  // 223: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
-	80,  // 224: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
-	85,  // 225: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
-	88,  // 226: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
-	90,  // 227: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
-	96,  // 228: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
-	98,  // 229: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
-	100, // 230: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
-	103, // 231: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
-	195, // [195:232] is the sub-list for method output_type
-	158, // [158:195] is the sub-list for method input_type
-	158, // [158:158] is the sub-list for extension type_name
-	158, // [158:158] is the sub-list for extension extendee
-	0,   // [0:158] is the sub-list for field type_name
+	118, // 122: access.v1.GetListFilterRequest.acting:type_name -> permissions.v1.Acting
+	117, // 123: access.v1.GetListFilterRequest.consistency:type_name -> permissions.v1.Consistency
+	114, // 124: access.v1.GetListFilterRequest.fixed_columns:type_name -> access.v1.GetListFilterRequest.FixedColumnsEntry
+	77,  // 125: access.v1.GetListFilterResponse.filter:type_name -> access.v1.Expression
+	77,  // 126: access.v1.GetListFilterResponse.candidates:type_name -> access.v1.Expression
+	1,   // 127: access.v1.Expression.operator:type_name -> access.v1.Operator
+	77,  // 128: access.v1.Expression.operands:type_name -> access.v1.Expression
+	78,  // 129: access.v1.Expression.columns:type_name -> access.v1.Column
+	2,   // 130: access.v1.Column.type:type_name -> access.v1.ColumnType
+	128, // 131: access.v1.UpdatePermissionRulesRequest.add_requirements:type_name -> permissions.v1.Requirement
+	128, // 132: access.v1.UpdatePermissionRulesRequest.remove_requirements:type_name -> permissions.v1.Requirement
+	129, // 133: access.v1.UpdatePermissionRulesResponse.permission:type_name -> permissions.v1.Permission
+	13,  // 134: access.v1.RequirementResult.sources:type_name -> access.v1.Source
+	14,  // 135: access.v1.RequirementResult.denial:type_name -> access.v1.Denial
+	57,  // 136: access.v1.StopOnResourceResponse.nodes:type_name -> access.v1.StopReceipt
+	86,  // 137: access.v1.StopOnResourceResponse.remaining:type_name -> access.v1.RemainingAccess
+	124, // 138: access.v1.ListResourceStopsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 139: access.v1.ListResourceStopsRequest.consistency:type_name -> permissions.v1.Consistency
+	82,  // 140: access.v1.ListResourceStopsResponse.stops:type_name -> access.v1.ResourceStop
+	125, // 141: access.v1.ListResourceStopsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	92,  // 142: access.v1.ResourceTypes.types:type_name -> access.v1.ResourceType
+	115, // 143: access.v1.ResourceTypes.request_values:type_name -> access.v1.ResourceTypes.RequestValuesEntry
+	119, // 144: access.v1.ResourceType.parents:type_name -> permissions.v1.Link
+	116, // 145: access.v1.ResourceType.values:type_name -> access.v1.ResourceType.ValuesEntry
+	3,   // 146: access.v1.TypeError.kind:type_name -> access.v1.TypeErrorKind
+	119, // 147: access.v1.ChainEnd.links:type_name -> permissions.v1.Link
+	117, // 148: access.v1.GetResourceTypesRequest.consistency:type_name -> permissions.v1.Consistency
+	91,  // 149: access.v1.GetResourceTypesResponse.resource_types:type_name -> access.v1.ResourceTypes
+	91,  // 150: access.v1.SetResourceTypesRequest.resource_types:type_name -> access.v1.ResourceTypes
+	91,  // 151: access.v1.ListStoredTypeErrorsRequest.resource_types:type_name -> access.v1.ResourceTypes
+	124, // 152: access.v1.ListStoredTypeErrorsRequest.pagination:type_name -> pagination.v1.PaginationRequest
+	117, // 153: access.v1.ListStoredTypeErrorsRequest.consistency:type_name -> permissions.v1.Consistency
+	101, // 154: access.v1.ListStoredTypeErrorsResponse.errors:type_name -> access.v1.StoredTypeError
+	125, // 155: access.v1.ListStoredTypeErrorsResponse.pagination:type_name -> pagination.v1.PaginationResponse
+	93,  // 156: access.v1.StoredTypeError.error:type_name -> access.v1.TypeError
+	130, // 157: access.v1.StoredTypeError.record_type:type_name -> history.v1.RecordType
+	117, // 158: access.v1.DescribePrincipalsRequest.consistency:type_name -> permissions.v1.Consistency
+	104, // 159: access.v1.DescribePrincipalsResponse.principals:type_name -> access.v1.NamedPrincipal
+	4,   // 160: access.v1.AccessService.BatchCheck:input_type -> access.v1.BatchCheckRequest
+	9,   // 161: access.v1.AccessService.Filter:input_type -> access.v1.FilterRequest
+	11,  // 162: access.v1.AccessService.Explain:input_type -> access.v1.ExplainRequest
+	17,  // 163: access.v1.AccessService.ListHolders:input_type -> access.v1.ListHoldersRequest
+	20,  // 164: access.v1.AccessService.ListResources:input_type -> access.v1.ListResourcesRequest
+	22,  // 165: access.v1.AccessService.ListHeldPermissions:input_type -> access.v1.ListHeldPermissionsRequest
+	24,  // 166: access.v1.AccessService.DescribeGrants:input_type -> access.v1.DescribeGrantsRequest
+	28,  // 167: access.v1.AccessService.Search:input_type -> access.v1.SearchRequest
+	30,  // 168: access.v1.AccessService.ListChildResources:input_type -> access.v1.ListChildResourcesRequest
+	32,  // 169: access.v1.AccessService.ListEndings:input_type -> access.v1.ListEndingsRequest
+	35,  // 170: access.v1.AccessService.SignReview:input_type -> access.v1.SignReviewRequest
+	38,  // 171: access.v1.AccessService.CreateGroup:input_type -> access.v1.CreateGroupRequest
+	40,  // 172: access.v1.AccessService.GetGroup:input_type -> access.v1.GetGroupRequest
+	42,  // 173: access.v1.AccessService.DeleteGroup:input_type -> access.v1.DeleteGroupRequest
+	44,  // 174: access.v1.AccessService.ListGroups:input_type -> access.v1.ListGroupsRequest
+	46,  // 175: access.v1.AccessService.AddGroupMembers:input_type -> access.v1.AddGroupMembersRequest
+	48,  // 176: access.v1.AccessService.RemoveGroupMembers:input_type -> access.v1.RemoveGroupMembersRequest
+	50,  // 177: access.v1.AccessService.ListGroupMembers:input_type -> access.v1.ListGroupMembersRequest
+	53,  // 178: access.v1.AccessService.SetRoleConditions:input_type -> access.v1.SetRoleConditionsRequest
+	55,  // 179: access.v1.AccessService.StopPrincipal:input_type -> access.v1.StopPrincipalRequest
+	58,  // 180: access.v1.AccessService.StartPrincipal:input_type -> access.v1.StartPrincipalRequest
+	60,  // 181: access.v1.AccessService.ListStoppedPrincipals:input_type -> access.v1.ListStoppedPrincipalsRequest
+	62,  // 182: access.v1.AccessService.CreateScopedRole:input_type -> access.v1.CreateScopedRoleRequest
+	64,  // 183: access.v1.AccessService.ListScopedRoles:input_type -> access.v1.ListScopedRolesRequest
+	66,  // 184: access.v1.AccessService.CreateScopedGroup:input_type -> access.v1.CreateScopedGroupRequest
+	68,  // 185: access.v1.AccessService.ListScopedGroups:input_type -> access.v1.ListScopedGroupsRequest
+	70,  // 186: access.v1.AccessService.DescribeResources:input_type -> access.v1.DescribeResourcesRequest
+	73,  // 187: access.v1.AccessService.ListLinks:input_type -> access.v1.ListLinksRequest
+	75,  // 188: access.v1.AccessService.GetListFilter:input_type -> access.v1.GetListFilterRequest
+	79,  // 189: access.v1.AccessService.UpdatePermissionRules:input_type -> access.v1.UpdatePermissionRulesRequest
+	84,  // 190: access.v1.AccessService.StopOnResource:input_type -> access.v1.StopOnResourceRequest
+	87,  // 191: access.v1.AccessService.StartOnResource:input_type -> access.v1.StartOnResourceRequest
+	89,  // 192: access.v1.AccessService.ListResourceStops:input_type -> access.v1.ListResourceStopsRequest
+	95,  // 193: access.v1.AccessService.GetResourceTypes:input_type -> access.v1.GetResourceTypesRequest
+	97,  // 194: access.v1.AccessService.SetResourceTypes:input_type -> access.v1.SetResourceTypesRequest
+	99,  // 195: access.v1.AccessService.ListStoredTypeErrors:input_type -> access.v1.ListStoredTypeErrorsRequest
+	102, // 196: access.v1.AccessService.DescribePrincipals:input_type -> access.v1.DescribePrincipalsRequest
+	6,   // 197: access.v1.AccessService.BatchCheck:output_type -> access.v1.BatchCheckResponse
+	10,  // 198: access.v1.AccessService.Filter:output_type -> access.v1.FilterResponse
+	12,  // 199: access.v1.AccessService.Explain:output_type -> access.v1.ExplainResponse
+	18,  // 200: access.v1.AccessService.ListHolders:output_type -> access.v1.ListHoldersResponse
+	21,  // 201: access.v1.AccessService.ListResources:output_type -> access.v1.ListResourcesResponse
+	23,  // 202: access.v1.AccessService.ListHeldPermissions:output_type -> access.v1.ListHeldPermissionsResponse
+	26,  // 203: access.v1.AccessService.DescribeGrants:output_type -> access.v1.DescribeGrantsResponse
+	29,  // 204: access.v1.AccessService.Search:output_type -> access.v1.SearchResponse
+	31,  // 205: access.v1.AccessService.ListChildResources:output_type -> access.v1.ListChildResourcesResponse
+	33,  // 206: access.v1.AccessService.ListEndings:output_type -> access.v1.ListEndingsResponse
+	36,  // 207: access.v1.AccessService.SignReview:output_type -> access.v1.SignReviewResponse
+	39,  // 208: access.v1.AccessService.CreateGroup:output_type -> access.v1.CreateGroupResponse
+	41,  // 209: access.v1.AccessService.GetGroup:output_type -> access.v1.GetGroupResponse
+	43,  // 210: access.v1.AccessService.DeleteGroup:output_type -> access.v1.DeleteGroupResponse
+	45,  // 211: access.v1.AccessService.ListGroups:output_type -> access.v1.ListGroupsResponse
+	47,  // 212: access.v1.AccessService.AddGroupMembers:output_type -> access.v1.AddGroupMembersResponse
+	49,  // 213: access.v1.AccessService.RemoveGroupMembers:output_type -> access.v1.RemoveGroupMembersResponse
+	51,  // 214: access.v1.AccessService.ListGroupMembers:output_type -> access.v1.ListGroupMembersResponse
+	54,  // 215: access.v1.AccessService.SetRoleConditions:output_type -> access.v1.SetRoleConditionsResponse
+	56,  // 216: access.v1.AccessService.StopPrincipal:output_type -> access.v1.StopPrincipalResponse
+	59,  // 217: access.v1.AccessService.StartPrincipal:output_type -> access.v1.StartPrincipalResponse
+	61,  // 218: access.v1.AccessService.ListStoppedPrincipals:output_type -> access.v1.ListStoppedPrincipalsResponse
+	63,  // 219: access.v1.AccessService.CreateScopedRole:output_type -> access.v1.CreateScopedRoleResponse
+	65,  // 220: access.v1.AccessService.ListScopedRoles:output_type -> access.v1.ListScopedRolesResponse
+	67,  // 221: access.v1.AccessService.CreateScopedGroup:output_type -> access.v1.CreateScopedGroupResponse
+	69,  // 222: access.v1.AccessService.ListScopedGroups:output_type -> access.v1.ListScopedGroupsResponse
+	71,  // 223: access.v1.AccessService.DescribeResources:output_type -> access.v1.DescribeResourcesResponse
+	74,  // 224: access.v1.AccessService.ListLinks:output_type -> access.v1.ListLinksResponse
+	76,  // 225: access.v1.AccessService.GetListFilter:output_type -> access.v1.GetListFilterResponse
+	80,  // 226: access.v1.AccessService.UpdatePermissionRules:output_type -> access.v1.UpdatePermissionRulesResponse
+	85,  // 227: access.v1.AccessService.StopOnResource:output_type -> access.v1.StopOnResourceResponse
+	88,  // 228: access.v1.AccessService.StartOnResource:output_type -> access.v1.StartOnResourceResponse
+	90,  // 229: access.v1.AccessService.ListResourceStops:output_type -> access.v1.ListResourceStopsResponse
+	96,  // 230: access.v1.AccessService.GetResourceTypes:output_type -> access.v1.GetResourceTypesResponse
+	98,  // 231: access.v1.AccessService.SetResourceTypes:output_type -> access.v1.SetResourceTypesResponse
+	100, // 232: access.v1.AccessService.ListStoredTypeErrors:output_type -> access.v1.ListStoredTypeErrorsResponse
+	103, // 233: access.v1.AccessService.DescribePrincipals:output_type -> access.v1.DescribePrincipalsResponse
+	197, // [197:234] is the sub-list for method output_type
+	160, // [160:197] is the sub-list for method input_type
+	160, // [160:160] is the sub-list for extension type_name
+	160, // [160:160] is the sub-list for extension extendee
+	0,   // [0:160] is the sub-list for field type_name
 }
 
 func init() { file_proto_access_v1_access_service_proto_init() }
@@ -10267,7 +10322,7 @@ func file_proto_access_v1_access_service_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_proto_access_v1_access_service_proto_rawDesc), len(file_proto_access_v1_access_service_proto_rawDesc)),
 			NumEnums:      4,
-			NumMessages:   112,
+			NumMessages:   113,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
