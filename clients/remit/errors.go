@@ -56,6 +56,9 @@ const PrincipalNamesUnsupported = "PRINCIPAL_NAMES_UNSUPPORTED"
 // ListFiltersUnsupported is the reason if [Client.ListFilter] reaches an older node.
 const ListFiltersUnsupported = "LIST_FILTERS_UNSUPPORTED"
 
+// FixedColumnsUnsupported is the reason if a node is too old for [Fixed].
+const FixedColumnsUnsupported = "FIXED_COLUMNS_UNSUPPORTED"
+
 // Reasons if a node is too old for requirements and reserved permissions, or for stops on resources. It has changed nothing.
 const (
 	RequirementsUnsupported  = "REQUIREMENTS_UNSUPPORTED"

@@ -2,6 +2,11 @@ package remit
 
 import (
 	"context"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strconv"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -41,27 +46,90 @@ type ListFilter struct {
 // maxFilterBytes is above the 20 MiB that the largest filter takes.
 const maxFilterBytes = 32 << 20
 
+// FilterTooLarge is the reason if a list filter would exceed [MaxValues], or the limits of any filter.
+const FilterTooLarge = "FILTER_TOO_LARGE"
+
+// Fixed limits [Client.ListFilter] or [ListPage] to the rows in which a column of the templates has a value,
+// such as those of one folder. The filter then leaves out what applies only to other rows, so it is small.
+// The value is a string, a number, a bool, a driver.Valuer or a pointer to one of those, and not nil.
+func Fixed(column string, value any) QuestionOption {
+	return func(o *questionOptions) {
+		if o.fixed == nil {
+			o.fixed = map[string]any{}
+		}
+		o.fixed[column] = value
+	}
+}
+
+// MaxValues makes [Client.ListFilter] fail quickly with [FilterTooLarge] if the filter would have more values.
+// Zero means no cap.
+func MaxValues(n int) QuestionOption {
+	return func(o *questionOptions) { o.maxValues = min(max(n, 0), math.MaxInt32) }
+}
+
 // ListFilter returns a filter that selects exactly the rows of a table that checks would allow. [Values]
 // supplies the condition values that are the same for all rows. The API key needs the admin role viewer.
+//
+// A filter grows with the subject's access. For one page of a large tenant, use [ListPage].
 func (c *Client) ListFilter(ctx context.Context, who Subject, permission string, table Table, options ...QuestionOption) (ListFilter, error) {
 	o := questionOptionsOf(options)
-	if len(o.parents) > 0 { // they can have users' text, which must not be read as a template
-		return ListFilter{}, &Error{Code: codes.InvalidArgument, Reason: "INVALID_TEMPLATE",
-			Message: "ListFilter does not take the options Parents and Links: set Table.Parents or Table.Links"}
+	filter, isCandidates, err := c.listFilter(ctx, who, permission, table, o)
+	if isCandidates {
+		return ListFilter{}, &Error{Code: codes.ResourceExhausted, Reason: FilterTooLarge, Metadata: map[string]string{"limit": strconv.Itoa(o.maxValues), "unit": "values"},
+			Message: fmt.Sprintf("the list filter is too large for the cap of %d values: fix a column, or use ListPage", o.maxValues)}
 	}
-	links := questionOptionsOf([]QuestionOption{Parents(table.Parents...), Links(table.Links...)}).parents
+	return filter, err
+}
+
+// listFilter returns the candidates in place of a filter that is too large. They include rows that are not allowed.
+func (c *Client) listFilter(ctx context.Context, who Subject, permission string, table Table, o *questionOptions) (_ ListFilter, isCandidates bool, _ error) {
+	if len(o.parents) > 0 { // they can have users' text, which must not be read as a template
+		return ListFilter{}, false, invalidArgument("INVALID_TEMPLATE", "ListFilter does not take the options Parents and Links: set Table.Parents or Table.Links")
+	}
+	fixed, err := fixedColumns(o.fixed)
+	if err != nil {
+		return ListFilter{}, false, err
+	}
 	request := &accessv1.GetListFilterRequest{
 		ProjectName: c.project, Groups: who.Groups, Permission: permission, Below: o.below, Values: o.values,
-		ResourceTemplate: table.Resource, ParentTemplates: linkMessages(links), ValueTemplates: table.Values,
+		ResourceTemplate: table.Resource, ParentTemplates: linkMessages(table.links()), ValueTemplates: table.Values,
+		FixedColumns: fixed, MaxValues: int32(o.maxValues),
 	}
 	request.PrincipalId, request.Everyone, request.Acting = who.fields()
 	r, answer := c.reading(o), new(accessv1.GetListFilterResponse)
 	r.options = []grpc.CallOption{grpc.MaxCallRecvMsgSize(maxFilterBytes)}
-	switch err := r.ask(ctx, accessv1.AccessService_GetListFilter_FullMethodName, request, &request.Consistency, &request.Token, answer); {
-	case err != nil:
-		return ListFilter{}, explainUnknownMethod(err, listFiltersUnsupported)
-	case answer.Filter == nil:
-		return ListFilter{}, unexpected("it has no filter")
+	if err := r.ask(ctx, accessv1.AccessService_GetListFilter_FullMethodName, request, &request.Consistency, &request.Token, answer); err != nil {
+		return ListFilter{}, false, explainUnknownMethod(err, listFiltersUnsupported)
 	}
-	return ListFilter{sqlfilter.Filter{Tree: answer.Filter}, answer.Token}, nil
+	tree := answer.Filter
+	if answer.TooLarge {
+		tree = answer.Candidates
+	}
+	switch {
+	case tree == nil:
+		return ListFilter{}, false, unexpected("it has no filter")
+	case len(fixed) > 0 && answer.Candidates == nil: // the filter is that of all rows
+		return ListFilter{}, false, unsupported(FixedColumnsUnsupported, "fixed columns")
+	}
+	return ListFilter{sqlfilter.Filter{Tree: tree}, answer.Token}, answer.TooLarge, nil
+}
+
+func (t *Table) links() []Link {
+	return questionOptionsOf([]QuestionOption{Parents(t.Parents...), Links(t.Links...)}).parents
+}
+
+func fixedColumns(values map[string]any) (map[string]string, *Error) {
+	texts := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		switch text, isNull, ok := columnText("", values[name]); {
+		case isNull:
+			const format = "the column %s cannot be fixed to NULL: leave out the templates that use it, and add %[1]s IS NULL to your query"
+			return nil, invalidArgument("INVALID_VALUE", format, name).with("name", name)
+		case !ok:
+			return nil, invalidArgument("INVALID_VALUE", "the column %s cannot be fixed to a %T: pass a string, a number or a bool", name, values[name]).with("name", name)
+		default:
+			texts[name] = text
+		}
+	}
+	return texts, nil
 }

@@ -64,6 +64,8 @@ type questionOptions struct {
 	parents    []Link
 	below      string
 	actor      string
+	fixed      map[string]any
+	maxValues  int
 
 	expandGroups, conditional, inherited bool
 	acceptStops, acceptIncomplete        bool
@@ -82,8 +84,8 @@ func Values(values map[string]string) QuestionOption {
 	return func(o *questionOptions) { o.values = values }
 }
 
-// Below limits the result of [Client.ListFilter], [Client.Where] or [Client.PrincipalGrants] to a resource
-// and its descendants.
+// Below limits the result of [Client.ListFilter], [ListPage], [Client.Where] or [Client.PrincipalGrants] to a
+// resource and its descendants.
 func Below(resource string) QuestionOption { return func(o *questionOptions) { o.below = resource } }
 
 var noOptions questionOptions

@@ -140,6 +140,14 @@ func (t *ResourceType[R, P]) ListFilter(ctx context.Context, c *Client, who Subj
 	return c.ListFilter(ctx, who, permission.String(), t.declared.Table, options...)
 }
 
+// ListPage returns the next rows that checks allow, like the function [ListPage].
+func (t *ResourceType[R, P]) ListPage(ctx context.Context, c *Client, who Subject, permission P, page Page[R], options ...QuestionOption) ([]R, error) {
+	if _, err := t.validate([]P{permission}, options); err != nil {
+		return nil, err
+	}
+	return ListPage(ctx, c, who, permission.String(), t.declared.Table, t.declared.Columns, page, options...)
+}
+
 func (t *ResourceType[R, P]) checkAll(ctx context.Context, c *Client, who Subject, permissions []P, rows []R, options []QuestionOption) ([]bool, error) {
 	values, err := t.validate(permissions, options)
 	if err != nil {

@@ -25,7 +25,7 @@ func parseType(name string, table Table) (t *fsm.ResourceType, failure *Error) {
 	}
 	path := func(text string) fsm.Template { return mapSlice(strings.Split(text, "/")[1:], part) }
 	t.Resource = path(table.Resource)
-	for _, link := range questionOptionsOf([]QuestionOption{Parents(table.Parents...), Links(table.Links...)}).parents {
+	for _, link := range table.links() {
 		t.Edges = append(t.Edges, fsm.TypeEdge{Child: path(cmp.Or(link.Resource, table.Resource)), Parent: path(link.Parent)})
 	}
 	for name, text := range table.Values {
