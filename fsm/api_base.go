@@ -52,7 +52,9 @@ const (
 	MaxGroupDepth    = base.MaxGroupDepth
 	MaxMemberships   = base.MaxMemberships
 	MaxCallMembers   = base.MaxCallMembers
-	MaxParents       = base.MaxParents
+	// MaxParents limits the parents of a resource below level 28, and MaxResourceParents from then on.
+	MaxParents         = base.MaxParents
+	MaxResourceParents = base.MaxResourceParents
 	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
 	MaxAncestorLinks = base.MaxAncestorLinks
 	MaxRateLimit     = base.MaxRateLimit

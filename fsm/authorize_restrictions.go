@@ -142,17 +142,22 @@ func (b *batch) mayStartOn(o *project.OrganisationDraft, p *project.Draft, princ
 		return nil
 	}
 	return b.mayRegain(o, p, []string{uri}, func(found *inheritance) {
+		closed := p.ClosedAbove(uri)
+		linked, _ := base.Take(p.LinkIndex().From(uri, Link{}), 1)
+		isLinked := len(linked) > 0 || p.IsLinkedBelow(uri, closed)
 		if found.isInclusive = true; principal != Everyone {
-			search := project.MembershipSearch{Left: base.MaxSearched}
-			found.holders = p.HoldersFor(o, principal, &search)
+			search, near := project.MembershipSearch{Left: base.MaxSearched}, uri
+			if isLinked || b.state.Level < base.LevelOfTenantLimits {
+				near = "/"
+			}
+			found.holders = p.HoldersFor(o, principal, near, &search)
 			if b.inspected += base.MaxSearched - search.Left + len(found.holders); found.holders == nil {
 				found.giveUp()
 				return
 			}
 		}
-		closed := p.ClosedAbove(uri)
-		switch linked, _ := base.Take(p.LinkIndex().From(uri, Link{}), 1); {
-		case len(linked) == 0 && !p.IsLinkedBelow(uri, closed):
+		switch {
+		case !isLinked:
 			found.add(uri, closed)
 		case principal == Everyone:
 			found.giveUp()

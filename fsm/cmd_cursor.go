@@ -29,7 +29,7 @@ func (c *SetCursor) apply(b *batch) Result {
 	if actual := p.Cursor(c.Name); actual != c.Expected {
 		return failed(base.CursorMoved.With(c.Name, actual, base.Excerpt(c.Expected)))
 	}
-	return Result{Err: p.SetCursor(record, func(growth Usage) *Error { return b.checkQuotas(o, growth) })}
+	return Result{Err: p.SetCursor(record, b.state.Level, func(growth Usage) *Error { return b.checkQuotas(o, growth) })}
 }
 
 // A removalGuard keeps a cursor from advancing past an unfinished removal in the same transaction. A consumer that lost the response

@@ -1,12 +1,11 @@
 package fsm
 
 import (
-	"iter"
 	"slices"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/fsm/internal/project"
-	"github.com/remit-io/remit/index"
 )
 
 func (c *AddMembers) apply(b *batch) Result {
@@ -22,8 +21,7 @@ func (c *AddMembers) apply(b *batch) Result {
 	if err := p.RequireMembersInScope(c.Group, members); err != nil {
 		return failed(err)
 	}
-	search := project.MembershipSearch{Left: base.MaxSearched}
-	above, levels, err := search.Reach(c.Group, func(group string) iter.Seq[string] { return p.GroupsOf(group, "") })
+	joining, err := p.Joining(c.Group, b.state.Level)
 	if err != nil {
 		return failed(err)
 	}
@@ -47,7 +45,7 @@ func (c *AddMembers) apply(b *batch) Result {
 		if _, err := b.validKeyOf(o.ID, member); err != nil {
 			return failed(err)
 		}
-		if err := p.MayJoin(&search, member, c.Group, above, levels); err != nil {
+		if err := joining.Admit(member); err != nil {
 			return failed(err)
 		}
 		growth.Grants++
@@ -58,7 +56,7 @@ func (c *AddMembers) apply(b *batch) Result {
 		next.Put(member, c.Group, "")
 	}
 	growth.Bytes += p.Expiries().Growth(expiryBytes)
-	gained := p.CombinedGrants(append(above, c.Group))
+	gained := joining.Gained()
 	if err := base.FirstOf(b.mayGive(o, p, c.Group, slices.Concat(members, longer), gained), b.checkQuotas(o, growth)); err != nil {
 		return failed(err)
 	}
@@ -97,7 +95,7 @@ func (c *RemoveMembers) apply(b *batch) Result {
 }
 
 // removeMember removes a member from a group. What is left of a deleted group was reported with its deletion.
-func (b *batch) removeMember(scope Scope, p *project.Draft, memberships *index.Builder, member, group string) {
+func (b *batch) removeMember(scope Scope, p *project.Draft, memberships *membership.Builder, member, group string) {
 	e := project.MembershipExpiry(member, group)
 	if !p.IsDeletedGroup(group) && !p.IsDeletedGroup(member) {
 		b.changed(Change{

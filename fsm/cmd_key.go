@@ -85,7 +85,7 @@ func (b *batch) addKey(o *project.OrganisationDraft, p *project.Draft, k *Key, g
 	if _, ok := b.state.keys.hashes.Get(string(k.Hash[:])); ok {
 		return base.SecretTaken.With()
 	}
-	oldest, err := p.KeyToForget()
+	oldest, err := p.KeyToForget(b.state.Level)
 	if err != nil {
 		return err
 	}

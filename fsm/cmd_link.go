@@ -33,7 +33,6 @@ func (c *LinkResource) apply(b *batch) Result {
 	if err != nil {
 		return failed(err)
 	}
-	parents := p.LinkIndex().Parents(link.Child)
 	var removed, added []Link
 	if c.Previous != nil {
 		previous, err := project.CanonicalLink(link.Child, *c.Previous)
@@ -43,15 +42,15 @@ func (c *LinkResource) apply(b *batch) Result {
 		switch {
 		case err != nil:
 			return failed(err)
-		case !slices.Contains(parents, previous.Parent):
+		case !p.HasLink(previous):
 			return failed(base.NotAParent.With(base.Excerpt(link.Child), base.Excerpt(previous.Parent)))
 		case previous != link:
 			removed = []Link{previous}
 		}
 	}
-	if !slices.Contains(parents, link.Parent) {
-		if len(parents)-len(removed) >= MaxParents {
-			return failed(base.TooManyParents.With(base.Excerpt(link.Child), MaxParents))
+	if !p.HasLink(link) {
+		if most := base.MaxParentsAt(b.state.Level); p.LinkIndex().CountParents(link.Child)-len(removed) >= most {
+			return failed(base.TooManyParents.With(base.Excerpt(link.Child), most))
 		}
 		if err := b.requireNoCycle(o, p, link); err != nil {
 			return failed(err)
@@ -118,6 +117,9 @@ func (b *batch) mayUnlink(o *project.OrganisationDraft, p *project.Draft, link L
 // requireNoCycle fails if the parent inherits from the child, by paths or links. It ignores closed resources, which can be reopened. It
 // looks only upwards, so its cost does not depend on the child's descendants.
 func (b *batch) requireNoCycle(o *project.OrganisationDraft, p *project.Draft, link Link) *Error {
+	if p.IsHarmless(link) {
+		return nil
+	}
 	graph := eval.Graph{Stored: p.LinkIndex(), MaxFollowed: MaxAncestorLinks}
 	all := graph.Ancestors(nil, link.Parent)
 	if i := slices.IndexFunc(all, func(a eval.Ancestor) bool { return index.Covers(link.Child, a.URI) }); i >= 0 {
@@ -126,6 +128,7 @@ func (b *batch) requireNoCycle(o *project.OrganisationDraft, p *project.Draft, l
 	if graph.Followed > MaxAncestorLinks {
 		return base.TooManyAncestors.With(base.Excerpt(link.Parent), MaxAncestorLinks)
 	}
+	p.NoteAncestry(link.Parent, graph.Followed)
 	return nil
 }
 

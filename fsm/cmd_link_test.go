@@ -28,9 +28,11 @@ func TestLinksThatAreRejected(t *testing.T) {
 	m.link("/b", "/a/x")
 	m.link("/c", "/b/closed")
 	m.must(&CloseResource{m.scope, "/b/closed", false})
-	for i := range MaxParents {
-		m.link("/full", fmt.Sprint("/p/", i))
+	var links []Body
+	for i := range MaxResourceParents {
+		links = append(links, &LinkResource{m.scope, "/full", fmt.Sprint("/p/", i), nil})
 	}
+	m.apply(links...)
 	for _, c := range []struct {
 		body Body
 		want refusal
@@ -41,7 +43,7 @@ func TestLinksThatAreRejected(t *testing.T) {
 		{&LinkResource{m.scope, "/b", "/c", new("/a/x")}, because(base.LinkCycle)},
 		{&LinkResource{m.scope, "/b", "/d", new("/a")}, because(base.NotAParent, "/b", "/a")},
 		{&LinkResource{m.scope, "/b", "/d", new("")}, because(base.ParentNotNamed)},
-		{&LinkResource{m.scope, "/full", "/d", nil}, because(base.TooManyParents, MaxParents)},
+		{&LinkResource{m.scope, "/full", "/d", nil}, because(base.TooManyParents, MaxResourceParents)},
 		{&LinkResource{m.scope, "/a", "/", nil}, because(base.RootLinked)},
 		{&UnlinkResource{m.scope, "/", "/a"}, because(base.RootLinked)},
 		{&LinkResource{builtInScope, "/a", "/b", nil}, because(base.LinksInBuiltIn)},
@@ -52,7 +54,7 @@ func TestLinksThatAreRejected(t *testing.T) {
 		m.refuses(byCluster(c.body), c.want)
 	}
 	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/p/0")}); len(r.Changes) != 2 {
-		t.Errorf("a move with %d parents changes %v", MaxParents, r.Changes)
+		t.Errorf("a move with %d parents changes %v", MaxResourceParents, r.Changes)
 	}
 	if r := m.must(&LinkResource{m.scope, "/full", "/d", new("/d")}); len(r.Changes) > 0 {
 		t.Errorf("a move to the same parent changes %v", r.Changes)

@@ -46,7 +46,7 @@ func (b *batch) cascade(o *project.OrganisationDraft, these project.PrincipalSet
 func (b *batch) cascadeMemberships(scope Scope, p *project.Draft, these project.PrincipalSet, to string, left int) {
 	before := p.Memberships()
 	next := before.Build()
-	for member := range these(before) {
+	for member := range these(&before.Index) {
 		var groups []string
 		groups, left = base.Take(base.KeysOf(before.Held(member, "")), left)
 		for _, group := range groups {

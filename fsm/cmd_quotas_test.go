@@ -78,7 +78,7 @@ func recount(o *Organisation) Usage {
 		for r := range p.NamedResources("/", "") {
 			u.Bytes += project.BytesOf(r)
 		}
-		u.Bytes += cursorBytes * int64(len(project.ViewOf(p).Cursors()))
+		u.Bytes += cursorBytes * int64(len(slices.Collect(project.ViewOf(p).Cursors())))
 		var names index.Loader
 		for named := range p.NamedPrincipals("") {
 			names.Add(named.Principal, "/", named.Name)
@@ -114,7 +114,7 @@ func recount(o *Organisation) Usage {
 		}
 		all := []*index.Index{project.ViewOf(p).GrantIndex()}
 		if memberships := project.ViewOf(p).Memberships(); memberships != nil {
-			all = append(all, memberships)
+			all = append(all, &memberships.Index)
 		}
 		for _, x := range all {
 			var counted index.Loader

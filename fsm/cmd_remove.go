@@ -54,7 +54,7 @@ func (c *RemovePrincipal) apply(b *batch) Result {
 	found, left, more := p.AtOnce(base.MaxRemovedAtOnce, asGrants(c.Principal, p.Builder.Held(c.Principal)))
 	var groups []string
 	if !more {
-		groups = slices.Collect(p.GroupsOf(c.Principal, "")) // MaxMemberships limits them
+		groups, _ = base.Take(p.GroupsOf(c.Principal, ""), left+1)
 		if more = len(groups) > left; more {
 			groups = groups[:left]
 		}

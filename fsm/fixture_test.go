@@ -121,8 +121,10 @@ func newKey(scope Scope, id ID, role ID) *CreateKey {
 }
 
 // newFixtureWithKeys adds keys of every kind and a second organisation to newFixture.
-func newFixtureWithKeys(t testing.TB) *machine {
-	m := newFixture(t)
+func newFixtureWithKeys(t testing.TB) *machine { return newFixtureWithKeysAt(t, MaxLevel) }
+
+func newFixtureWithKeysAt(t testing.TB, level uint32) *machine {
+	m := newFixtureAt(t, level)
 	gone := Scope{Organisation: m.scope.Organisation, Project: ID{60}}
 	for _, body := range []Body{
 		newKey(builtInScope, editorKey, roleEditor),

@@ -256,7 +256,10 @@ func goldenLogOfParts(t testing.TB, level uint32) (log []*Command) {
 	if log = append(log, goldenLogOfLevel26()...); level == 26 {
 		return log
 	}
-	return append(log, goldenLogOfLevel27()...)
+	if log = append(log, goldenLogOfLevel27()...); level == 27 {
+		return log
+	}
+	return append(log, goldenLogOfLevel28()...)
 }
 
 // goldenLogFile compares a log with the dump in a file and returns the commands of the dump. See goldenCommand.

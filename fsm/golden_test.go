@@ -500,7 +500,7 @@ func TestGoldenSnapshots(t *testing.T) {
 		"_of_level_18": goldenStateOfLevel18(t), "_of_level_19": goldenStateOfLevel19(t), "_of_level_20": goldenStateOfLevel20(t),
 		"_of_level_21": goldenStateOfLevel21(t), "_of_level_22": goldenStateOfLevel22(t), "_of_level_23": goldenStateOfLevel23(t),
 		"_of_level_24": goldenStateOfLevel24(t), "_of_level_25": goldenStateOfLevel25(t), "_of_level_26": goldenStateOfLevel26(t),
-		"_of_level_27": goldenStateOfLevel27(t),
+		"_of_level_27": goldenStateOfLevel27(t), "_of_level_28": goldenStateOfLevel28(t),
 	} {
 		newest = max(newest, want.Level)
 		written := snapshotOf(t, want)

@@ -38,6 +38,7 @@ func TestLimitsNeverChange(t *testing.T) {
 		"groups of a principal":                  {MaxMemberships, 1000},
 		"members in a command":                   {MaxCallMembers, 1000},
 		"parents of a resource":                  {MaxParents, 16},
+		"parents of a resource from level 28":    {MaxResourceParents, 1000},
 		"links above a new parent":               {MaxAncestorLinks, 10_000},
 		"requirements of a permission":           {base.MaxRequirements, 16},
 		"requirements checked by a transaction":  {base.MaxVisitedRequirements, 100_000},
@@ -141,9 +142,9 @@ type fullProject struct {
 	keys []Key // in the order of the list
 }
 
-// newFullProject leaves room for this many keys.
+// newFullProject leaves room for this many keys, at the last level that limits the valid ones.
 func newFullProject(t *testing.T, room int) fullProject {
-	m := newFixtureWithKeys(t)
+	m := newFixtureWithKeysAt(t, base.LevelOfTenantLimits-1)
 	m.putKeys(m.scope, MaxProjectKeys-room-1) // and the fixture's
 	var keys []Key
 	for k := range m.project().Keys("") {
@@ -237,6 +238,16 @@ func TestKeyLimit_Long(t *testing.T) {
 	}
 	if m.finds(appKey) || m.finds(ID{0xee, 12}) || !m.finds(ID{0xee, 11}) {
 		t.Error("the batch left other keys")
+	}
+
+	// At the next level, a valid key always finds room, and still takes the place of an invalid one.
+	m.must(&RaiseLevel{base.LevelOfTenantLimits})
+	before := m.keyCount()
+	m.must(another(12))
+	m.must(&InvalidateKey{m.scope, ID{0xee, 12}})
+	m.must(another(13))
+	if m.restart(); m.keyCount() != before+1 || !m.finds(ID{0xee, 13}) {
+		t.Errorf("of %d keys there are %d", before, m.keyCount())
 	}
 }
 

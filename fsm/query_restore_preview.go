@@ -120,7 +120,7 @@ func (l *Lifted) addOutboxes(before, after *State) {
 func (s *State) eachOutbox(visit func(*Organisation, *Project, project.CursorRecord)) {
 	for o := range s.Organisations(ID{}) {
 		for p := range o.Projects("") {
-			for _, cursor := range project.ViewOf(p).Cursors() {
+			for cursor := range project.ViewOf(p).Cursors() {
 				if strings.HasPrefix(cursor.Name, outboxPrefix) {
 					visit(o, p, cursor)
 				}

@@ -54,7 +54,7 @@ func TestUndoLinksAndNames(t *testing.T) {
 func TestUndoAtTheLimitOfParents(t *testing.T) {
 	t.Parallel()
 	var lines, links []string
-	for i := range fsm.MaxParents - 1 {
+	for i := range fsm.MaxParents - 1 { // the limit of level 27, which takes fewer calls to reach
 		lines, links = append(lines, fmt.Sprintf("link /c /p%02d", i)), append(links, fmt.Sprintf("/c>/p%02d", i))
 	}
 	for _, c := range []undoCase{
@@ -64,7 +64,7 @@ func TestUndoAtTheLimitOfParents(t *testing.T) {
 		{"no room after a skipped conflict", "link /c /a; *unlink /c /a; *link /c /b; unlink /c /b; link /c /b", "CHANGED_SINCE CHANGED_SINCE", "/c>/b"},
 	} {
 		c.story, c.left = strings.Join(lines, ";")+";"+c.story, c.left+", "+strings.Join(links, ", ")
-		t.Run(c.name, func(t *testing.T) { c.run(t, fsm.MaxLevel) })
+		t.Run(c.name, func(t *testing.T) { c.run(t, 27) })
 	}
 }
 

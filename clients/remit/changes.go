@@ -145,7 +145,7 @@ type CloseResource struct{ Resource string }
 // OpenResource reopens a closed resource, so that it inherits grants from its ancestors again.
 type OpenResource struct{ Resource string }
 
-// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource can have 16
+// LinkResource makes a resource, and everything below it, also inherit from a parent. A resource can have 1,000
 // parents, and links cannot form a cycle.
 type LinkResource struct {
 	Resource, Parent string

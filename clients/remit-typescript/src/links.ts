@@ -9,7 +9,7 @@ export interface Link {
   parent: string;
 }
 
-/** A link to store. A resource can have 16 parents, and links cannot form a cycle. */
+/** A link to store. A resource can have 1,000 parents, and links cannot form a cycle. */
 export interface NewLink extends Link {
   /** For an atomic move, the parent to unlink. If it is not a parent, the write fails with `LINK_NOT_FOUND`. */
   previousParent?: string | undefined;

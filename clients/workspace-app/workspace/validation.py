@@ -10,9 +10,9 @@ from .models import Folder, Shortcut, TeamMember, User
 from .tenant import Tenant
 
 MAX_ID = 2**31 - 1
-MAX_SHORTCUTS = 15  # remit allows 16 parents per resource,
+MAX_SHORTCUTS = 15  # remit allows 1,000 parents per resource,
 MAX_FOLDERS = 500  # 10,000 links above one,
-MAX_TEAMS_PER_USER = 500  # and 1,000 memberships per principal
+MAX_TEAMS_PER_USER = 500  # and 1,000 memberships per principal and scope
 WITHOUT_NUL = r"^[^\x00]*$"  # PostgreSQL cannot store it
 VISIBLE_LINE = r"^\P{Cc}*[^\s\p{Cc}\p{Cf}]\P{Cc}*$"  # no control characters, and not only blank ones
 

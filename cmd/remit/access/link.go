@@ -20,7 +20,7 @@ func newLinkCommand(c *api.Connection) *cobra.Command {
 		SuggestFor: []string{"share", "parent", "attach"},
 		Short:      "Make a resource inherit from a parent, or move it to another",
 		Long: `Links a resource to a parent. The resource, and everything below it, then inherits all present and
-future access to the parent. A resource can have 16 parents, and links cannot form a cycle. The links
+future access to the parent. A resource can have 1,000 parents, and links cannot form a cycle. The links
 of a closed resource have no effect until it is opened.
 
 --from moves the resource: it also unlinks the old parent, in one atomic write. The move fails if

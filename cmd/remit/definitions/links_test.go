@@ -116,7 +116,7 @@ func TestStoreHierarchies(t *testing.T) {
 	for i := range 400 {
 		deep = append(deep, fmt.Sprint(i, " ", i+1))
 	}
-	for i := range 16 {
+	for i := range 1000 {
 		wide = append(wide, fmt.Sprint("0 ", i+1))
 	}
 	long := strings.Repeat("x", 1020)
@@ -130,7 +130,7 @@ func TestStoreHierarchies(t *testing.T) {
 		"several parents": {inherited, []string{"0 1", "0 top"}, true, ""},
 		"too deep":        {inherited, append(deep, "400 top"), true, ""},
 		"too long":        {inherited, []string{"0 a" + long, "a" + long + " b" + long, "b" + long + " top"}, true, ""},
-		"17 parents":      {inherited, append(wide, "0 top"), true, "more than 16 parents"},
+		"1,001 parents":   {inherited, append(wide, "0 top"), true, "more than 1000 parents"},
 		"a cycle":         {inherited, []string{"0 top", "top 0"}, false, "cycle: /f/top -> /f/top/f/0"},
 		"not inherited":   {owned, []string{"0 1", "0 top"}, false, "f.owner would give f.owner through a link"},
 	} {

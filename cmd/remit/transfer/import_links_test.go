@@ -34,11 +34,11 @@ func TestImportLinks(t *testing.T) {
 	clitest.Says(t, cli.ExitOK, append(folders, "--dry-run", "--exit-code"), "nothing would change")
 
 	invalid := linksHeader + "/f/1,/f/3,\n/f/*,/f/1,\n/f/5,/,\n/f/6,,A\n/f/6,,B\n/f/7,/f/7/a,\n"
-	for i := range 16 {
+	for i := range 1000 {
 		invalid += fmt.Sprintf("/f/2,/p/%d,\n", i)
 	}
 	clitest.Says(t, cli.ExitError, []string{"import", clitest.Saved(t, "invalid.csv", invalid)}, "line 2: the link would create a cycle: /f/1 -> /f/3 -> /f/2 -> /f/1",
-		"line 3: invalid resource", "line 4: ", "line 6: an earlier row", "line 7: the link would", `line 23: "/f/2" would have more than 16`, "6 of 22 rows")
+		"line 3: invalid resource", "line 4: ", "line 6: an earlier row", "line 7: the link would", `line 1007: "/f/2" would have more than 1000`, "6 of 1006 rows")
 	clitest.Says(t, cli.ExitError, []string{"import", clitest.Saved(t, "expiring.csv", "resource,parent,until\n/f/8,/f/1,2090-01-05\n"), "--links"}, "line 2: ")
 	wantExportedLinks(t, "/f/2,/f/1,\n/f/3,/f/2,\n/f/1,,Top\n")
 

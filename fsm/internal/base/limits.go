@@ -13,7 +13,7 @@ const (
 	MaxGrantRights          = 10_000 // permissions and roles of one grant
 	MaxBuiltInGrants        = 1000   // of one principal: every node scans them for each of its writes
 	MaxSensitivePermissions = 256    // of a project: each granted role is checked for each of them
-	MaxProjectKeys          = 10_000 // of one project, invalid ones included
+	MaxProjectKeys          = 10_000 // of one project, invalid ones included; from level 28 on, valid ones can exceed it
 
 	// MaxComposedRoles limits the roles that include others: those in a project below level 18, and from then on those that a role includes
 	// at any depth when it is written.
@@ -21,11 +21,12 @@ const (
 	MaxIncludedRoles = 20 // in one role, directly
 
 	MaxGroups      = 10_000 // in a project below level 18, and of a provider
-	MaxGroupDepth  = 10     // levels of nested groups
-	MaxMemberships = 1000   // groups that a principal is in directly
+	MaxGroupDepth  = 10     // levels of nested groups; from level 28 on, of those with the same scope
+	MaxMemberships = 1000   // groups that a principal is in directly; from level 28 on, those with the same scope
 	MaxCallMembers = 1000   // added or removed by one call
 
-	MaxParents = 16 // of one resource
+	MaxParents         = 16   // of one resource, below level 28
+	MaxResourceParents = 1000 // from then on
 	// MaxAncestorLinks limits the links that lead upwards from a new parent, all of which the search for a cycle follows.
 	MaxAncestorLinks = 10_000
 
@@ -70,3 +71,11 @@ const (
 	MaxRequestLinks = 20_000  // parents in one check or list
 	MaxCommandBytes = 1 << 20 // of an encoded command
 )
+
+// MaxParentsAt returns how many parents a resource can have at a level.
+func MaxParentsAt(level uint32) int {
+	if level < LevelOfTenantLimits {
+		return MaxParents
+	}
+	return MaxResourceParents
+}

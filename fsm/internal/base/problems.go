@@ -337,6 +337,12 @@ var (
 		"project %q has reached the limit of %s groups: delete unused ones", "project_name", "groups")
 	TooManyMemberships = newProblem("LIMIT_REACHED.MEMBERSHIPS", CodeResourceExhausted,
 		"%q has reached the limit of %s group memberships: remove it from some groups, or use nested groups", "principal", "groups")
+	TooManyMembershipsInScope = newProblem("LIMIT_REACHED.MEMBERSHIPS_IN_SCOPE", CodeResourceExhausted,
+		"%q has reached the limit of %s memberships in groups with the scope %q: remove it from some of those, or use nested groups",
+		"principal", "groups", "scope")
+	TooManyUnscopedMemberships = newProblem("LIMIT_REACHED.UNSCOPED_MEMBERSHIPS", CodeResourceExhausted,
+		"%q has reached the limit of %s memberships in groups without a scope: remove it from some of those, or give each tenant's groups a scope",
+		"principal", "groups")
 	TooManyNested = newProblem("LIMIT_REACHED.NESTED_GROUPS", CodeResourceExhausted,
 		"too many groups are nested with %q (the limit is %s memberships): add fewer members at a time, or use fewer nested groups", "group", "limit")
 	GroupTooDeep = newProblem("LIMIT_REACHED.GROUP_DEPTH", CodeResourceExhausted,

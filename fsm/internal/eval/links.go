@@ -72,6 +72,35 @@ func (l *Links) Change(removed, added []Link) *Links {
 type LinkAdder struct {
 	builder *index.Builder
 	last    *Links
+	// searched has resources with many ancestors in last, but not too many. An import links thousands of documents to a few folders, and
+	// would otherwise search their ancestors for each. All are parents in last. The one in noted joins them when it becomes one.
+	searched map[string]bool
+	noted    string
+}
+
+// manyAncestors is from how many links on it is worth remembering a search.
+const manyAncestors = 32
+
+// NoteAncestry records that so many links of a set lead upwards from a resource, and that this is within the limit.
+func (a *LinkAdder) NoteAncestry(in *Links, uri string, links int) {
+	if links < manyAncestors {
+		return
+	}
+	a.builderOf(in)
+	a.noted = uri
+}
+
+// IsHarmless reports whether a new link is known to form no cycle in a set, and its parent not to have too many ancestors.
+func (a *LinkAdder) IsHarmless(in *Links, link Link) bool {
+	return a.last == in && a.searched[link.Parent] && !index.Covers(link.Child, link.Parent) && !in.leadInto(link.Child)
+}
+
+// leadInto reports whether a link has its parent on or below a resource.
+func (l *Links) leadInto(uri string) bool {
+	for range l.To(uri, Link{}) {
+		return true
+	}
+	return false
 }
 
 // Growth returns how much memory a new link adds to a set.
@@ -81,14 +110,24 @@ func (a *LinkAdder) Growth(to *Links, link Link, e index.Estimate) int64 {
 
 // Add returns a set with a new link.
 func (a *LinkAdder) Add(to *Links, link Link) *Links {
-	a.builderOf(to).Put(link.Child, link.Parent, "")
+	if a.builderOf(to); len(a.searched) > 0 && to.leadInto(link.Child) { // they may have more ancestors now
+		clear(a.searched)
+	}
+	if a.noted == link.Parent { // it has no more than before, since the link forms no cycle
+		if a.searched == nil {
+			a.searched = map[string]bool{}
+		}
+		a.searched[a.noted] = true
+	}
+	a.noted = ""
+	a.builder.Put(link.Child, link.Parent, "")
 	a.last = &Links{a.builder.View(), to.orEmpty().depths | depthBit(link.Child)}
 	return a.last
 }
 
 func (a *LinkAdder) builderOf(l *Links) *index.Builder {
 	if a.builder == nil || a.last != l {
-		a.builder, a.last = l.orEmpty().index.Build(), l
+		*a = LinkAdder{builder: l.orEmpty().index.Build(), last: l}
 	}
 	return a.builder
 }
@@ -105,6 +144,20 @@ func (l *Links) Parents(child string) (all []string) {
 		all = append(all, parent)
 	}
 	return all
+}
+
+// CountParents returns the number of Parents.
+func (l *Links) CountParents(child string) (n int) {
+	for range l.orEmpty().index.Held(child, "") {
+		n++
+	}
+	return n
+}
+
+// Has reports whether a link is in the set.
+func (l *Links) Has(link Link) bool {
+	_, ok := l.orEmpty().index.Get(link.Child, link.Parent)
+	return ok
 }
 
 // ChildrenBelow yields the resources that have parents and whose path is below the given one, in order, starting after a resource.

@@ -33,7 +33,8 @@ func (p *Project) Giving(who Subject, uri string, wanted *Permission) iter.Seq2[
 			return
 		}
 		isEffective := p.effectiveOn(who, uri, wanted)
-		for by, err := range p.holders(who).giving(stopped.ancestry(nil, uri, who.Parents), wanted) {
+		ancestry := stopped.ancestry(nil, uri, who.Parents)
+		for by, err := range p.holdersOn(who, ancestry).giving(ancestry, wanted) {
 			if !by.isRepeated && (err != nil || isEffective(&by.Source)) && !yield(by.Source, err) {
 				return
 			}
@@ -134,7 +135,7 @@ func (p *Project) mayGive(wanted *Permission) index.Wanted {
 func (p *Project) GrantsOf(who Subject, below string, wanted *Permission, after index.Grant) iter.Seq[index.Grant] {
 	return func(yield func(index.Grant) bool) {
 		mayGive := p.mayGive(wanted)
-		for name := range p.Holders(who) {
+		for _, name := range p.holdersNear(who, eval.Plain(below)).each {
 			if after.Principal != "" && name != after.Principal {
 				continue
 			}

@@ -255,8 +255,10 @@ func (c *Checker) markGranted(who *Subject, uri string, want []eval.Wanted, held
 	var more int
 	if c.groups == nil {
 		c.findGroups(who)
+		c.groups.cover(uri)
 		more, ok = c.groups.markHeld(uri, want, held, missing-count, used)
 	} else {
+		c.groups.cover(uri)
 		more, ok = c.markHeldAgain(uri, want, held, missing-count, used)
 	}
 	return count + more, ok
@@ -287,9 +289,12 @@ func (c *Checker) markInherited(
 	if mark(who.Principal); !ok || count == missing || !p.isInGroups(who) {
 		return count, ok
 	}
-	if c.groups == nil {
+	isAgain := c.groups != nil
+	if !isAgain {
 		c.findGroups(who)
-	} else if _, many := c.groups.at(fewHolders); many {
+	}
+	c.groups.coverAll(ancestry)
+	if (isAgain || len(ancestry) > fewHolders) && c.groups.areMany() { // or each group would be tested on each ancestor
 		for i := 0; ok && count < missing && i < len(ancestry); i++ {
 			var more int
 			more, ok = c.markHeldAgain(ancestry[i].URI, want, held, missing-count, used)

@@ -34,11 +34,17 @@ func (h *holders) markHeld(uri string, want []eval.Wanted, held []bool, missing 
 	return count, true
 }
 
+// areMany reports whether there are too many holders to examine each.
+func (h *holders) areMany() bool {
+	_, many := h.at(fewHolders)
+	return many
+}
+
 // markHeldAgain is holders.markHeld for groups that an earlier check has used. If there are many, it iterates over the patterns that cover
 // the URI instead, and caches what the groups were granted there.
 func (c *Checker) markHeldAgain(uri string, want []eval.Wanted, held []bool, missing int, used func(holder, uri string)) (count int, ok bool) {
 	h := c.groups
-	if _, many := h.at(fewHolders); !many {
+	if !h.areMany() {
 		return h.markHeld(uri, want, held, missing, used)
 	}
 	h.at(nowhere)

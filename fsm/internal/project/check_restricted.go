@@ -84,9 +84,13 @@ func (c *Checker) markByPath(who *Subject, uri string, rule *rule, t *termProgre
 	if mark(who.Principal); left > 0 && p.toEveryone { // before the groups, since requirements are often met that way
 		mark(base.Everyone)
 	}
-	if left > 0 && c.groups == nil {
+	if left == 0 {
+		return true
+	}
+	if c.groups == nil {
 		c.findGroups(who)
 	}
+	c.groups.cover(uri)
 	for i := 1; left > 0 && i < fewHolders; i++ {
 		group, isIn := c.groups.at(i)
 		if !isIn {

@@ -1,8 +1,6 @@
 package project
 
 import (
-	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
@@ -10,7 +8,7 @@ import (
 
 // The limits of cursors are part of level 21.
 const (
-	maxCursors    = 1000
+	maxCursors    = 1000 // below level 28
 	maxCursorText = 128
 	// cursorBytes does not depend on the value, so that no quota stops a consumer from delivering revocations.
 	cursorBytes = 32 + 2*maxCursorText
@@ -24,21 +22,12 @@ type CursorRecord struct {
 
 // Cursor returns the value of a cursor, which is empty if there is none.
 func (p *Project) Cursor(name string) string {
-	if i, ok := p.findCursor(name); ok {
-		return p.allCursors()[i].Value
-	}
-	return ""
+	c, _ := p.cursors.Get(name)
+	return c.Value
 }
 
-func (p *Project) allCursors() []CursorRecord {
-	if p.cursors == nil {
-		return nil
-	}
-	return *p.cursors
-}
-
-func (p *Project) findCursor(name string) (int, bool) {
-	return slices.BinarySearchFunc(p.allCursors(), name, func(r CursorRecord, name string) int { return cmp.Compare(r.Name, name) })
+func (p *Project) hasRoomForCursor(level uint32) bool {
+	return level >= base.LevelOfTenantLimits || p.cursors.Len() < maxCursors
 }
 
 // Validate fails unless the name and the value are short, printable ASCII. Only the value may be empty.
@@ -52,23 +41,22 @@ func (r CursorRecord) Validate() *Error {
 }
 
 // SetCursor sets a cursor, or removes it if the value is empty. A new one fails if admit rejects the growth.
-func (d *Draft) SetCursor(c CursorRecord, admit func(growth Usage) *Error) *Error {
-	cursors := slices.Clone(d.allCursors())
-	switch i, exists := d.findCursor(c.Name); {
-	case exists && c.Value == "":
-		cursors = slices.Delete(cursors, i, i+1)
-	case exists:
-		cursors[i] = c
-	case c.Value == "":
-	case len(cursors) >= maxCursors:
-		return base.TooManyCursors.With(maxCursors)
-	default:
+func (d *Draft) SetCursor(c CursorRecord, level uint32, admit func(growth Usage) *Error) *Error {
+	if d.Cursor(c.Name) == "" && c.Value != "" {
+		if !d.hasRoomForCursor(level) {
+			return base.TooManyCursors.With(maxCursors)
+		}
 		if err := admit(Usage{Bytes: cursorBytes}); err != nil {
 			return err
 		}
-		cursors = slices.Insert(cursors, i, c)
 	}
-	d.resourceBytes += cursorBytes * int64(len(cursors)-len(d.allCursors()))
-	d.cursors = &cursors
+	cursors := d.cursors.Copy()
+	if c.Value == "" {
+		cursors.Tree.Delete(c.Name)
+	} else {
+		cursors.Tree.Set(c.Name, c)
+	}
+	d.resourceBytes += cursorBytes * int64(cursors.Len()-d.cursors.Len())
+	d.cursors = cursors
 	return nil
 }

@@ -129,7 +129,7 @@ func digestProject(d base.Digest, p *Project, level uint32) {
 	if p.types != nil {
 		d.Add("resource types", []byte(p.types.text), fmt.Append(nil, p.types.enforced))
 	}
-	for _, cursor := range p.allCursors() {
+	for cursor := range p.cursors.From("") {
 		d.Add("cursor", []byte(cursor.Name), []byte(cursor.Value))
 	}
 	for g := range p.Groups("") {

@@ -2,6 +2,7 @@ package project
 
 import (
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/index"
 )
 
@@ -60,7 +61,7 @@ func (d *Draft) PutKey(k, removed *Key) {
 }
 
 // SetMemberships replaces all memberships.
-func (d *Draft) SetMemberships(next *index.Builder) { d.editGroups().memberships = next.Index() }
+func (d *Draft) SetMemberships(next *membership.Builder) { d.editGroups().memberships = next.Set() }
 
 // ChangeLinks removes and adds links, unless admit rejects the growth.
 func (d *Draft) ChangeLinks(removed, added []Link, admit func(growth Usage) *Error) *Error {
@@ -78,6 +79,12 @@ func (d *Draft) ChangeLinks(removed, added []Link, admit func(growth Usage) *Err
 	}
 	return err
 }
+
+// IsHarmless reports whether an earlier search of this batch shows that a new link forms no cycle, and has few enough ancestors.
+func (d *Draft) IsHarmless(link Link) bool { return d.linkAdder.IsHarmless(d.links, link) }
+
+// NoteAncestry records that so many links lead upwards from a resource, which is within the limit.
+func (d *Draft) NoteAncestry(uri string, links int) { d.linkAdder.NoteAncestry(d.links, uri, links) }
 
 // RemoveLinks removes stored links.
 func (d *Draft) RemoveLinks(links []Link) { d.links = d.links.Change(links, nil) }

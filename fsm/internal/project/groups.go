@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/index"
 )
 
@@ -20,10 +21,9 @@ func IsGroup(principal string) bool { return strings.HasPrefix(principal, base.G
 
 // groups has the groups of a project, and their members. It is immutable: each command makes a copy.
 type groups struct {
-	records base.OrderedMap[*Group] // by groupKey
-	bytes   int64                   // of the records
-	// memberships have a member as the principal, and a group as the pattern: a check goes from the member to its groups.
-	memberships index.Index
+	records     base.OrderedMap[*Group] // by groupKey
+	bytes       int64                   // of the records
+	memberships membership.Set
 	deleted     deletedGroups
 }
 
@@ -59,7 +59,7 @@ func (p *Project) memberships() *index.Index {
 	if p.groups == nil {
 		return new(index.Index)
 	}
-	return &p.groups.memberships
+	return &p.groups.memberships.Index
 }
 
 // editGroups replaces the groups by a copy, and returns it to be changed.
@@ -115,7 +115,7 @@ func (p *Project) GroupsOf(member, after string) iter.Seq[string] {
 		return base.Where(p.withFilter(nil).GroupsOf(member, after), p.members.isShown)
 	}
 	if provisioned := p.directoryOf(member); provisioned != nil {
-		return merged(base.KeysOf(provisioned.Held(member, after)), slices.Collect(p.ownGroupsOf(member, after)))
+		return merged(p.ownGroupsOf(member, after), slices.Collect(base.KeysOf(provisioned.Held(member, after))))
 	}
 	return p.ownGroupsOf(member, after)
 }
@@ -131,6 +131,49 @@ func (p *Project) ownGroupsOf(member, after string) iter.Seq[string] {
 			}
 		}
 	}
+}
+
+// groupsByScope returns the index of a member's groups by scope, or nil if it has none.
+func (p *Project) groupsByScope(member string) *membership.Groups {
+	if !p.hasGroupsByScope() {
+		return nil
+	}
+	return p.groups.memberships.ByScope(member)
+}
+
+func (p *Project) hasGroupsByScope() bool {
+	return p.groups != nil && p.groups.memberships.HasIndexed() && p.UsesScopes()
+}
+
+// groupsNear is GroupsOf, but it can omit the groups outside of an area. A nil area omits none.
+func (p *Project) groupsNear(member string, area *membership.Area) iter.Seq[string] {
+	if area != nil {
+		if byScope := p.groupsByScope(member); byScope != nil {
+			groups, _ := p.appendGroups(nil, member, byScope, area)
+			return slices.Values(groups)
+		}
+	}
+	return p.GroupsOf(member, "")
+}
+
+// appendGroups appends the result of groupsNear to an empty slice, and reports whether it omits nothing.
+func (p *Project) appendGroups(space []string, member string, byScope *membership.Groups, area *membership.Area) (groups []string, isAll bool) {
+	if !p.budget.Spend(MembershipSteps*min(area.Len(), byScope.Len())) || p.isDeletedGroup(member) {
+		return nil, true
+	}
+	groups, isAll = byScope.Append(space, area)
+	if provisioned := p.directoryOf(member); provisioned != nil {
+		for group := range provisioned.Held(member, "") {
+			groups = append(groups, group)
+		}
+		slices.Sort(groups)
+	}
+	return slices.DeleteFunc(groups, p.ignoresGroup), isAll
+}
+
+// ignoresGroup reports whether the stored memberships in a group do not count for this read.
+func (p *Project) ignoresGroup(group string) bool {
+	return p.isDeletedGroup(group) || p.hidesMemberships() && p.HidesMembers(group)
 }
 
 // IsMember reports whether a principal is in a group directly.
@@ -272,7 +315,7 @@ func (d *Draft) sweepGroups(limit int) {
 			next.deleted.pop()
 		}
 	}
-	next.memberships = memberships.Index()
+	next.memberships = memberships.Set()
 }
 
 // deletedGroups are groups that were deleted, but still have members or grants. A sweep removes those, beginning with the newest group, so

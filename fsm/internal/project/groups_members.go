@@ -8,23 +8,60 @@ import (
 	"github.com/remit-io/remit/fsm/internal/packed"
 )
 
-// MayJoin fails if the member is in too many groups or, if it is a group itself, would form a cycle or nest too deeply. above has the
-// groups that contain the group, and levels their depth, counting the group itself.
-func (d *Draft) MayJoin(search *MembershipSearch, member, group string, above []string, levels int) *Error {
-	if member == group || slices.Contains(above, member) {
-		return base.GroupInItself.With(member, group)
+// A Joining validates the new members of one group.
+type Joining struct {
+	draft  *Draft
+	group  string
+	search MembershipSearch
+	// byScope says that memberships and nesting are limited per scope. Otherwise they are limited across the project.
+	byScope bool
+	scope   string
+	above   []string // the groups that contain the group, in order; with byScope, those in its scope
+	levels  int      // their depth, counting the group itself; 0 until they are needed
+}
+
+// Joining begins to validate the new members of a group.
+func (d *Draft) Joining(group string, level uint32) (*Joining, *Error) {
+	j := &Joining{draft: d, group: group, search: MembershipSearch{Left: base.MaxSearched}, byScope: level >= base.LevelOfTenantLimits}
+	if !j.byScope {
+		return j, j.findAbove()
 	}
-	count := 0
-	for range d.GroupsOf(member, "") {
-		if count++; count == base.MaxMemberships {
-			return base.TooManyMemberships.With(member, count)
+	j.scope = d.ScopeOf(group)
+	j.search.follows = func(other string) bool { return d.ScopeOf(other) == j.scope }
+	return j, nil
+}
+
+func (j *Joining) findAbove() (err *Error) {
+	if j.levels == 0 {
+		j.above, j.levels, err = j.search.Reach(j.group, j.counted)
+	}
+	return err
+}
+
+// counted yields the groups of a member that count towards the same limits as the group.
+func (j *Joining) counted(member string) iter.Seq[string] {
+	d := j.draft
+	if !j.byScope || !d.UsesScopes() || d.isDeletedGroup(member) {
+		return d.GroupsOf(member, "")
+	}
+	return base.Where(d.groups.memberships.In(member, j.scope), func(group string) bool { return !d.isDeletedGroup(group) })
+}
+
+// Admit fails if a member is in too many groups or, if it is a group itself, would form a cycle or nest too deeply.
+func (j *Joining) Admit(member string) *Error {
+	d := j.draft
+	// Scopes only narrow along a chain of memberships, so a cycle lies within one.
+	isNested := IsGroup(member) && (!j.byScope || d.ScopeOf(member) == j.scope)
+	if isNested {
+		if err := j.findAbove(); err != nil {
+			return err
+		}
+		if _, isAbove := slices.BinarySearch(j.above, member); isAbove || member == j.group {
+			return base.GroupInItself.With(member, j.group)
 		}
 	}
-	if search.Left -= count; search.Left < 0 {
-		return base.TooManyNested.With(member, base.MaxSearched)
-	}
-	if !IsGroup(member) {
-		return nil
+	if err := j.requireRoom(member); err != nil || !IsGroup(member) {
+		return err
 	}
 	if d.isDeletedGroup(member) {
 		return base.GroupBeingDeleted.With(member)
@@ -32,26 +69,74 @@ func (d *Draft) MayJoin(search *MembershipSearch, member, group string, above []
 	if _, ok := d.Group(member); !ok {
 		return base.GroupNotFound.With(member)
 	}
-	_, below, err := search.Reach(member, d.groupsIn)
-	if err == nil && levels+below > base.MaxGroupDepth {
-		err = base.GroupTooDeep.With(member, group, levels+below, base.MaxGroupDepth)
+	if !isNested {
+		return nil
+	}
+	_, below, err := j.search.Reach(member, d.groupsIn)
+	if err == nil && j.levels+below > base.MaxGroupDepth {
+		err = base.GroupTooDeep.With(member, j.group, j.levels+below, base.MaxGroupDepth)
 	}
 	return err
 }
 
+func (j *Joining) requireRoom(member string) *Error {
+	count := 0
+	for range j.counted(member) {
+		if count++; count == base.MaxMemberships {
+			break
+		}
+	}
+	switch {
+	case count < base.MaxMemberships:
+	case j.scope != "":
+		return base.TooManyMembershipsInScope.With(member, count, j.scope)
+	case j.byScope && j.draft.UsesScopes():
+		return base.TooManyUnscopedMemberships.With(member, count)
+	default:
+		return base.TooManyMemberships.With(member, count)
+	}
+	if j.byScope {
+		return nil
+	}
+	if j.search.Left -= count; j.search.Left < 0 {
+		return base.TooManyNested.With(member, base.MaxSearched)
+	}
+	return nil
+}
+
+// Gained returns the grants that a new member gets: those of the group and of all groups that contain it.
+func (j *Joining) Gained() CombinedGrants {
+	d, above := j.draft, j.above
+	if j.byScope { // a support group is in the teams of every tenant, so too many is no error
+		var err *Error
+		search := MembershipSearch{Left: base.MaxSearched, mostEach: base.MaxInspected}
+		if above, _, err = search.Reach(j.group, func(group string) iter.Seq[string] { return d.GroupsOf(group, "") }); err != nil {
+			return CombinedGrants{More: true}
+		}
+	}
+	return d.CombinedGrants(append(above, j.group))
+}
+
 // A MembershipSearch limits how many memberships one command examines.
-type MembershipSearch struct{ Left int }
+type MembershipSearch struct {
+	Left     int
+	mostEach int                     // of one group, unless it is 0
+	follows  func(group string) bool // nil follows all
+}
 
 // Reach returns all groups that are transitively reachable through next, and the number of groups on the longest path.
 func (s *MembershipSearch) Reach(from string, next func(string) iter.Seq[string]) (names []string, levels int, err *Error) {
 	for level := []string{from}; len(level) > 0; levels++ {
 		var further []string
 		for _, name := range level {
+			first := s.Left
 			for other := range next(name) {
-				if s.Left--; s.Left < 0 {
+				if s.Left--; s.Left < 0 || s.mostEach > 0 && first-s.Left > s.mostEach {
 					return nil, 0, base.TooManyNested.With(from, base.MaxSearched)
 				}
-				further = append(further, other)
+				if s.follows == nil || s.follows(other) {
+					further = append(further, other)
+				}
 			}
 		}
 		slices.Sort(further)
@@ -89,16 +174,21 @@ func (d *Draft) CombinedGrants(principals []string) (g CombinedGrants) {
 
 // GrantsReaching returns the grants of a principal, of its groups and of everyone.
 func (d *Draft) GrantsReaching(o *OrganisationDraft, principal string) CombinedGrants {
-	holders := d.HoldersFor(o, principal, &MembershipSearch{Left: base.MaxSearched})
+	holders := d.HoldersFor(o, principal, "/", &MembershipSearch{Left: base.MaxSearched})
 	if holders == nil {
 		return CombinedGrants{More: true}
 	}
 	return d.CombinedGrants(holders)
 }
 
-// HoldersFor returns the groups of a principal, the principal and everyone, or nil if there are too many.
-func (d *Draft) HoldersFor(o *OrganisationDraft, principal string, search *MembershipSearch) []string {
-	holders, _, err := search.Reach(principal, func(member string) iter.Seq[string] { return d.GroupsOf(member, "") })
+// HoldersFor returns the groups of a principal, the principal and everyone, or nil if there are too many. It omits the groups whose scope is
+// neither above a canonical URI, nor on or below it.
+func (d *Draft) HoldersFor(o *OrganisationDraft, principal, uri string, search *MembershipSearch) []string {
+	area := d.areaOf(uri)
+	isNear := func(group string) bool {
+		return IsWithinScope(d.ScopeOf(group), uri) || IsWithinScope(uri, d.ScopeOf(group))
+	}
+	holders, _, err := search.Reach(principal, func(member string) iter.Seq[string] { return base.Where(d.groupsNear(member, area), isNear) })
 	if err != nil {
 		return nil
 	}

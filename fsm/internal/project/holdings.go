@@ -215,7 +215,7 @@ func (l *Holdings) holdersOf(principal, uri string, by index.Grant) (_ *holders,
 	case l.holders != nil:
 		return l.holders, true
 	case l.isMixed:
-		return l.project.holders(l.subject), true
+		return l.project.holdersOn(l.subject, l.ancestry), true
 	}
 	return l.holdersOn(uri, by)
 }
@@ -268,7 +268,7 @@ func (l *Holdings) holdersOn(uri string, by index.Grant) (h *holders, ok bool) {
 	for pattern := range base.Chained(l.project.patternsAbove(uri), slices.Values(l.project.inheritedPatterns(uri, l.subject.Parents))) {
 		g := l.giversOn(pattern)
 		if patterns++; patterns > index.MaxCovering || g == nil { // too many to examine
-			return l.project.holders(l.subject), true
+			return l.project.holdersOn(l.subject, l.ancestry), true
 		}
 		before := behindGroups
 		if pattern == by.Pattern {
@@ -404,7 +404,7 @@ func (l *Holdings) place(member, group string) int {
 
 // groupsOf yields the groups that a member is in directly. Those that the caller named for the subject come first.
 func (l *Holdings) groupsOf(member string) iter.Seq[string] {
-	stored := l.project.aboveIn(&l.subject)(member)
+	stored := l.project.aboveIn(&l.subject, nil)(member)
 	if member != l.subject.Principal {
 		return stored
 	}

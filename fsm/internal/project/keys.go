@@ -69,19 +69,26 @@ func (l *keyList) remove(k *Key) {
 	}
 }
 
-// KeyToForget returns the oldest invalid key if the project is full, and nil if it has room for
-// another key.
-func (p View) KeyToForget() (oldest *Key, err *Error) {
-	if p.keys.Len() < base.MaxProjectKeys {
+// KeyToForget returns the oldest invalid key if the project is full, and nil if it has room for another key. From level 28 on, there is
+// always room for a valid one, since each tenant may have its own.
+func (p View) KeyToForget(level uint32) (oldest *Key, err *Error) {
+	invalid := p.keys.Len() - int(p.keys.valid)
+	switch {
+	case p.keys.Len() < base.MaxProjectKeys || invalid == 0 && level >= base.LevelOfTenantLimits:
 		return nil, nil
+	case invalid == 0:
+		return nil, base.TooManyKeys.With(p.Name, base.MaxProjectKeys)
 	}
 	for k := range p.keys.From("") {
-		if k.Invalidated && (oldest == nil || k.Created < oldest.Created) {
+		if !k.Invalidated {
+			continue
+		}
+		if oldest == nil || k.Created < oldest.Created {
 			oldest = k
 		}
-	}
-	if oldest == nil {
-		return nil, base.TooManyKeys.With(p.Name, base.MaxProjectKeys)
+		if invalid--; invalid == 0 {
+			break
+		}
 	}
 	return oldest, nil
 }

@@ -107,7 +107,7 @@ func (r *RequestLinks) children() (all []string) {
 func (p *Project) LinkCount() int { return p.links.Len() }
 
 // HasLink reports whether a link is stored.
-func (p *Project) HasLink(link Link) bool { return slices.Contains(p.Parents(link.Child), link.Parent) }
+func (p *Project) HasLink(link Link) bool { return p.links.Has(link) }
 
 // Parents returns the stored parents of exactly this canonical URI, in order.
 func (p *Project) Parents(uri string) []string { return p.links.Parents(uri) }

@@ -36,18 +36,18 @@ type Project struct {
 	roles          catalogue[*Role]
 	sensitive      []number // its sensitive permissions, ascending
 	grants         index.Index
-	groups         *groups                 // nil if there never were any
-	deletions      *deletions              // nil if there are none
-	expiries       *expiries               // nil if there never were any
-	closed         *eval.Closed            // nil if no resource is closed
-	links          *eval.Links             // nil if there are none
-	displayNames   base.OrderedMap[string] // by canonical URI
-	principalNames *index.Index            // display names, as values on "/"; nil if there are none
-	types          *resourceTypes          // nil if there are none
-	cursors        *[]CursorRecord         // by name; nil if there never were any
-	resourceBytes  int64                   // what closed resources, their display names and cursors count as in quotas
-	nextNumber     number                  // the next free one
-	toEveryone     bool                    // whether everyone was granted something
+	groups         *groups                       // nil if there never were any
+	deletions      *deletions                    // nil if there are none
+	expiries       *expiries                     // nil if there never were any
+	closed         *eval.Closed                  // nil if no resource is closed
+	links          *eval.Links                   // nil if there are none
+	displayNames   base.OrderedMap[string]       // by canonical URI
+	principalNames *index.Index                  // display names, as values on "/"; nil if there are none
+	types          *resourceTypes                // nil if there are none
+	cursors        base.OrderedMap[CursorRecord] // by name
+	resourceBytes  int64                         // what closed resources, their display names and cursors count as in quotas
+	nextNumber     number                        // the next free one
+	toEveryone     bool                          // whether everyone was granted something
 	stopped        stops
 	resourceStops  *resourceStops    // nil if there are none
 	stopCopies     *[]StopCopyRecord // nil if there are none; a pointer, since projectBytes limits the size of a project

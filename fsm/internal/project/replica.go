@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/delta"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/fsm/internal/schema"
 	"github.com/remit-io/remit/index"
@@ -45,12 +46,13 @@ func (r *Replica) Grants() int { return r.project.grants.Len() }
 type ReplicaUpdate struct {
 	before *Replica
 	Replica
-	grants, memberships indexUpdate
-	stops               *indexUpdate  // on resources; nil if none has changed
-	rules               *requirements // likewise
-	directories         map[*Provider]*indexUpdate
-	links               eval.LinkLoader
-	linked, unlinked    []Link
+	grants           indexUpdate
+	memberships      membershipUpdate
+	stops            *indexUpdate  // on resources; nil if none has changed
+	rules            *requirements // likewise
+	directories      map[*Provider]*indexUpdate
+	links            eval.LinkLoader
+	linked, unlinked []Link
 	// These say which parts are the update's own copies.
 	ownsCatalogues, ownsClosed bool
 }
@@ -79,6 +81,8 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 	switch kind {
 	case delta.Project:
 		return u.begin(f)
+	case delta.Scopes:
+		p.roles.order = ByScope
 	case delta.Provider:
 		u.addProvider(f)
 	case delta.DropItem, delta.Created, delta.Permission, delta.Role, delta.Undeleted:
@@ -93,7 +97,7 @@ func (u *ReplicaUpdate) add(kind delta.Kind, f *delta.Fields) error {
 		}
 		return u.grants.set(f[0], f[1], f[2], f[2] != "")
 	case delta.Membership:
-		return u.memberships.set(f[0], f[1], "", f[2] != "")
+		return u.memberships.set(f[0], f[1], f[2] != "")
 	case delta.Link:
 		return u.addLink(f)
 	case delta.Closed:
@@ -358,7 +362,7 @@ func (u *ReplicaUpdate) Finish() (*Replica, error) {
 	if err := u.finishRules(); err != nil {
 		return nil, err
 	}
-	p.grants, p.groups = u.grants.index(), &groups{memberships: u.memberships.index()}
+	p.grants, p.groups = u.grants.index(), &groups{memberships: u.memberships.result()}
 	if u.deleted*sweptPerDeletion > p.grants.Len() {
 		u.sweep()
 	}
@@ -397,7 +401,7 @@ func (x *indexUpdate) set(principal, pattern, value string, exists bool) error {
 		x.loader = new(index.Loader)
 	}
 	switch {
-	case principal == "" || pattern == "" || strings.Contains(principal, "\x00") || strings.Contains(pattern, "\x00"):
+	case !isIndexKey(principal) || !isIndexKey(pattern):
 		return errMalformed
 	case x.builder != nil && exists:
 		x.builder.Put(principal, pattern, value)
@@ -411,19 +415,24 @@ func (x *indexUpdate) set(principal, pattern, value string, exists bool) error {
 	return nil
 }
 
+func isIndexKey(text string) bool { return text != "" && !strings.Contains(text, "\x00") }
+
 // drop removes the entries that have a name on either side.
 func (x *indexUpdate) drop(name string) error {
 	if x.builder == nil {
 		return errMalformed
 	}
-	before := x.builder.Index()
-	for pattern := range before.Held(name, "") {
-		x.builder.Delete(name, pattern)
-	}
-	for principal := range before.On(name, "") {
-		x.builder.Delete(principal, name)
-	}
+	dropName(x.builder.Index(), name, x.builder.Delete)
 	return nil
+}
+
+func dropName(from index.Index, name string, remove func(principal, pattern string)) {
+	for pattern := range from.Held(name, "") {
+		remove(name, pattern)
+	}
+	for principal := range from.On(name, "") {
+		remove(principal, name)
+	}
 }
 
 func (x *indexUpdate) index() index.Index {
@@ -434,4 +443,41 @@ func (x *indexUpdate) index() index.Index {
 		return x.loader.Index()
 	}
 	return index.Index{}
+}
+
+// A membershipUpdate is an indexUpdate for the memberships in a project's own groups.
+type membershipUpdate struct {
+	builder *membership.Builder
+	loader  membership.Loader
+}
+
+func (x *membershipUpdate) set(member, group string, exists bool) error {
+	switch {
+	case !isIndexKey(member) || !isIndexKey(group):
+		return errMalformed
+	case x.builder != nil && exists:
+		x.builder.Put(member, group, "")
+	case x.builder != nil:
+		x.builder.Delete(member, group)
+	case exists && x.loader.IsBefore(member, group):
+		x.loader.Add(member, group, "")
+	default:
+		return errMalformed
+	}
+	return nil
+}
+
+func (x *membershipUpdate) drop(group string) error {
+	if x.builder == nil {
+		return errMalformed
+	}
+	dropName(x.builder.Index(), group, x.builder.Delete)
+	return nil
+}
+
+func (x *membershipUpdate) result() membership.Set {
+	if x.builder != nil {
+		return x.builder.Set()
+	}
+	return x.loader.Set()
 }

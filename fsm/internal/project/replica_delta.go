@@ -134,6 +134,9 @@ func decimal[N ~uint32](n N) string { return strconv.FormatUint(uint64(n), 10) }
 // header is in every delta, because the history does not record when a rename begins.
 func (w *deltaWriter) header(level uint32) {
 	w.Add(delta.Project, decimal(level), base.MapKey(w.p.ID), decimal(w.p.nextNumber))
+	if w.p.UsesScopes() && level >= base.LevelOfTenantLimits {
+		w.Add(delta.Scopes)
+	}
 	for _, provider := range w.p.providers.all() {
 		becoming := ""
 		if r := provider.renaming; r != nil && r.Deactivated {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/index"
 )
 
@@ -205,7 +206,19 @@ func (p View) HasScoped(uri string) (roles, groups bool) {
 
 // GroupsWithin returns the groups of a principal whose scope is on a resource or below it.
 func (p View) GroupsWithin(principal, uri string) []string {
-	return slices.Collect(base.Where(p.ownGroupsOf(principal, ""), func(group string) bool { return IsWithinScope(uri, p.ScopeOf(group)) }))
+	isWithin := func(group string) bool { return IsWithinScope(uri, p.ScopeOf(group)) }
+	return slices.Collect(base.Where(p.groupsNear(principal, p.areaOf(uri)), isWithin))
+}
+
+// areaOf returns the area of the grants that apply to a canonical URI, or to something below it, by their path. It is nil if that saves no
+// work.
+func (p *Project) areaOf(uri string) *membership.Area {
+	if !p.hasGroupsByScope() || uri == "/" {
+		return nil
+	}
+	area := new(membership.Area)
+	area.AddSubtree(&p.groups.memberships, uri)
+	return area
 }
 
 // usableOn yields the records that can be granted on a canonical URI: the unscoped ones, and those whose scope is the URI or above it. They

@@ -135,7 +135,7 @@ func writeProject(w *codec.RecordWriter, p *Project, level uint32) {
 	if !p.IsBuiltIn() {
 		writeCatalogue(w, p)
 	}
-	for _, cursor := range p.allCursors() {
+	for cursor := range p.cursors.From("") {
 		w.Record(codec.RecordCursor, &cursor)
 	}
 	for principal := range p.Stopped("") {

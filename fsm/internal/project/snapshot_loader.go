@@ -11,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/fsm/internal/packed"
 	"github.com/remit-io/remit/index"
 )
@@ -26,7 +27,7 @@ type Loader struct {
 	provider       *Provider
 	project        *Project
 	grants         *index.Loader // of the project
-	memberships    *index.Loader
+	memberships    *membership.Loader
 	closed         []string
 	links          eval.LinkLoader
 	lastLinked     string
@@ -182,7 +183,7 @@ func (b *Loader) addProject(r *ProjectRecord) error {
 		}
 	}
 	b.project, b.grants = &p, new(index.Loader)
-	b.memberships = new(index.Loader)
+	b.memberships = new(membership.Loader)
 	return nil
 }
 
@@ -406,7 +407,7 @@ func (b *Loader) addLinks(r *LinksRecord) error {
 	if b.level < base.LevelOfLinks || b.project.IsBuiltIn() {
 		return fmt.Errorf("%q is linked in a project or level that does not support links", base.Excerpt(r.URI))
 	}
-	if len(r.Parents) == 0 || len(r.Parents) > base.MaxParents || r.URI == b.lastLinked {
+	if len(r.Parents) == 0 || len(r.Parents) > base.MaxParentsAt(b.level) || r.URI == b.lastLinked {
 		return fmt.Errorf("%q has an invalid number of parents", base.Excerpt(r.URI))
 	}
 	b.lastLinked = r.URI
@@ -450,10 +451,15 @@ func (b *Loader) addStopped(r *StoppedRecord) error {
 
 func (b *Loader) addCursor(r *CursorRecord) error {
 	p := b.project
-	if i, _ := p.findCursor(r.Name); b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || i < len(p.allCursors()) || i >= maxCursors {
+	if p.cursors.Tree == nil {
+		p.cursors = p.cursors.Copy()
+	}
+	last, _, _ := p.cursors.Tree.Max()
+	if b.level < base.LevelOfCursors || r.Validate() != nil || r.Value == "" || r.Name <= last || !p.hasRoomForCursor(b.level) {
 		return fmt.Errorf("invalid or misplaced cursor %q", base.Excerpt(r.Name))
 	}
-	p.cursors, p.resourceBytes = new(append(p.allCursors(), *r)), p.resourceBytes+cursorBytes
+	p.cursors.Tree.Load(r.Name, *r)
+	p.resourceBytes += cursorBytes
 	return nil
 }
 
@@ -505,11 +511,11 @@ func (b *Loader) finishIndexes() error {
 	if p.grants.Len() >= largeIndex {
 		runtime.GC() // so that the rest reuses the memory in which the grants were sorted
 	}
-	memberships := b.memberships.Index()
+	memberships := b.memberships.Set()
 	if p.groups != nil {
 		p.groups.memberships = memberships
 	}
-	return p.validateMemberships(&memberships)
+	return p.validateMemberships(&memberships.Index)
 }
 
 func (b *Loader) finishOrganisation() error {

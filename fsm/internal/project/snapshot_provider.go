@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/codec"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/index"
 )
 
@@ -28,7 +29,7 @@ func (b *Loader) addProvider(settings *ProviderSettings) error {
 	if err := ValidateSettings(settings); err != nil {
 		return err
 	}
-	b.provider, b.memberships = NewProvider(b.organisation.ID, *settings), new(index.Loader)
+	b.provider, b.memberships = NewProvider(b.organisation.ID, *settings), new(membership.Loader)
 	for _, key := range ProviderKeys(b.provider) {
 		if b.providerKeys[key] {
 			return fmt.Errorf("provider %q has the same name or audience as another provider", settings.Name)

@@ -8,6 +8,8 @@ import (
 	"sync"
 
 	"github.com/remit-io/remit/fsm/internal/base"
+	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 )
 
 // MaxSubjectGroups limits the groups that a request can name in addition to a principal.
@@ -129,6 +131,17 @@ type holders struct {
 	expanded int            // how many of all have their own groups in the list
 	places   map[string]int // positions by name, built when the list is long
 	space    [8]holder      // for all, without another allocation
+
+	// If isPartial, the list can omit the groups whose scope is outside of the area. partial has the holders of which it does.
+	isPartial    bool
+	area         membership.Area
+	partial      []partialHolder
+	partialSpace [2]partialHolder
+}
+
+type partialHolder struct {
+	place  int
+	groups *membership.Groups
 }
 
 // maxScanned is the length up to which scanning the list is faster than a map.
@@ -161,6 +174,73 @@ func (p *Project) initHolders(h *holders, who Subject) *holders {
 func (p *Project) Holders(who Subject) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		p.holders(who).each(func(_ int, name string) bool { return yield(name) })
+	}
+}
+
+// holdersOn returns at least the holders whose grants can apply to the resources of an ancestry.
+func (p *Project) holdersOn(who Subject, ancestry eval.Ancestry) *holders {
+	h := p.holders(who)
+	h.coverAll(ancestry)
+	return h
+}
+
+// holdersNear returns at least the holders whose grants can apply, by their path, to canonical URIs or to something below them.
+func (p *Project) holdersNear(who Subject, uris ...string) *holders {
+	h := p.holders(who)
+	if h.isPartial = p.hasGroupsByScope() && !slices.Contains(uris, "/"); h.isPartial {
+		for _, uri := range uris {
+			h.area.AddSubtree(&p.groups.memberships, uri)
+		}
+	}
+	return h
+}
+
+// cover makes sure that the list has the groups whose grants can apply to a URI by its path. Called before the list is read, it lets the list
+// omit others. Later calls only append, so positions stay valid, and so does what is known about the patterns that cover earlier URIs.
+func (h *holders) cover(uri string) {
+	if h.project.hasGroupsByScope() {
+		h.coverScopes(uri)
+	}
+}
+
+// coverAll is cover for each resource of an ancestry.
+func (h *holders) coverAll(ancestry eval.Ancestry) {
+	for i := 0; i < len(ancestry) && h.project.hasGroupsByScope(); i++ {
+		h.coverScopes(ancestry[i].URI)
+	}
+}
+
+func (h *holders) coverScopes(uri string) {
+	p := h.project
+	h.isPartial = true
+	added := h.area.AddPath(&p.groups.memberships, uri)
+	if len(added) == 0 {
+		return
+	}
+	h.partial = slices.DeleteFunc(h.partial, func(member partialHolder) (isComplete bool) {
+		if h.area.Exceeds(member.groups) {
+			h.complete(member)
+			return true
+		}
+		for _, scope := range added {
+			if p.budget.Spend(MembershipSteps) {
+				h.addGroups(member.groups.In(scope), member.place)
+			}
+		}
+		return false
+	})
+}
+
+// complete adds all groups of a holder.
+func (h *holders) complete(member partialHolder) {
+	h.addGroups(slices.Collect(h.project.ownGroupsOf(h.all[member.place].name, "")), member.place)
+}
+
+func (h *holders) addGroups(groups []string, member int) {
+	for _, group := range groups {
+		if h.project.budget.Spend(1) && !h.project.ignoresGroup(group) {
+			h.add(group, member)
+		}
 	}
 }
 
@@ -197,8 +277,13 @@ func (h *holders) expand(most int) (ok bool) {
 		return false
 	}
 	p, member := h.project, h.all[h.expanded].name
+	if h.isPartial {
+		if byScope := p.groupsByScope(member); byScope != nil {
+			return h.expandInArea(byScope, most)
+		}
+	}
 	if p.members != nil || p.directoryOf(member) != nil {
-		return h.expandBy(p.aboveIn(&h.who)(member), most)
+		return h.expandBy(p.aboveIn(&h.who, nil)(member), most)
 	}
 	// This is the same for stored groups alone. It is inlined, whereas each call of an iterator would allocate several times.
 	for group := range p.ownGroupsOf(member, "") {
@@ -208,6 +293,28 @@ func (h *holders) expand(most int) (ok bool) {
 	}
 	if p.toEveryone && h.who.hasEveryone(member) && !h.addNext(base.Everyone, most) {
 		return false
+	}
+	h.expanded++
+	return true
+}
+
+func (h *holders) expandInArea(byScope *membership.Groups, most int) (ok bool) {
+	p, member := h.project, h.all[h.expanded].name
+	var space [16]string
+	groups, isAll := p.appendGroups(space[:0], member, byScope, &h.area)
+	if p.toEveryone && h.who.hasEveryone(member) {
+		groups = append(groups, base.Everyone)
+	}
+	for _, group := range groups {
+		if !h.addNext(group, most) {
+			return false
+		}
+	}
+	if !isAll {
+		if h.partial == nil {
+			h.partial = h.partialSpace[:0]
+		}
+		h.partial = append(h.partial, partialHolder{h.expanded, byScope})
 	}
 	h.expanded++
 	return true
@@ -266,14 +373,14 @@ func (h *holders) path(i int) (groups []string) {
 }
 
 // aboveIn returns a function that yields the groups whose grants apply directly to a member: its own and then, unless the request excludes
-// it, everyone.
-func (p *Project) aboveIn(who *Subject) func(member string) iter.Seq[string] {
+// it, everyone. It can omit the groups outside of an area, unless that is nil.
+func (p *Project) aboveIn(who *Subject, area *membership.Area) func(member string) iter.Seq[string] {
 	if !p.toEveryone || who.WithoutEveryone {
-		return func(member string) iter.Seq[string] { return p.GroupsOf(member, "") }
+		return func(member string) iter.Seq[string] { return p.groupsNear(member, area) }
 	}
 	return func(member string) iter.Seq[string] {
 		return func(yield func(string) bool) {
-			for group := range p.GroupsOf(member, "") {
+			for group := range p.groupsNear(member, area) {
 				if !yield(group) {
 					return
 				}

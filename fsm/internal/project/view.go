@@ -5,6 +5,7 @@ import (
 
 	"github.com/remit-io/remit/fsm/internal/base"
 	"github.com/remit-io/remit/fsm/internal/eval"
+	"github.com/remit-io/remit/fsm/internal/membership"
 	"github.com/remit-io/remit/index"
 )
 
@@ -34,7 +35,7 @@ func (p View) ComposedRoles() base.OrderedSet[number] { return p.composed }
 func (p View) GrantIndex() *index.Index { return &p.grants }
 
 // Memberships returns the index from members to their groups, or nil if the project never had a group.
-func (p View) Memberships() *index.Index {
+func (p View) Memberships() *membership.Set {
 	if p.groups == nil {
 		return nil
 	}
@@ -59,8 +60,8 @@ func (p View) StopCount() int { return p.stopped.Len() }
 // KeyAt returns the API key with a KeyPlace.
 func (p View) KeyAt(place string) (*Key, bool) { return p.keys.Get(place) }
 
-// Cursors returns the cursors by name.
-func (p View) Cursors() []CursorRecord { return p.allCursors() }
+// Cursors yields the cursors by name.
+func (p View) Cursors() iter.Seq[CursorRecord] { return p.cursors.From("") }
 
 // Budget returns the budget of the current read, or nil.
 func (p View) Budget() *eval.Budget { return p.budget }
@@ -104,7 +105,7 @@ func (p View) IDsOf(numbers []number) (ids []ID) { return p.idsOf(numbers) }
 
 // AboveIn returns a function that yields the groups whose grants apply directly to a member, including everyone unless the request excludes
 // it.
-func (p View) AboveIn(who *Subject) func(member string) iter.Seq[string] { return p.aboveIn(who) }
+func (p View) AboveIn(who *Subject) func(member string) iter.Seq[string] { return p.aboveIn(who, nil) }
 
 // ProvidersOf returns the identity providers of an organisation.
 func ProvidersOf(o *Organisation) providers { return o.providers }

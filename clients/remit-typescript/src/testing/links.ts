@@ -7,7 +7,7 @@ import { quote } from '../text.js';
 import { checkText, isGroup, isKey } from './names.js';
 import { type Project, reach } from './project.js';
 
-const maxParents = 16;
+const maxParents = 1000;
 const maxDisplayNameBytes = 4096;
 
 const linkKey = (link: Link): string => JSON.stringify([link.resource, link.parent]);

@@ -54,8 +54,8 @@ func (g *Graph) Add(child string, parents ...string) (added []string, err error)
 		if slices.Contains(all, p) {
 			continue
 		}
-		if len(all) >= fsm.MaxParents {
-			return nil, fmt.Errorf("%q would have more than %d parents", child, fsm.MaxParents)
+		if len(all) >= fsm.MaxResourceParents {
+			return nil, fmt.Errorf("%q would have more than %d parents", child, fsm.MaxResourceParents)
 		}
 		if err := g.checkAncestors(c, p); err != nil {
 			return nil, err

@@ -177,8 +177,8 @@ func TestGraph(t *testing.T) {
 	if _, err := g.Add("/b", "/a"); !strings.Contains(fmt.Sprint(err), "cycle: /b -> /a -> /b/c -> /b") {
 		t.Errorf("a cycle through a path: %v", err)
 	}
-	for i := range fsm.MaxParents + 1 {
-		if _, err := g.Add("/wide", fmt.Sprint("/", i)); (err != nil) != (i == fsm.MaxParents) {
+	for i := range fsm.MaxResourceParents + 1 {
+		if _, err := g.Add("/wide", fmt.Sprint("/", i)); (err != nil) != (i == fsm.MaxResourceParents) {
 			t.Errorf("parent %d: %v", i+1, err)
 		}
 	}

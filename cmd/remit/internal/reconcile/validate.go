@@ -176,6 +176,7 @@ func (d *Desired) countByTenant(groups []string) map[string]int {
 	return counts
 }
 
+// checkNesting applies the limits on memberships and nesting, which count per scope.
 func (d *Desired) checkNesting(groupsOf map[string][]string) {
 	const visiting = -1
 	depths := map[string]int{}
@@ -188,7 +189,7 @@ func (d *Desired) checkNesting(groupsOf map[string][]string) {
 			depths[member] = visiting
 			above, deepest := 0, ""
 			for _, group := range groupsOf[member] {
-				if n := depth(group); n > above {
+				if n := depth(group); n > above && api.ScopeInName(group) == api.ScopeInName(member) {
 					above, deepest = n, group
 				}
 			}
@@ -200,9 +201,13 @@ func (d *Desired) checkNesting(groupsOf map[string][]string) {
 	}
 	for _, member := range slices.Sorted(maps.Keys(groupsOf)) {
 		if len(groupsOf[member]) > fsm.MaxMemberships {
-			counts := d.countByTenant(groupsOf[member])
-			most := slices.MaxFunc(slices.Sorted(maps.Keys(counts)), func(a, b string) int { return counts[a] - counts[b] })
-			d.failures.add(most, fmt.Errorf("%q would be in more than %d groups", member, fsm.MaxMemberships))
+			counts := map[string]int{}
+			for _, group := range groupsOf[member] {
+				scope := api.ScopeInName(group)
+				if counts[scope]++; counts[scope] == fsm.MaxMemberships+1 {
+					d.failures.add(scope, fmt.Errorf("%q would be in more than %d groups with the same scope as %q", member, fsm.MaxMemberships, group))
+				}
+			}
 		}
 		if fsm.IsGroup(member) {
 			depth(member)

@@ -10,7 +10,7 @@ from .._resources import covers, nearest_closed, parse
 from . import _names as names
 from ._project import Link, Project, reach
 
-MAX_PARENTS = 16
+MAX_PARENTS = 1000
 MAX_DISPLAY_NAME_BYTES = 4096
 
 _SEPARATORS = re.compile(r"\r\n|[\t-\r\x85\u2028\u2029]")
