@@ -3,6 +3,7 @@ package server
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -30,7 +31,7 @@ func TestRandomListFilters_Long(t *testing.T) {
 			}
 		})
 	}
-	if t.Log(seen); seen["true"] < seen["false"]/10 || seen["3 edges"] == 0 {
+	if t.Log(seen); seen["true"] < seen["false"]/10 || seen["3 edges"] == 0 || seen["too large: true"] == 0 || seen["too large: false"] == 0 {
 		t.Errorf("the projects say little: %v", seen)
 	}
 }
@@ -57,6 +58,26 @@ func (h *linkHistory) drawRow() tableRow {
 	return row
 }
 
+// drawFixed fixes some columns of every other table.
+func (h *linkHistory) drawFixed(req *accessv1.GetListFilterRequest) map[string]string {
+	fixed, row := map[string]string{}, h.drawRow()
+	templates := fmt.Sprint(req.ResourceTemplate, req.ParentTemplates, req.ValueTemplates)
+	for _, name := range []string{"x", "y", "z", "region"}[:4*h.r.IntN(2)] {
+		if value := row[name]; h.r.IntN(2) == 0 && value != "" && value != "*" && strings.Contains(templates, "{"+name+"}") {
+			fixed[name] = value
+		}
+	}
+	return fixed
+}
+
+func valuesIn(e *accessv1.Expression) int {
+	n := len(e.Values)
+	for _, operand := range e.Operands {
+		n += valuesIn(operand)
+	}
+	return n
+}
+
 func (h *linkHistory) compareFilter(may func(randomQuestion, string) bool) {
 	q := h.question()
 	req := &accessv1.GetListFilterRequest{ProjectName: project, Permission: "read", ResourceTemplate: h.drawTemplate(), Values: q.values, ValueTemplates: map[string]string{"x": "{x}"}}
@@ -75,6 +96,7 @@ func (h *linkHistory) compareFilter(may func(randomQuestion, string) bool) {
 		req.ParentTemplates, templates = append(req.ParentTemplates, link), append(templates, link.ParentUri)
 	}
 	req.Below = h.pick("", "", "", "", "", "/a", "/b", "/a/b")
+	req.FixedColumns, req.MaxValues = h.drawFixed(req), int32(max(0, h.r.IntN(40)-30))
 	resp, err := h.access.GetListFilter(h.ctx, req)
 	if why := reason.Metadata(err)["problem"]; strings.Contains(why, "cannot be translated") || strings.Contains(why, "matches nothing") {
 		h.seen["rejected"]++
@@ -86,8 +108,28 @@ func (h *linkHistory) compareFilter(may func(randomQuestion, string) bool) {
 		h.fail("%v: %v", req, err)
 	}
 	h.seen[fmt.Sprint(len(req.ParentTemplates), " edges")]++
+	candidates := resp.Candidates
+	if most := int(req.MaxValues); most > 0 {
+		req.MaxValues = 0
+		capped := resp
+		if resp, err = h.access.GetListFilter(h.ctx, req); err != nil {
+			h.fail("%v: %v", req, err)
+		}
+		h.seen[fmt.Sprint("too large: ", capped.TooLarge)]++
+		if isLarger := valuesIn(resp.Filter) > most; capped.TooLarge != isLarger || (capped.Filter == nil) != isLarger {
+			h.fail("%v: got %v with a cap of %d for %s", req, capped, most, filterText(resp.Filter))
+		} else if !isLarger {
+			resp = capped
+		}
+	}
 	for range 20 {
 		row := h.drawRow()
+		if h.r.IntN(5) > 0 {
+			maps.Copy(row, req.FixedColumns)
+		}
+		if all := func(randomQuestion, string) bool { return true }; candidates != nil && row.selects(candidates) != allowsRow(all, q, req, row) {
+			h.fail("%v: the candidates %s are wrong for the row %v", req, filterText(candidates), row)
+		}
 		want := allowsRow(may, q, req, row)
 		if h.seen[fmt.Sprint(want)]++; row.selects(resp.Filter) != want {
 			h.fail("%v: for the row %v, want %t from %s", req, row, want, filterText(resp.Filter))
@@ -108,6 +150,11 @@ func allowsRow(may func(randomQuestion, string) bool, q randomQuestion, req *acc
 		child, hasChild := resource(link.ResourceUri)
 		if parent, ok := resource(link.ParentUri); ok && hasChild {
 			q.parents = append(q.parents, modelLink{child, parent})
+		}
+	}
+	for name, value := range req.FixedColumns {
+		if row[name] != value {
+			return false
 		}
 	}
 	uri, ok := resource(req.ResourceTemplate)

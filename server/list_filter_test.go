@@ -17,6 +17,10 @@ const (
 	docsTable   = docTemplate + `, "parentTemplates": [{"parentUri": "/w/{ws}/folder/{folder:int}"}]`
 )
 
+func inFolder(id int) string {
+	return fmt.Sprintf(`%s, "below": "/w/1", "fixedColumns": {"folder": "%d"}`, docsTable, id)
+}
+
 // wantFilter wants exactly this filter, or an error that begins so.
 func (w *tenantWorld) wantFilter(principal, table, want string) {
 	w.t.Helper()
@@ -25,7 +29,15 @@ func (w *tenantWorld) wantFilter(principal, table, want string) {
 		if got := reason.Of(err) + ": " + reason.Metadata(err)["problem"]; !strings.HasPrefix(got, want) {
 			w.t.Errorf("%s: got %s (%v), want %s", table, got, err, want)
 		}
-	} else if got := filterText(response.(*accessv1.GetListFilterResponse).Filter); got != want {
+		return
+	}
+	var got string
+	if r := response.(*accessv1.GetListFilterResponse); r.TooLarge && r.Filter == nil {
+		got = "too large among " + filterText(r.Candidates)
+	} else {
+		got = filterText(r.Filter)
+	}
+	if got != want {
 		w.t.Errorf("%s, %s:\ngot  %s\nwant %s", principal, table, got, want)
 	}
 }
@@ -54,6 +66,22 @@ func TestListFilters(t *testing.T) {
 			{"resourceUri": "/w/2/comment/{c}", "parentUri": "/w/2/doc/{d:int}"}, {"resourceUri": "/w/2/doc/{d}", "parentUri": "/w/2/folder/{f:int}"}]`,
 			"(f IN 4,5 AND ((d NOT_IN 9 AND c NOT_NULL) OR (d IN 5 AND id IN 1)) AND id NOT_NULL)"},
 
+		{"/w/1/doc/7 /w/1/folder/2", inFolder(3), "(folder IN 3 AND ws IN 1 AND id NOT_NULL)"},
+		{"/w/1/doc/7 /w/1/folder/2", inFolder(4), "(folder IN 4 AND ws IN 1 AND id IN 7)"},
+		{"/w/1/folder/2", inFolder(4), "NEVER"},
+		{"/w/2/folder/4", docsTable + `, "fixedColumns": {"folder": "4"}`, "(folder IN 4 AND ws IN 2 AND id NOT_IN 9)"},
+		{"/", docsTable + `, "below": "/w/1", "fixedColumns": {"ws": "2"}`, "NEVER"},
+		{"/d/a%2Fb", `"resourceTemplate": "/d/{id:escaped}", "fixedColumns": {"id": "a/b"}`, "id IN a/b"},
+		{"/w/1/folder/2", docsTable + `, "below": "/w/1", "maxValues": 3`, "(ws IN 1 AND folder IN 2,3 AND id NOT_NULL)"},
+		{"/w/1/folder/2", docsTable + `, "below": "/w/1", "maxValues": 2`, "too large among (ws IN 1 AND id NOT_NULL)"},
+
+		{"", docsTable + `, "maxValues": -1`, "INVALID_MAX_VALUES"},
+		{"", docsTable + `, "fixedColumns": {"title": "a"}`, "INVALID_FIXED_COLUMN: no template has this column: fix one of folder, id, ws,"},
+		{"", docsTable + `, "fixedColumns": {"folder": "03"}`, "INVALID_FIXED_COLUMN: expected an integer"},
+		{"", docsTable + `, "fixedColumns": {"folder": ""}`, "INVALID_FIXED_COLUMN: expected an integer"},
+		{"", `"resourceTemplate": "/d/{id}", "fixedColumns": {"id": "a/b"}`, "INVALID_FIXED_COLUMN: with this value"},
+		{"", `"resourceTemplate": "/d/{id}", "fixedColumns": {"id": "*"}`, "INVALID_FIXED_COLUMN: with this value"},
+		{"", `"resourceTemplate": "{p:path}", "fixedColumns": {"p": "/a"}`, "INVALID_FIXED_COLUMN: a path column"},
 		{"", `"resourceTemplate": ""`, "INVALID_TEMPLATE: expected a path"},
 		{"", `"resourceTemplate": "/d/7"`, "INVALID_TEMPLATE: no template has a column"},
 		{"", `"resourceTemplate": "/d/*/{id}"`, `INVALID_TEMPLATE: the segment "*"`},
@@ -149,6 +177,8 @@ func TestListFilterHasASizeLimit(t *testing.T) {
 	w.setUpIn(project, "", strings.Join(changes, ", "))
 	w.wantFilter("many", `"resourceTemplate": "/d/{id}", "valueTemplates": {"n": "{n}"}`, "FILTER_TOO_LARGE")
 	w.wantFilter("many", `"resourceTemplate": "/d/{id}", "values": {"n": "5"}`, "id IN 5")
+	w.wantFilter("many", `"resourceTemplate": "/d/{id}", "valueTemplates": {"n": "{n}"}, "fixedColumns": {"n": "5"}`, "(n IN 5 AND id IN 5)")
+	w.wantFilter("many", `"resourceTemplate": "/d/{id:int}", "valueTemplates": {"n": "{n}"}, "maxValues": 1000`, "too large among id NOT_NULL")
 }
 
 func BenchmarkListFilter(b *testing.B) {

@@ -3,6 +3,7 @@ package server
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
@@ -10,6 +11,7 @@ import (
 	"github.com/remit-io/remit/fsm"
 	organisationv1 "github.com/remit-io/remit/proto/organisation/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
+	"github.com/remit-io/remit/proto/reason"
 	"github.com/remit-io/remit/server/internal/rpc"
 )
 
@@ -37,7 +39,7 @@ func TestRateLimits(t *testing.T) {
 		wantStrings(t, "RateLimit-Policy", header.Get(metadataRateLimitPolicy), `"checks";q=3;w=60`)
 
 		do(api, api.Check, large)
-		api.refuse(t, api.ctx, large, "RATE_LIMIT_EXCEEDED", "bulk")
+		api.refuse(t, api.ctx, large, "RATE_LIMIT_EXCEEDED", "checks")
 		search := "r"
 		api.refuse(t, api.ctx, &permissionsv1.ListPermissionsRequest{ProjectName: project, Search: &search}, "RATE_LIMIT_EXCEEDED", "bulk")
 		do(api, api.ListPermissions, &permissionsv1.ListPermissionsRequest{ProjectName: project})
@@ -61,6 +63,45 @@ func TestRateLimits(t *testing.T) {
 			do(api, api.Check, check)
 		}
 	})
+}
+
+// TestReadsOfAPageCountAsChecks: they take the checks that are left, then calls of their own class, and never what a small check needs.
+func TestReadsOfAPageCountAsChecks(t *testing.T) {
+	const check, question = "AccessService/Filter", `"principalId": "anna", "permission": "write", `
+	for _, c := range []struct {
+		method, request string
+		allowed         int
+	}{
+		{"AccessService/GetListFilter", question + docsTable, 4 + 2},
+		{"AccessService/ListHeldPermissions", `"principalId": "anna", "resourceUri": "/a"`, 4 + 2},
+		{"AccessService/ListResources", `"principalId": "anna", "acceptClosedResources": true`, 4 + 2},
+		{check, question + `"resourceUris": [` + strings.Repeat(`"/a", `, 199) + `"/b"]`, 4/2 + 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newTenantWorld(t, project)
+			send := func(method, request string, times int, want string) {
+				t.Helper()
+				for i := range times {
+					if _, err := w.send(w.ctx, method, request); reason.Metadata(err)["class"] != want || (err == nil) != (want == "") {
+						t.Fatalf("%s: call %d of %s: got %v, want the limit %q", c.method, i+1, method, err, want)
+					}
+				}
+			}
+			const small = question + `"resourceUris": ["/a"]`
+			w.log.put(t, &fsm.SetRateLimits{Limits: fsm.RateLimits{Checks: 5, Management: 2, Bulk: 1}})
+			send(check, small, 1, "")
+			send(c.method, c.request, c.allowed, "")
+			send(c.method, c.request, 1, "checks")
+			send(check, small, 4, "")
+			send(check, small, 1, "checks")
+			for _, limits := range []fsm.RateLimits{
+				{Checks: fsm.Unlimited, Management: 2, Bulk: 1}, {Checks: 5, Management: fsm.Unlimited, Bulk: fsm.Unlimited},
+			} {
+				w.log.put(t, &fsm.SetRateLimits{Limits: limits})
+				send(c.method, c.request, 10, "")
+			}
+		})
+	}
 }
 
 func TestRateLimitsRefused(t *testing.T) {

@@ -29,9 +29,12 @@ type Limiter struct {
 	buckets sync.Map // from the id of a key to its *buckets
 }
 
-// buckets say when each bucket is full again, in nanoseconds of the clock that Take gets. The last one says until
-// when nobody needs to hear again that the key was refused.
-type buckets [classes + 1]atomic.Int64
+// buckets say when each bucket is full again, in nanoseconds of the clock that Take gets.
+type buckets struct {
+	full  [classes]atomic.Int64
+	spare atomic.Int64 // a second bucket of checks, which TakeSpareChecks shares with them
+	told  atomic.Int64 // until when nobody needs to hear again that the key was rejected
+}
 
 // A Balance is what a bucket has after a call.
 type Balance struct {
@@ -53,11 +56,48 @@ func (l *Limiter) Take(key [16]byte, class Class, perMinute int32, now time.Dura
 
 // TakeShare is Take for a fraction of a call.
 func (l *Limiter) TakeShare(key [16]byte, class Class, perMinute int32, share float64, now time.Duration) Balance {
+	all := l.bucketsOf(key)
+	b := take(&all.full[class], class, perMinute, share, now)
+	if class == Checks && b.Wait == 0 {
+		take(&all.spare, class, perMinute, share, now)
+	}
+	return all.noted(b, now)
+}
+
+// TakeSpareChecks takes some checks from what the key's other checks leave unused, so it never gets one of those rejected. If there are
+// too few, it takes one call of another class instead.
+func (l *Limiter) TakeSpareChecks(key [16]byte, checks float64, checksPerMinute int32, other Class, otherPerMinute int32, now time.Duration) Balance {
+	all := l.bucketsOf(key)
+	b := take(&all.spare, Checks, checksPerMinute, checks, now)
+	if b.Wait > 0 {
+		instead := take(&all.full[other], other, otherPerMinute, 1, now)
+		if instead.Wait == 0 {
+			return instead
+		}
+		b.Wait = min(b.Wait, instead.Wait)
+		b.Reset = b.Wait
+	}
+	return all.noted(b, now)
+}
+
+func (l *Limiter) bucketsOf(key [16]byte) *buckets {
 	found, ok := l.buckets.Load(key)
 	if !ok {
 		found, _ = l.buckets.LoadOrStore(key, new(buckets))
 	}
-	full := &found.(*buckets)[class]
+	return found.(*buckets)
+}
+
+// noted marks the first rejection of a minute.
+func (all *buckets) noted(b Balance, now time.Duration) Balance {
+	if b.Wait > 0 {
+		last := all.told.Load()
+		b.First = last <= int64(now) && all.told.CompareAndSwap(last, int64(now+time.Minute))
+	}
+	return b
+}
+
+func take(full *atomic.Int64, class Class, perMinute int32, share float64, now time.Duration) Balance {
 	cost := time.Minute / time.Duration(perMinute)
 	for {
 		before := full.Load()
@@ -66,9 +106,6 @@ func (l *Limiter) TakeShare(key [16]byte, class Class, perMinute int32, share fl
 		b := Balance{Class: class, PerMinute: perMinute, Reset: missing}
 		if missing > time.Minute {
 			b.Wait, b.Reset = missing-time.Minute, missing-time.Minute
-			told := &found.(*buckets)[classes]
-			last := told.Load()
-			b.First = last <= int64(now) && told.CompareAndSwap(last, int64(now+time.Minute))
 			return b
 		}
 		if full.CompareAndSwap(before, int64(after)) {
@@ -83,12 +120,14 @@ func (l *Limiter) TakeShare(key [16]byte, class Class, perMinute int32, share fl
 // Forget drops the buckets that are full.
 func (l *Limiter) Forget(now time.Duration) {
 	l.buckets.Range(func(key, found any) bool {
-		for i := range found.(*buckets) {
-			if found.(*buckets)[i].Load() > int64(now) {
-				return true
-			}
+		all := found.(*buckets)
+		last := max(all.spare.Load(), all.told.Load())
+		for i := range all.full {
+			last = max(last, all.full[i].Load())
 		}
-		l.buckets.Delete(key)
+		if last <= int64(now) {
+			l.buckets.Delete(key)
+		}
 		return true
 	})
 }

@@ -41,6 +41,7 @@ supplies a link that remit does not store.` + listFilterText,
   remit where usr_123 document.read --below /project/456
   remit where --everyone
   remit where user:7 issue.read --type issue --sql postgres
+  remit where user:7 issue.read --type issue --below /ws/1 --fixed team_id=3
   remit where usr_123 document.read --resource '/doc/{id:int}' --parent '/folder/{folder_id:int}' --sql postgres`,
 		Args: asked.args(cli.LastOptional, "PERMISSION"),
 		RunE: api.Dialled(c, accessv1.NewAccessServiceClient, func(cmd *cobra.Command, client accessv1.AccessServiceClient, args []string) error {
@@ -69,7 +70,7 @@ supplies a link that remit does not store.` + listFilterText,
 				response, err := client.GetListFilter(cmd.Context(), &accessv1.GetListFilterRequest{
 					ProjectName: c.Project, PrincipalId: principal, Everyone: everyone, Acting: acting, Groups: asked.groups, Values: asked.values,
 					Permission: permission, Below: string(below), Consistency: list.Consistency, Token: list.Token,
-					ResourceTemplate: table.resource, ParentTemplates: asked.parents, ValueTemplates: table.columns,
+					ResourceTemplate: table.resource, ParentTemplates: asked.parents, ValueTemplates: table.columns, FixedColumns: table.fixed.values,
 				})
 				if err != nil {
 					return err

@@ -13,6 +13,7 @@ import (
 
 	"github.com/remit-io/remit/cmd/remit/api"
 	"github.com/remit-io/remit/cmd/remit/cli"
+	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index/sqlfilter"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
 	permissionsv1 "github.com/remit-io/remit/proto/permissions/v1"
@@ -26,13 +27,17 @@ stands for a column's value. The types are text (the default), escaped, int, uui
 path. Declare int and uuid columns, so that PostgreSQL can use their indexes. The filter is an
 expression tree or, with --sql, a condition followed by its parameters.
 
---type takes these templates from a resource type. A --value replaces the column of that value.`
+--type takes these templates from a resource type. A --value replaces the column of that value.
+
+A filter names every linked resource that the principal can access. To keep it small in a large tenant,
+--fixed limits it to the rows in which a column has one value, such as those of one folder.`
 
 // listFilter has the flags with which where describes a table.
 type listFilter struct {
 	typeName string
 	resource string
 	columns  values
+	fixed    fixedColumns
 	dialect  sqlDialect
 }
 
@@ -40,6 +45,7 @@ func (f *listFilter) addFlags(cmd *cobra.Command, links *parents) {
 	cmd.Flags().StringVar(&f.resource, "resource", "", "print a filter for a table whose rows have this resource `template`, such as '/doc/{id:int}'")
 	cmd.Flags().StringVar(&f.typeName, "type", "", "print a filter for the table of the resource type with this `name`")
 	cmd.Flags().Var(valueTemplates{&f.columns}, "column", "condition `value` that comes from the row, such as 'author=user:{author_id}'; can be repeated")
+	cmd.Flags().Var(&f.fixed, "fixed", "select only the rows in which a `column` has a value, such as folder_id=3; can be repeated")
 	cmd.Flags().Var(&f.dialect, "sql", "print the filter in this SQL `dialect`: postgres, mysql or sqlite")
 	parent := cmd.Flag("parent")
 	parent.Value = parentTemplates{links}
@@ -53,7 +59,7 @@ func (f *listFilter) isWanted(cmd *cobra.Command, permission string) (bool, erro
 		flag = "--type"
 	}
 	switch {
-	case !isSet("type") && !isSet("resource") && !isSet("column") && !isSet("sql"):
+	case !isSet("type") && !isSet("resource") && !isSet("column") && !isSet("fixed") && !isSet("sql"):
 		return false, nil
 	case isSet("type") && (isSet("resource") || isSet("column")):
 		return false, cli.Usagef("--type cannot be combined with --resource or --column: it supplies their templates")
@@ -111,6 +117,9 @@ func (f *listFilter) warn(cmd *cobra.Command, constants values) {
 }
 
 func (f *listFilter) print(c *api.Connection, cmd *cobra.Command, response *accessv1.GetListFilterResponse) error {
+	if len(f.fixed.values) > 0 && response.GetCandidates() == nil {
+		return errors.New("the node runs an older version, which ignores --fixed: upgrade it, or compare the column in your own query")
+	}
 	if f.dialect == "" {
 		return c.Print(cmd, response, func() error { return cli.WriteLines(cmd, treeLines(response.GetFilter(), "")) })
 	}
@@ -196,6 +205,16 @@ func (v valueTemplates) Set(text string) error {
 		return errors.New("expected NAME=TEMPLATE with a {column}, such as 'author=user:{author_id}'; for a constant, use --value")
 	}
 	return v.values.Set(text)
+}
+
+// fixedColumns is the value of --fixed.
+type fixedColumns struct{ values }
+
+func (f *fixedColumns) Set(text string) error {
+	if name, _, found := strings.Cut(text, "="); !found || !fsm.IsValueName(name) {
+		return errors.New("expected COLUMN=VALUE, such as folder_id=3")
+	}
+	return f.values.Set(text)
 }
 
 // parentTemplates also accepts a path column at either end of a link. Every other template is a valid path.

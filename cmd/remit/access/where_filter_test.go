@@ -20,6 +20,7 @@ func TestWherePrintsAListFilter(t *testing.T) {
 	)
 	answers(t, typed, 0, "AND\n  ws IN 1\n  OR\n    id IN 7, 8\n    folder IN 3\n  id NOT_NULL\n", "")
 	answers(t, typed+"--below /ws/2", 0, "NEVER\n", "")
+	answers(t, typed+"--below /ws/1 --fixed folder=3", 0, "AND\n  folder IN 3\n  ws IN 1\n  id NOT_NULL\n", "")
 	answers(t, typed+"--as agent:x --sql sqlite", 0, "(1 = 0)\n", "")
 	for command, want := range map[string]string{
 		typed + "--sql postgres":      `"ws" = $1::bigint AND ("id" = ANY($2::bigint[]) OR "folder" = $3::bigint)`,
@@ -40,6 +41,9 @@ func TestWherePrintsAListFilter(t *testing.T) {
 		where + "--resource=":               "requires --resource",
 		where + "--resource /doc/{id:long}": `unknown type "long"`,
 		"where user:5 --resource /doc/{id}": "requires a PERMISSION",
+		where + "--fixed a=1":               "requires --resource",
+		typed + "--fixed folder":            "expected COLUMN=VALUE",
+		typed + "--fixed folder=x":          `cannot fix the column "folder" to "x": expected an integer`,
 		typed + "--sql oracle":              "expected postgres",
 		typed + "--limit 5":                 "always complete",
 		typed + "--at-least nonsense":       "token",

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"cmp"
 	"math"
 	"slices"
 
@@ -83,15 +84,21 @@ func (p *Project) ReachUsing(
 	r.matters = func(pattern string) bool {
 		return slices.ContainsFunc(uris, func(uri string) bool { return eval.Overlaps(pattern, uri) }) && matters(pattern)
 	}
-	var all [][]string
+	var linked, others []string // a descent for one of the first can serve for all
 	for _, uri := range uris {
-		if r.patterns = nil; p.links != nil && r.descend(&descent{project: p, uri: uri, most: math.MaxInt}) {
-			return r.patterns, nil // which are those of the whole project
+		if some, _ := base.Take(p.LinkedWithin(uri, nil, uri), 1); len(some) > 0 {
+			linked = append(linked, uri)
+		} else {
+			others = append(others, uri)
 		}
-		r.patterns = nil
-		r.addGrants(uri, func() bool { return p.budget.Spend(LookSteps) })
-		if err := r.addLinked(uri); err != nil {
+	}
+	var all [][]string
+	for i, uri := range slices.Concat(linked, others) {
+		isWhole, err := r.search(uri, i < len(linked))
+		if err != nil {
 			return nil, err
+		} else if isWhole {
+			return r.patterns, nil
 		}
 		for class, patterns := range r.patterns {
 			if class == len(all) {
@@ -111,10 +118,47 @@ type reach struct {
 	classify Classifier
 	classes  map[string]int // by the value of a grant
 	patterns [][]string     // by class
+	ancestry eval.Ancestry  // for reuse
 
 	matters func(pattern string) bool
 	used    func(holder, uri string)
 	aside   []index.Grant // those that can matter only through links
+}
+
+// search finds the patterns for a subtree, and reports whether they are those of the whole project.
+func (r *reach) search(uri string, hasLinksBelow bool) (isWhole bool, err error) {
+	p := r.project
+	if r.patterns = nil; hasLinksBelow {
+		if covering := r.covering(uri); r.descend(&descent{project: p, uri: uri, most: math.MaxInt}, covering) {
+			if len(covering) == 0 {
+				return true, nil
+			}
+			err = r.addInherited(uri)
+			for closed := range p.LeftOut(uri) {
+				err = cmp.Or(err, r.addLinked(closed))
+			}
+			return false, err
+		}
+	}
+	r.patterns = nil
+	r.addGrants(uri, func() bool { return p.budget.Spend(LookSteps) })
+	return false, r.addLinked(uri)
+}
+
+// covering returns the classes that have a grant on or above a subtree, such as that of a tenant's admin. Links add to what they reach
+// there only below closed resources.
+func (r *reach) covering(uri string) (classes []int) {
+	p := r.project
+	ancestry := p.ancestry(nil, uri, nil)
+	for _, holder := range r.holders {
+		ancestry.Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
+			if pattern != "" && r.classOf(value) >= 0 && !slices.Contains(classes, r.classOf(value)) {
+				classes = append(classes, r.classOf(value))
+			}
+			return pattern != ""
+		})
+	}
+	return classes
 }
 
 func (r *reach) classOf(value string) int {
@@ -175,11 +219,15 @@ func (r *reach) addGrants(uri string, goesOn func() bool) (ok bool) {
 	return true
 }
 
-func (r *reach) descend(d *descent) (ok bool) {
+// descend adds all grants, and what inherits them, unless their class is skipped.
+func (r *reach) descend(d *descent, skipped []int) (ok bool) {
 	r.aside = nil
 	ok = r.addGrants("/", func() bool { return d.goesOn(0) })
 	inherits := false
 	for class := 0; ok && class < len(r.patterns); class++ {
+		if slices.Contains(skipped, class) {
+			continue
+		}
 		var found []string
 		found, ok = d.from(r.patterns[class])
 		r.patterns[class] = append(r.patterns[class], found...)
@@ -197,21 +245,28 @@ func (r *reach) descend(d *descent) (ok bool) {
 }
 
 // addLinked tests each linked resource of a subtree, as a check would.
-func (r *reach) addLinked(uri string) (err error) {
-	p := r.project
-	var ancestry eval.Ancestry
-	for child := range p.LinkedWithin(uri, nil, "") {
-		ancestry = p.ancestry(ancestry[:0], child, nil)
-		for _, holder := range r.holders {
-			ancestry[1:].Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
-				if pattern == "" {
-					err = base.TooManyWildcards.With(holder, base.Excerpt(child), index.MaxCovering)
-				} else if !p.Applies(pattern, child) && r.add(child, value) && r.matters(child) {
-					r.used(holder, pattern)
-				}
-				return err == nil
-			})
+func (r *reach) addLinked(uri string) error {
+	for child := range r.project.LinkedWithin(uri, nil, "") {
+		if err := r.addInherited(child); err != nil {
+			return err
 		}
+	}
+	return nil
+}
+
+// addInherited adds a resource to the classes that it inherits through links.
+func (r *reach) addInherited(child string) (err error) {
+	p := r.project
+	r.ancestry = p.ancestry(r.ancestry[:0], child, nil)
+	for _, holder := range r.holders {
+		r.ancestry[1:].Walk(p.grantsOf(holder), holder, p.budget, func(_ int, pattern, value string) bool {
+			if pattern == "" {
+				err = base.TooManyWildcards.With(holder, base.Excerpt(child), index.MaxCovering)
+			} else if !p.Applies(pattern, child) && r.add(child, value) && r.matters(child) {
+				r.used(holder, pattern)
+			}
+			return err == nil
+		})
 	}
 	return err
 }

@@ -6539,7 +6539,7 @@ type GetListFilterRequest struct {
 	// appears in a template. Values are written as in the filter: 3, true, or a UUID in lowercase.
 	FixedColumns map[string]string `protobuf:"bytes,14,rep,name=fixed_columns,json=fixedColumns,proto3" json:"fixed_columns,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// If positive, the response has too_large in place of a filter with more values than this. The node
-	// stops as soon as it has found more, even if requirements or stops would exclude them afterwards.
+	// also gives up once it has examined more grants and links than a filter of this size needs.
 	MaxValues     int32 `protobuf:"varint,15,opt,name=max_values,json=maxValues,proto3" json:"max_values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1564,12 +1564,13 @@ func (x *UpdateQuotasResponse) GetToken() string {
 // RateLimits limit the calls that one API key can make per minute on each node.
 type RateLimits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The limit for checks. -1 means unlimited. 0 inherits the organisation's limit or, if it has
-	// none, the cluster's. The cluster's own limit cannot be 0.
+	// The limit for checks, list filters, and lists of a principal's resources and permissions. -1 means
+	// unlimited. 0 inherits the organisation's limit or, if it has none, the cluster's. The cluster's
+	// own limit cannot be 0.
 	Checks int32 `protobuf:"varint,1,opt,name=checks,proto3" json:"checks,omitempty"`
 	// The limit for all other calls. -1 and 0 have the same meaning as for checks.
 	Management int32 `protobuf:"varint,2,opt,name=management,proto3" json:"management,omitempty"`
-	// The limit for searches, and for checks of more than 100 resource-permission pairs.
+	// The limit for searches, imports and transactions with several changes.
 	Bulk          int32 `protobuf:"varint,3,opt,name=bulk,proto3" json:"bulk,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -8,14 +8,6 @@ import (
 	"github.com/remit-io/remit/fsm"
 	"github.com/remit-io/remit/index"
 	accessv1 "github.com/remit-io/remit/proto/access/v1"
-	"github.com/remit-io/remit/server/internal/problem"
-)
-
-// The limits of a filter. SQLite accepts expressions that are 1,000 deep, and each operand of an OR adds a level.
-const (
-	MaxValues     = 250_000
-	MaxValueBytes = 16 << 20
-	MaxNodes      = 900
 )
 
 // The cost of matching a pattern with a template, and of simplifying one node.
@@ -24,7 +16,7 @@ const matchSteps, nodeSteps = 3, 20
 // A translation builds one filter. After an error, its results mean nothing.
 type translation struct {
 	*Table
-	budget *fsm.Budget
+	*limit
 	who    fsm.Subject
 	used   func(holder, uri string)
 	shared int // how many segments all templates begin with
@@ -43,18 +35,19 @@ type doubt struct {
 	err  error
 }
 
-// Filter selects the rows on which a subject, and its actor if it has one, has a permission and all that this requires. The project must
-// have the budget. Once that is used up, the result is wrong. It calls used, unless that is nil, for each grant that can select a row.
+// Filter selects the rows on which a subject, and its actor if it has one, has a permission and all that this requires. It fails if the
+// budget is used up, and with ErrTooLarge if the request's max_values is exceeded. It calls used, unless that is nil, for each grant that
+// can select a row.
 func (t *Table) Filter(
 	p *fsm.Project, budget *fsm.Budget, who fsm.Subject, wanted *fsm.Permission, used func(holder, uri string),
 ) (*accessv1.Expression, error) {
-	x := &translation{Table: t, budget: budget, who: who, used: used, shared: len(t.resource.segments)}
+	x := &translation{Table: t, limit: newLimit(budget, t.maxValues), who: who, used: used, shared: len(t.resource.segments)}
 	for _, other := range t.templates {
 		for x.shared > len(other.segments) || !slices.Equal(other.segments[:x.shared], t.resource.segments[:x.shared]) {
 			x.shared--
 		}
 	}
-	terms := t.termsOf(p, who, wanted)
+	terms := t.termsOf(p.WithBudget(x.budget), who, wanted)
 	x.selected = constant(len(terms) > 0)
 	for i := 0; i < len(terms) && x.selected != never; i++ {
 		x.intersect(terms[i])
@@ -65,7 +58,7 @@ func (t *Table) Filter(
 			x.err = d.err
 		}
 	}
-	return e, x.err
+	return x.result(e, x.err)
 }
 
 // allowed selects the rows in which a grant gives the term. It treats the grants whose conditions select the same rows together.
@@ -76,13 +69,14 @@ func (x *translation) allowed() *expression {
 	}
 	var classes []class
 	x.matches = make([]match, len(x.followed)+1)
+	x.allow(searchSteps)
 	reach, err := x.project.ReachUsing(x.holder, x.searched(), x.permission, func(alternatives [][]fsm.Condition) int {
 		var c class
 		var all []*expression
 		for _, conditions := range alternatives {
 			if met, err := x.conditions(conditions, &x.who); err != nil {
 				c.err = err
-			} else if all = append(all, x.limited(met)); x.err != nil {
+			} else if all = append(all, x.limited(x.inNarrowed(met))); x.err != nil {
 				return -1
 			}
 		}
@@ -99,6 +93,7 @@ func (x *translation) allowed() *expression {
 		return i
 	}, x.appliesToRows, x.used)
 	x.err = cmp.Or(x.err, err)
+	x.allow(translationSteps)
 	var all []*expression
 	for i, patterns := range reach {
 		switch e := x.reachedBy(patterns); {
@@ -197,30 +192,4 @@ func (x *translation) closedAbove(pattern string) (n int) {
 		n++
 	}
 	return n
-}
-
-// limited returns an expression unless it is too large, or the translation has failed.
-func (x *translation) limited(e *expression) *expression {
-	var nodes, values, bytes int
-	for stack := []*expression{e}; len(stack) > 0 && nodes <= MaxNodes && values <= MaxValues; nodes++ {
-		last := stack[len(stack)-1]
-		stack, values = append(stack[:len(stack)-1], last.Operands...), values+len(last.Values)
-		for _, value := range last.Values {
-			bytes += len(value)
-		}
-	}
-	switch {
-	case x.err != nil:
-	case !x.budget.Spend(nodeSteps*nodes + values/32):
-		x.err = x.budget.Err()
-	case nodes > MaxNodes:
-		x.err = problem.FilterTooLarge.With(MaxNodes, "nodes")
-	case values > MaxValues:
-		x.err = problem.FilterTooLarge.With(MaxValues, "values")
-	case bytes > MaxValueBytes:
-		x.err = problem.FilterTooLarge.With(MaxValueBytes, "bytes")
-	default:
-		return e
-	}
-	return never
 }

@@ -13,31 +13,22 @@ import (
 // fewSubtrees is up to how many subtrees are searched one by one, in place of their common ancestor.
 const fewSubtrees = 16
 
-// searched returns the subtrees whose grants and links matter for the term. A parent outside the tenant gets its own, since a common
-// ancestor would have all other tenants too.
+// searched returns the subtrees whose grants and links matter for the term. Each template has its own, since their common ancestor can
+// have a whole tenant's links, or all other tenants.
 func (x *translation) searched() []string {
 	templates := []*template{x.at}
 	if len(x.followed) > 0 {
 		templates = append(templates, x.templates...)
 	}
-	var inside []string
 	all := map[string]bool{}
 	for _, t := range templates {
-		whole := t.subtree("/")
-		subtrees := []string{whole}
+		subtrees := []string{t.subtree("/")}
 		if x.isRequired { // which is often granted to everyone, in every tenant
 			subtrees = t.subtreesOf(x.selected)
 		}
 		for _, uri := range subtrees {
-			if uri == whole && index.Covers(x.below, uri) {
-				inside = append(inside, uri)
-			} else {
-				all[uri] = true
-			}
+			all[uri] = true
 		}
-	}
-	if len(inside) > 0 {
-		all[commonAncestor(inside)] = true
 	}
 	return outermost(all)
 }

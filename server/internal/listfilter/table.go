@@ -27,8 +27,8 @@ type Table struct {
 	templates []*template // all of those
 	values    map[string]part
 	columns   map[string]*column
-	below     string      // the request's subtree
-	narrowed  *expression // selects the rows in it
+	narrowed  *expression // selects the rows that the request asks about
+	maxValues int
 }
 
 // An edge is a link that each row has.
@@ -41,8 +41,13 @@ type edge struct {
 
 // ParseTable validates the templates of a request.
 func ParseTable(req *accessv1.GetListFilterRequest) (*Table, error) {
-	t := &Table{columns: map[string]*column{}, values: map[string]part{}}
-	for _, step := range []func(*accessv1.GetListFilterRequest) error{t.parseResources, t.parseValues, t.finishColumns, t.connectEdges, t.narrow} {
+	if req.MaxValues < 0 {
+		return nil, problem.MaxValuesWrong.With(req.MaxValues)
+	}
+	t := &Table{columns: map[string]*column{}, values: map[string]part{}, maxValues: int(req.MaxValues)}
+	for _, step := range []func(*accessv1.GetListFilterRequest) error{
+		t.parseResources, t.parseValues, t.finishColumns, t.connectEdges, t.narrowBelow, t.fixColumns,
+	} {
 		if err := step(req); err != nil {
 			return nil, err
 		}
@@ -234,36 +239,6 @@ func (t *Table) connectEdges(*accessv1.GetListFilterRequest) error {
 		for _, other := range reached {
 			if !e.isNear && other != e.parent && (e.child.path != nil || !e.child.covers(other) && e.child.mayCover(other)) {
 				return invalid(e.child.text, "it can match the same resources as %q, so its link cannot be translated exactly: store that link in remit", other.text)
-			}
-		}
-	}
-	return nil
-}
-
-// narrow replaces the columns that the request's subtree fixes with their values, in all templates.
-func (t *Table) narrow(req *accessv1.GetListFilterRequest) error {
-	below, err := index.ParseURI(cmp.Or(req.Below, "/"))
-	if err != nil {
-		return err
-	}
-	if t.below, t.narrowed = below, always; t.resource.path != nil {
-		if t.resource.within = below; below != "/" {
-			t.narrowed = leaf(accessv1.Operator_UNDER, t.resource.path, below)
-		}
-		return nil
-	}
-	var m match
-	if !t.resource.match(below, &m) {
-		return invalid(t.resource.text, "it matches nothing on or below %q: narrow the filter to a resource that the template begins with", below)
-	}
-	columns := t.resource.columns(m.bound)
-	t.narrowed = in(columns, slices.Clone(m.values))
-	for _, template := range t.templates {
-		for i, s := range template.segments {
-			if at := slices.IndexFunc(columns, func(c *accessv1.Column) bool { return s.column != nil && c == s.column.Column }); at >= 0 {
-				if template.segments[i] = (part{prefix: s.segmentFor(m.values[at])}); !isSegment(template.segments[i].prefix) {
-					return invalid(template.text, "it is not a valid resource for the rows below %q", below)
-				}
 			}
 		}
 	}

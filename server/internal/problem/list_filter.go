@@ -12,5 +12,11 @@ var (
 	ConditionUntranslated = reason.New(codes.FailedPrecondition, "CONDITION_NOT_TRANSLATABLE",
 		"the condition %q cannot become an exact filter: %s", "condition", "problem")
 	FilterTooLarge = reason.New(codes.ResourceExhausted, "FILTER_TOO_LARGE",
-		"the filter would exceed the limit of %s %s: narrow it to one tenant with below, or grant on fewer, higher resources", "limit", "unit")
+		"the filter would exceed the limit of %s %s: "+smallerFilter, "limit", "unit")
+	FilterTooExpensive = reason.New(codes.ResourceExhausted, "READ_TOO_EXPENSIVE", "the filter would take too long to compute: "+smallerFilter)
+	FixedColumnWrong   = reason.New(codes.InvalidArgument, "INVALID_FIXED_COLUMN", "cannot fix the column %q to %q: %s", "column", "value", "problem")
+	MaxValuesWrong     = reason.New(codes.InvalidArgument, "INVALID_MAX_VALUES", "invalid max_values %s: expected a positive number, or 0 for no cap", "value")
 )
+
+const smallerFilter = "it names each resource on which the principal has a grant, or inherits one through links. " +
+	"Narrow it with below or fixed_columns, or set max_values and check rows as you read them, as the SDKs' page helpers do"

@@ -33,7 +33,9 @@ type Operation struct {
 	Screen func(ctx context.Context, c *Call) error
 	// Patterns returns the fields of a request that hold the resource of a grant, and so may contain wildcards: see readWildcards.
 	Patterns func(request any) []*string
-	// Class is the rate limit that a request counts toward, if that is not the one for management.
+	// Pairs makes a request count as checks in rate limits, by its number of pairs of resource and permission: see rates.take.
+	Pairs func(request any) int
+	// Class is the rate limit that a request counts toward, if that is not the one for management, or for checks by its Pairs.
 	Class func(request any) ratelimit.Class
 	// Share is the part of one call that a request counts as there, if that can be less than 1.
 	Share func(request any) float64
@@ -172,15 +174,10 @@ func (op *Operation) Weight(request any) Weight {
 	return Weight{Names: namesIn(request)}
 }
 
-// bulkPairs is how many pairs of resource and permission a check may have before it counts as a bulk call.
-const bulkPairs = 100
-
-// AsChecks declares that requests count as checks, by their number of pairs of resource and permission.
-func AsChecks[Q any](pairs func(Q) int) func(any) ratelimit.Class {
-	return func(request any) ratelimit.Class {
-		if pairs(request.(Q)) > bulkPairs {
-			return ratelimit.Bulk
-		}
-		return ratelimit.Checks
-	}
+// PairsOf declares how many pairs of resource and permission a check has.
+func PairsOf[Q any](pairs func(Q) int) func(any) int {
+	return func(request any) int { return pairs(request.(Q)) }
 }
+
+// OnePair declares that each request counts as one check.
+func OnePair(any) int { return 1 }

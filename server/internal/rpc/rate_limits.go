@@ -24,6 +24,12 @@ const (
 	metadataRetryAfter      = "retry-after"
 )
 
+// pairsPerCheck is how many pairs of resource and permission count as one check.
+const pairsPerCheck = 100
+
+// AsManagement is the Class of a read that counts as a check, and as a management call if the key has no checks to spare.
+func AsManagement(any) ratelimit.Class { return ratelimit.Management }
+
 // RateClass returns how a call counts. Those that need a cluster key do not: they may be needed to raise a limit.
 func RateClass(c *Call) (class ratelimit.Class, counts bool) {
 	if rule, _ := rights.RuleOf(c.Method); rule.Reach == rights.InCluster && c.Caller.IsOperator() {
@@ -31,6 +37,12 @@ func RateClass(c *Call) (class ratelimit.Class, counts bool) {
 	}
 	if c.Op.Class != nil {
 		return c.Op.Class(c.Request), true
+	}
+	if c.Op.Pairs != nil {
+		if c.Op.Pairs(c.Request) > pairsPerCheck {
+			return ratelimit.Bulk, true
+		}
+		return ratelimit.Checks, true
 	}
 	if r, ok := c.Request.(interface{ GetSearch() string }); ok && r.GetSearch() != "" {
 		return ratelimit.Bulk, true
@@ -45,7 +57,9 @@ type rates struct {
 	logger  *slog.Logger
 }
 
-// take counts a call, on the node where it came in, and rejects it if its key has made too many.
+// take counts a call, on the node where it came in, and rejects it if its key has made too many. A large check or a list for a page
+// counts as checks too, but only takes those that small checks leave unused, and can fall back on its own class. So it adds to what each
+// limit allows, and takes nothing away.
 func (r *rates) take(ctx context.Context, c *Call) error {
 	class, counts := RateClass(c)
 	if !counts || isForwarded(ctx) {
@@ -53,14 +67,20 @@ func (r *rates) take(ctx context.Context, c *Call) error {
 	}
 	limits := c.Caller.RateLimits()
 	limit := [...]int32{ratelimit.Checks: limits.Checks, ratelimit.Management: limits.Management, ratelimit.Bulk: limits.Bulk}[class]
-	if limit <= 0 {
+	isSpare := c.Op.Pairs != nil && class != ratelimit.Checks
+	if limit <= 0 || isSpare && limits.Checks <= 0 {
 		return nil
 	}
-	share := 1.0
-	if c.Op.Share != nil {
-		share = c.Op.Share(c.Request)
+	var balance ratelimit.Balance
+	switch key, now := c.Caller.ID(), time.Since(r.started); {
+	case isSpare:
+		balance = r.limiter.TakeSpareChecks(key, max(1, float64(c.Op.Pairs(c.Request))/pairsPerCheck), limits.Checks, class, limit, now)
+	case c.Op.Share != nil:
+		balance = r.limiter.TakeShare(key, class, limit, c.Op.Share(c.Request), now)
+	default:
+		balance = r.limiter.Take(key, class, limit, now)
 	}
-	balance := r.limiter.TakeShare(c.Caller.ID(), class, limit, share, time.Since(r.started))
+	class, limit = balance.Class, balance.PerMinute
 	// Over gRPC, headers would cost each call more than the count itself.
 	if _, isLocal := grpc.ServerTransportStreamFromContext(ctx).(*local.CallStream); isLocal || balance.Wait > 0 {
 		_ = grpc.SetHeader(ctx, rateHeader(balance)) // fails once a stream has answered

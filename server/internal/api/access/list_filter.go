@@ -3,6 +3,7 @@ package access
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strings"
 	"time"
 
@@ -50,14 +51,18 @@ func (s *Service) GetListFilter(ctx context.Context, req *accessv1.GetListFilter
 			record(holder, uri)
 		}
 	}
-	filter, err := table.Filter(v.Project, w.Budget, who, wanted, used)
-	if err := cmp.Or(w.Err(), err); err != nil { // what the budget cut short may lack an exclusion
+	response := &accessv1.GetListFilterResponse{Token: s.TokenOf(v.State)}
+	response.Filter, err = table.Filter(v.Project, w.Budget, who, wanted, used)
+	if response.TooLarge = errors.Is(err, listfilter.ErrTooLarge); err != nil && !response.TooLarge {
 		return nil, err
 	}
 	if uses > manyUses {
 		s.peers.Usage.Listed(v.Project.ID, request, now)
 	}
-	return &accessv1.GetListFilterResponse{Filter: filter, Token: s.TokenOf(v.State)}, nil
+	if req.MaxValues > 0 || len(req.FixedColumns) > 0 {
+		response.Candidates = table.Candidates()
+	}
+	return response, nil
 }
 
 // describeFilter is the same for requests that differ only in the state that they read. The actor can come from the key.

@@ -24,13 +24,13 @@ func New(p *rpc.Pipeline) *Service {
 // Operations declares the methods of the service.
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
-		"BatchCheck":            {Prepare: prepareBatch, Class: rpc.AsChecks(func(r *accessv1.BatchCheckRequest) int { return len(r.Checks) })},
-		"Filter":                {Class: rpc.AsChecks(func(r *accessv1.FilterRequest) int { return len(r.ResourceUris) })},
+		"BatchCheck":            {Prepare: prepareBatch, Pairs: rpc.PairsOf(func(r *accessv1.BatchCheckRequest) int { return len(r.Checks) })},
+		"Filter":                {Pairs: rpc.PairsOf(func(r *accessv1.FilterRequest) int { return len(r.ResourceUris) })},
 		"Explain":               {Needs: rpc.ProjectWork},
-		"GetListFilter":         {Needs: rpc.ProjectWork},
+		"GetListFilter":         {Needs: rpc.ProjectWork, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"ListHolders":           {Needs: rpc.Project},
-		"ListResources":         {Needs: rpc.Project},
-		"ListHeldPermissions":   {Needs: rpc.Project},
+		"ListResources":         {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
+		"ListHeldPermissions":   {Needs: rpc.Project, Pairs: rpc.OnePair, Class: rpc.AsManagement},
 		"DescribeGrants":        {Needs: rpc.ProjectWork, Prepare: prepareDescribe},
 		"Search":                {Needs: rpc.ProjectWork},
 		"ListChildResources":    {Needs: rpc.Project},

@@ -28,7 +28,7 @@ func (s *Service) Operations() rpc.Operations {
 		"ListEvents":   {},
 		"WatchEvents":  {},
 		"PollEvents":   {},
-		"AwaitChange":  {Class: rpc.AsChecks(func(any) int { return 1 })}, // which a cache calls in place of checks
+		"AwaitChange":  {Pairs: rpc.OnePair}, // which a cache calls in place of checks
 		"ListRefusals": {},
 	}
 }

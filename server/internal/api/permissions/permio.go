@@ -21,7 +21,7 @@ import (
 // PermioOperations declares the methods that only the permio package has.
 func (s *Service) PermioOperations() rpc.Operations {
 	return rpc.Operations{
-		"BatchCheck": {Class: rpc.AsChecks(func(r *permiov1.BatchCheckRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
+		"BatchCheck": {Pairs: rpc.PairsOf(func(r *permiov1.BatchCheckRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *Service) Operations() rpc.Operations {
 		"GetUserPermissionsAndRolesOnResource": {Needs: rpc.ProjectWork, Patterns: patternsOf},
 		"ListPrincipals":                       {Needs: rpc.ProjectWork},
 		"GetAllAssignmentsForPrincipal":        {Patterns: patternsOf},
-		"Check":                                {Class: rpc.AsChecks(func(r *permissionsv1.CheckPermissionRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
+		"Check":                                {Pairs: rpc.PairsOf(func(r *permissionsv1.CheckPermissionRequest) int { return len(r.ResourceUris) * len(r.Permissions) })},
 
 		"CreatePermission": {Change: rpc.AsChange("create_permission", s.CreatePermission), Replay: rpc.ReplayWith(replayCreatePermission)},
 		"UpdatePermission": {Change: rpc.AsChange("update_permission", s.UpdatePermission), Replay: rpc.ReplayWith(replayUpdatePermission)},

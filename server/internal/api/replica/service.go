@@ -40,7 +40,7 @@ func New(p *rpc.Pipeline, ready func() error) *Service {
 func (s *Service) Operations() rpc.Operations {
 	return rpc.Operations{
 		"Follow":    {Class: classOfFollow},
-		"ReportUse": {Needs: rpc.ProjectWork, Class: rpc.AsChecks(func(any) int { return 1 })},
+		"ReportUse": {Needs: rpc.ProjectWork, Pairs: rpc.OnePair},
 	}
 }
 

@@ -20,7 +20,7 @@ const quotas: [keyof Amounts, string][] = [
 
 const rates: [keyof RateLimits, string, string][] = [
   ['checks', 'Checks', ''],
-  ['bulk', 'Bulk requests', 'Searches, and checks of more than 100 pairs'],
+  ['bulk', 'Bulk requests', 'Searches, imports and transactions'],
   ['management', 'Other requests', ''],
 ];
 
